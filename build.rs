@@ -26,8 +26,8 @@ fn list_knowledge(out: &Path) -> Result<(), Box<dyn Error>> {
     files.sort();
     let mut list = "&[\n".to_owned();
     for file in &files {
-        let below = file.strip_prefix(&root)?.to_string_lossy().replace('\\', "/");
-        writeln!(list, "    ({below:?}, include_str!({:?})),", file.to_string_lossy())?;
+        let relative = file.strip_prefix(&root)?.to_string_lossy().replace('\\', "/");
+        writeln!(list, "    ({relative:?}, include_str!({:?})),", file.to_string_lossy())?;
     }
     list.push(']');
     Ok(fs::write(out, list)?)

@@ -28,7 +28,7 @@ const UNFINISHED: &str = ".new-";
 const ABANDONED: Duration = Duration::from_secs(24 * 3600);
 
 /// How many times a conflicting cache entry is moved aside before giving up.
-const MOST_TRIES: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 
 #[derive(Serialize, Deserialize)]
 struct Record {
@@ -37,21 +37,21 @@ struct Record {
 }
 
 /// Returns the cache directory of a release.
-pub(super) fn place(cache: &Path, version: &Version, platform: &Platform) -> PathBuf {
+pub(super) fn release_dir(cache: &Path, version: &Version, platform: &Platform) -> PathBuf {
     cache.join("releases").join(format!("{version}-{}-{}", platform.os, platform.arch))
 }
 
 /// Creates a temporary staging directory on the cache's file system. It is removed when dropped.
-pub(super) fn workshop(cache: &Path) -> io::Result<TempDir> {
+pub(super) fn create_staging_dir(cache: &Path) -> io::Result<TempDir> {
     let releases = cache.join("releases");
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&releases)?;
     // A release's paths must be absolute, because it may be used from another working directory.
     let releases = releases.canonicalize()?;
-    sweep(&releases);
+    remove_abandoned(&releases);
     tempfile::Builder::new().prefix(UNFINISHED).tempdir_in(releases)
 }
 
-fn sweep(releases: &Path) {
+fn remove_abandoned(releases: &Path) {
     for entry in std::fs::read_dir(releases).into_iter().flatten().flatten() {
         let old = || entry.metadata().and_then(|meta| meta.modified()).map(|made| made.elapsed());
         if entry.file_name().to_string_lossy().starts_with(UNFINISHED)
@@ -76,7 +76,7 @@ pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Opti
             return None;
         }
         binary.path = place.join(name);
-        if DIGESTS.of(&binary.path).ok()? != binary.sha256 {
+        if DIGESTS.digest(&binary.path).ok()? != binary.sha256 {
             tracing::warn!(path = %binary.path.display(), "a cached program does not match its recorded digest; fetching it again");
             return None;
         }
@@ -101,12 +101,12 @@ pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io
     let mut tries = 0;
     while let Err(error) = std::fs::rename(prepared, place) {
         // Another process installed it first.
-        if load(place, &release.version, &release.platform).is_some_and(|there| same(&there, &release)) {
+        if load(place, &release.version, &release.platform).is_some_and(|existing| same_release(&existing, &release)) {
             return Ok(release);
         }
         // The existing entry differs, so move it aside atomically. Another process may be doing the same.
         tries += 1;
-        if tries > MOST_TRIES {
+        if tries > MAX_ATTEMPTS {
             return Err(error);
         }
         let aside = tempfile::Builder::new().prefix(UNFINISHED).tempdir_in(parent(place))?;
@@ -119,7 +119,7 @@ pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io
     Ok(release)
 }
 
-fn same(one: &Release, other: &Release) -> bool {
+fn same_release(one: &Release, other: &Release) -> bool {
     one.source == other.source
         && one.checked == other.checked
         && one.archive_sha256 == other.archive_sha256

@@ -16,17 +16,17 @@ use crate::atomic_file::{self, Kind};
 use crate::units::Sha256;
 
 /// Device, inode, size, mtime and ctime. Each time is given as seconds and nanoseconds.
-type Print = (u64, u64, u64, i64, i64, i64, i64);
+type Fingerprint = (u64, u64, u64, i64, i64, i64, i64);
 
-const KEPT: &str = "digests.json";
+const DIGEST_FILE: &str = "digests.json";
 
 /// The format version of the digest file. With any other version, all files are hashed again.
-const FORM: u32 = 1;
+const FORMAT: u32 = 1;
 
 /// The maximum number of files whose digests are cached.
-const MOST_FILES: usize = 64;
+const MAX_FILES: usize = 64;
 /// The maximum size of the digest file.
-const MOST_KEPT: u64 = 256 * 1024;
+const MAX_DIGEST_FILE_BYTES: u64 = 256 * 1024;
 
 /// A file can be written twice within one tick of the file system's clock.
 const TICK: Duration = Duration::from_millis(20);
@@ -34,59 +34,65 @@ const TICK: Duration = Duration::from_millis(20);
 /// The digests known to this process. One command needs the same large files several times.
 pub(super) static DIGESTS: Digests = Digests::new();
 
-pub(super) struct Digests(Mutex<Known>);
+pub(super) struct Digests(Mutex<DigestState>);
 
-struct Known {
-    files: BTreeMap<PathBuf, (Print, Sha256)>,
+struct DigestState {
+    files: BTreeMap<PathBuf, (Fingerprint, Sha256)>,
     /// The cache directory whose digest file has been loaded.
-    read_from: Option<PathBuf>,
+    loaded_from: Option<PathBuf>,
     /// Whether there are digests that are not in that file yet.
-    grown: bool,
+    dirty: bool,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Record {
     form: u32,
-    files: Vec<(PathBuf, Print, Sha256)>,
+    files: Vec<(PathBuf, Fingerprint, Sha256)>,
 }
 
 impl Digests {
     const fn new() -> Self {
-        Self(Mutex::new(Known { files: BTreeMap::new(), read_from: None, grown: false }))
+        Self(Mutex::new(DigestState { files: BTreeMap::new(), loaded_from: None, dirty: false }))
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn state(&self) -> MutexGuard<'_, DigestState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Loads the digests that earlier commands saved in this cache. Any that cannot be read are computed again.
-    pub(super) fn recall(&self, cache: &Path) {
-        let mut known = self.known();
-        if known.read_from.as_deref() == Some(cache) {
+    pub(super) fn load(&self, cache: &Path) {
+        let mut state = self.state();
+        if state.loaded_from.as_deref() == Some(cache) {
             return;
         }
-        known.read_from = Some(cache.to_owned());
+        state.loaded_from = Some(cache.to_owned());
         let mut text = String::new();
-        let read = File::open(cache.join(KEPT)).and_then(|file| file.take(MOST_KEPT).read_to_string(&mut text));
+        let read = File::open(cache.join(DIGEST_FILE))
+            .and_then(|file| file.take(MAX_DIGEST_FILE_BYTES).read_to_string(&mut text));
         let record = read.ok().and_then(|_| serde_json::from_str::<Record>(&text).ok());
-        for (path, print, digest) in
-            record.filter(|record| record.form == FORM).map(|record| record.files).unwrap_or_default()
+        for (path, fingerprint, digest) in
+            record.filter(|record| record.form == FORMAT).map(|record| record.files).unwrap_or_default()
         {
-            known.files.entry(path).or_insert((print, digest));
+            state.files.entry(path).or_insert((fingerprint, digest));
         }
     }
 
     /// Saves the digests for later commands, if there are new ones. A failure only costs time.
-    pub(super) fn keep(&self, cache: &Path) {
-        let mut known = self.known();
-        if !known.grown {
+    pub(super) fn save(&self, cache: &Path) {
+        let mut state = self.state();
+        if !state.dirty {
             return;
         }
-        known.grown = false;
-        let files = known.files.iter().map(|(path, (print, digest))| (path.clone(), *print, *digest)).collect();
-        drop(known);
+        state.dirty = false;
+        let files =
+            state.files.iter().map(|(path, (fingerprint, digest))| (path.clone(), *fingerprint, *digest)).collect();
+        drop(state);
         let write = || -> io::Result<()> {
-            atomic_file::write(&cache.join(KEPT), &serde_json::to_vec(&Record { form: FORM, files })?, Kind::Cache)
+            atomic_file::write(
+                &cache.join(DIGEST_FILE),
+                &serde_json::to_vec(&Record { form: FORMAT, files })?,
+                Kind::Cache,
+            )
         };
         if let Err(error) = write() {
             tracing::debug!(%error, "cannot save the digest cache");
@@ -94,29 +100,29 @@ impl Digests {
     }
 
     /// Returns a file's digest, without reading the file again if it is unchanged.
-    pub(super) fn of(&self, path: &Path) -> io::Result<Sha256> {
+    pub(super) fn digest(&self, path: &Path) -> io::Result<Sha256> {
         let mut file = File::open(path)?;
-        let print = print_of(&file.metadata()?);
-        if let Some((_, digest)) = self.known().files.get(path).filter(|(before, _)| *before == print) {
+        let fingerprint = fingerprint_of(&file.metadata()?);
+        if let Some((_, digest)) = self.state().files.get(path).filter(|(before, _)| *before == fingerprint) {
             return Ok(*digest);
         }
         let digest = read_digest(&mut file)?;
         let after = file.metadata()?;
         // Cache the digest only if the file did not change while it was read, and any later write would change its
         // timestamps.
-        if print_of(&after) == print && is_older_than_a_tick(&after) {
-            let mut known = self.known();
-            if known.files.len() >= MOST_FILES {
-                known.files.clear();
+        if fingerprint_of(&after) == fingerprint && is_older_than_a_tick(&after) {
+            let mut state = self.state();
+            if state.files.len() >= MAX_FILES {
+                state.files.clear();
             }
-            known.files.insert(path.to_owned(), (print, digest));
-            known.grown = true;
+            state.files.insert(path.to_owned(), (fingerprint, digest));
+            state.dirty = true;
         }
         Ok(digest)
     }
 }
 
-fn print_of(meta: &Metadata) -> Print {
+fn fingerprint_of(meta: &Metadata) -> Fingerprint {
     (meta.dev(), meta.ino(), meta.len(), meta.mtime(), meta.mtime_nsec(), meta.ctime(), meta.ctime_nsec())
 }
 
@@ -129,11 +135,11 @@ fn is_older_than_a_tick(meta: &Metadata) -> bool {
 
 fn read_digest(file: &mut File) -> io::Result<Sha256> {
     let mut hasher = sha2::Sha256::new();
-    let mut piece = vec![0; 256 * 1024];
+    let mut buffer = vec![0; 256 * 1024];
     loop {
-        match file.read(&mut piece)? {
+        match file.read(&mut buffer)? {
             0 => return Ok(Sha256(hasher.finalize().into())),
-            length => hasher.update(&piece[..length]),
+            length => hasher.update(&buffer[..length]),
         }
     }
 }
@@ -143,41 +149,41 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_digest_is_kept_until_its_file_changes() {
+    fn a_digest_is_cached_until_its_file_changes() {
         let cache = tempfile::tempdir().unwrap();
         let path = cache.path().join("etcd");
         std::fs::write(&path, "one").unwrap();
         std::thread::sleep(TICK * 2);
         let first = Digests::new();
-        let digest = first.of(&path).unwrap();
-        first.keep(cache.path());
+        let digest = first.digest(&path).unwrap();
+        first.save(cache.path());
         // The saved digest is trusted, so a substituted one is returned.
-        let kept = std::fs::read_to_string(cache.path().join(KEPT)).unwrap();
+        let kept = std::fs::read_to_string(cache.path().join(DIGEST_FILE)).unwrap();
         assert!(kept.contains(&digest.to_string()), "{kept}");
         let other = Sha256([7; 32]);
-        std::fs::write(cache.path().join(KEPT), kept.replace(&digest.to_string(), &other.to_string())).unwrap();
+        std::fs::write(cache.path().join(DIGEST_FILE), kept.replace(&digest.to_string(), &other.to_string())).unwrap();
         let second = Digests::new();
-        second.recall(cache.path());
-        assert_eq!(second.of(&path).unwrap(), other);
+        second.load(cache.path());
+        assert_eq!(second.digest(&path).unwrap(), other);
         // The same size, but a different timestamp.
         std::fs::write(&path, "two").unwrap();
-        let changed = second.of(&path).unwrap();
+        let changed = second.digest(&path).unwrap();
         assert!(changed != other && changed != digest);
         for damaged in ["", "{}", &kept[..kept.len() / 2], &kept.replace("\"form\":1", "\"form\":2")] {
-            std::fs::write(cache.path().join(KEPT), damaged).unwrap();
+            std::fs::write(cache.path().join(DIGEST_FILE), damaged).unwrap();
             let third = Digests::new();
-            third.recall(cache.path());
-            assert_eq!(third.of(&path).unwrap(), changed);
+            third.load(cache.path());
+            assert_eq!(third.digest(&path).unwrap(), changed);
         }
     }
 
     #[test]
-    fn a_file_of_this_moment_is_read_each_time() {
+    fn a_just_written_file_is_hashed_each_time() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("etcd");
         std::fs::write(&path, "one").unwrap();
         let (digests, meta) = (Digests::new(), std::fs::metadata(&path).unwrap());
-        digests.of(&path).unwrap();
-        assert!(is_older_than_a_tick(&meta) || digests.known().files.is_empty());
+        digests.digest(&path).unwrap();
+        assert!(is_older_than_a_tick(&meta) || digests.state().files.is_empty());
     }
 }

@@ -26,7 +26,7 @@ pub enum ArtifactError {
 impl Hinted for ArtifactError {
     fn hints(&self) -> Vec<String> {
         let hint: &str = match self {
-            Self::NoSource { attempts, .. } => what_to_do(attempts),
+            Self::NoSource { attempts, .. } => hint(attempts),
             Self::Refused { fix, .. } => fix,
             _ => return Vec::new(),
         };
@@ -51,7 +51,7 @@ fn list(attempts: &[Attempt]) -> String {
     attempts.iter().map(|attempt| format!("\n  {attempt}")).collect()
 }
 
-fn what_to_do(attempts: &[Attempt]) -> &'static str {
+fn hint(attempts: &[Attempt]) -> &'static str {
     if attempts.is_empty() {
         "declare a source in a `release` block with a `url`"
     } else {

@@ -17,7 +17,7 @@ pub const FETCH_STALL: Duration = Duration::from_secs(30);
 
 /// The time and size limits of a download. Tests use smaller ones.
 #[derive(Debug, Clone)]
-pub(super) struct Bounds {
+pub(super) struct DownloadLimits {
     /// The connect timeout.
     pub connect: Duration,
     /// The longest time without receiving data.
@@ -27,12 +27,12 @@ pub(super) struct Bounds {
     /// The maximum archive size. An etcd archive is 10 to 25 MB.
     pub archive: Bytes,
     pub sums: Bytes,
-    pub tries: u32,
+    pub attempts: u32,
     /// The delay before the second attempt. It doubles before the third.
     pub pause: Duration,
 }
 
-impl Default for Bounds {
+impl Default for DownloadLimits {
     fn default() -> Self {
         Self {
             connect: Duration::from_secs(15),
@@ -40,39 +40,39 @@ impl Default for Bounds {
             total: Duration::from_secs(30 * 60),
             archive: Bytes::mebi(256),
             sums: Bytes::mebi(1),
-            tries: 3,
+            attempts: 3,
             pause: Duration::from_secs(1),
         }
     }
 }
 
 /// Release pages redirect once or twice.
-const MOST_REDIRECTS: usize = 5;
+const MAX_REDIRECTS: usize = 5;
 
 /// Why a download failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Miss {
+pub(super) enum DownloadError {
     /// The source reports that it does not have the file.
-    NotThere(String),
+    NotFound(String),
     /// The source may have the file. Holds the error of the last attempt.
     Failed(String),
 }
 
-impl Miss {
-    pub(super) fn seen(self) -> String {
+impl DownloadError {
+    pub(super) fn into_message(self) -> String {
         match self {
-            Self::NotThere(seen) | Self::Failed(seen) => seen,
+            Self::NotFound(into_message) | Self::Failed(into_message) => into_message,
         }
     }
 }
 
-pub(super) fn client(bounds: &Bounds) -> reqwest::ClientBuilder {
+pub(super) fn client(download_limits: &DownloadLimits) -> reqwest::ClientBuilder {
     crate::crypto::install();
     let redirects = reqwest::redirect::Policy::custom(|attempt| {
         let from_https = attempt.previous().last().is_some_and(|url| url.scheme() == "https");
         if from_https && attempt.url().scheme() != "https" {
             attempt.error("it redirects from https to an insecure URL")
-        } else if attempt.previous().len() > MOST_REDIRECTS {
+        } else if attempt.previous().len() > MAX_REDIRECTS {
             attempt.error("too many redirects")
         } else {
             attempt.follow()
@@ -80,71 +80,78 @@ pub(super) fn client(bounds: &Bounds) -> reqwest::ClientBuilder {
     });
     Client::builder()
         .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
-        .connect_timeout(bounds.connect)
-        .read_timeout(bounds.stall)
+        .connect_timeout(download_limits.connect)
+        .read_timeout(download_limits.stall)
         .referer(false)
         .redirect(redirects)
 }
 
 /// Explains why the HTTP client could not be built. The usual cause is a machine without CA certificates.
-pub(super) fn no_client(error: &reqwest::Error) -> Miss {
-    Miss::Failed(format!(
+pub(super) fn client_error(error: &reqwest::Error) -> DownloadError {
+    DownloadError::Failed(format!(
         "cannot make https requests from this machine: {}; if it has no CA certificates, install the ca-certificates \
          package",
-        deepest_cause(error).unwrap_or_else(|| error.to_string())
+        root_cause(error).unwrap_or_else(|| error.to_string())
     ))
 }
 
 /// Downloads `url` into `file`, replacing its contents, and returns the digest.
 pub(super) async fn download(
     client: &Client,
-    bounds: &Bounds,
+    download_limits: &DownloadLimits,
     url: &Url,
     file: &mut File,
     progress: &(dyn Fn(Fetched) + Send + Sync),
-) -> Result<Sha256, Miss> {
-    let mut tries = 0;
+) -> Result<Sha256, DownloadError> {
+    let mut attempts = 0;
     loop {
-        tries += 1;
-        let once = download_once(client, bounds, url, file, progress);
-        let failure = match tokio::time::timeout(bounds.total, once).await {
+        attempts += 1;
+        let once = download_once(client, download_limits, url, file, progress);
+        let failure = match tokio::time::timeout(download_limits.total, once).await {
             Ok(Ok(digest)) => return Ok(digest),
             Ok(Err(failure)) => failure,
-            Err(_) => Failure::Final(Miss::Failed(format!("the download did not finish within {:?}", bounds.total))),
+            Err(_) => Failure::Permanent(DownloadError::Failed(format!(
+                "the download did not finish within {:?}",
+                download_limits.total
+            ))),
         };
         match failure {
-            Failure::Final(miss) => return Err(miss),
-            Failure::Passing(seen) if tries >= bounds.tries => {
-                return Err(Miss::Failed(format!("{seen} (tried {tries} times)")));
+            Failure::Permanent(miss) => return Err(miss),
+            Failure::Transient(reason) if attempts >= download_limits.attempts => {
+                return Err(DownloadError::Failed(format!("{reason} (tried {attempts} times)")));
             }
-            Failure::Passing(_) => tokio::time::sleep(bounds.pause * tries).await,
+            Failure::Transient(_) => tokio::time::sleep(download_limits.pause * attempts).await,
         }
     }
 }
 
 /// Downloads a small text file, such as SHA256SUMS.
-pub(super) async fn download_text(client: &Client, bounds: &Bounds, url: &Url) -> Result<String, Miss> {
-    let local = |error: io::Error| Miss::Failed(format!("cannot save the download: {error}"));
-    let bounds = Bounds { archive: bounds.sums, ..bounds.clone() };
+pub(super) async fn download_text(
+    client: &Client,
+    download_limits: &DownloadLimits,
+    url: &Url,
+) -> Result<String, DownloadError> {
+    let local = |error: io::Error| DownloadError::Failed(format!("cannot save the download: {error}"));
+    let download_limits = DownloadLimits { archive: download_limits.sums, ..download_limits.clone() };
     let mut file = File::from_std(tempfile::tempfile().map_err(local)?);
-    download(client, &bounds, url, &mut file, &|_| {}).await?;
+    download(client, &download_limits, url, &mut file, &|_| {}).await?;
     let mut text = String::new();
     tokio::io::AsyncSeekExt::rewind(&mut file).await.map_err(local)?;
     tokio::io::AsyncReadExt::read_to_string(&mut file, &mut text)
         .await
-        .map_err(|_| Miss::Failed("it is not a text file".into()))?;
+        .map_err(|_| DownloadError::Failed("it is not a text file".into()))?;
     Ok(text)
 }
 
 enum Failure {
     /// Retrying will not help.
-    Final(Miss),
-    Passing(String),
+    Permanent(DownloadError),
+    Transient(String),
 }
 
 async fn download_once(
     client: &Client,
-    bounds: &Bounds,
+    download_limits: &DownloadLimits,
     url: &Url,
     file: &mut File,
     progress: &(dyn Fn(Fetched) + Send + Sync),
@@ -153,29 +160,30 @@ async fn download_once(
     check_status(&response)?;
     let total = response.content_length().map(Bytes);
     let too_big = || {
-        Failure::Final(Miss::Failed(format!(
+        Failure::Permanent(DownloadError::Failed(format!(
             "it is larger than {}, which is too large for an etcd release",
-            bounds.archive
+            download_limits.archive
         )))
     };
-    if total.is_some_and(|total| total > bounds.archive) {
+    if total.is_some_and(|total| total > download_limits.archive) {
         return Err(too_big());
     }
-    let local = |error: io::Error| Failure::Final(Miss::Failed(format!("cannot save the download: {error}")));
+    let local =
+        |error: io::Error| Failure::Permanent(DownloadError::Failed(format!("cannot save the download: {error}")));
     // Discard what an earlier attempt wrote.
     file.set_len(0).await.map_err(local)?;
     tokio::io::AsyncSeekExt::rewind(file).await.map_err(local)?;
     let mut hasher = sha2::Sha256::new();
     let mut done = 0;
     let mut body = response.bytes_stream();
-    while let Some(piece) = body.next().await {
-        let piece = piece.map_err(|error| classify(&error))?;
-        done += piece.len() as u64;
-        if Bytes(done) > bounds.archive {
+    while let Some(chunk) = body.next().await {
+        let chunk = chunk.map_err(|error| classify(&error))?;
+        done += chunk.len() as u64;
+        if Bytes(done) > download_limits.archive {
             return Err(too_big());
         }
-        hasher.update(&piece);
-        file.write_all(&piece).await.map_err(local)?;
+        hasher.update(&chunk);
+        file.write_all(&chunk).await.map_err(local)?;
         progress(Fetched { done: Bytes(done), total });
     }
     file.flush().await.map_err(local)?;
@@ -187,18 +195,18 @@ fn check_status(response: &Response) -> Result<(), Failure> {
     if status == StatusCode::OK {
         return Ok(());
     }
-    let seen = format!("the server returned {status}");
+    let reason = format!("the server returned {status}");
     Err(match status {
-        StatusCode::NOT_FOUND | StatusCode::GONE => Failure::Final(Miss::NotThere(seen)),
-        StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT => Failure::Passing(seen),
-        status if status.is_server_error() => Failure::Passing(seen),
-        _ => Failure::Final(Miss::Failed(seen)),
+        StatusCode::NOT_FOUND | StatusCode::GONE => Failure::Permanent(DownloadError::NotFound(reason)),
+        StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT => Failure::Transient(reason),
+        status if status.is_server_error() => Failure::Transient(reason),
+        _ => Failure::Permanent(DownloadError::Failed(reason)),
     })
 }
 
 /// Returns the root cause of `error`. reqwest's own message includes the URL, which may contain a secret, but its
 /// causes do not.
-fn deepest_cause(error: &reqwest::Error) -> Option<String> {
+fn root_cause(error: &reqwest::Error) -> Option<String> {
     let mut deepest = std::error::Error::source(error)?;
     while let Some(inner) = deepest.source() {
         deepest = inner;
@@ -207,10 +215,10 @@ fn deepest_cause(error: &reqwest::Error) -> Option<String> {
 }
 
 fn classify(error: &reqwest::Error) -> Failure {
-    let seen = match (error.is_timeout(), deepest_cause(error)) {
+    let reason = match (error.is_timeout(), root_cause(error)) {
         (true, _) => "the request timed out".to_owned(),
         (false, Some(deepest)) => deepest,
         (false, None) => "the request failed".to_owned(),
     };
-    if error.is_redirect() { Failure::Final(Miss::Failed(seen)) } else { Failure::Passing(seen) }
+    if error.is_redirect() { Failure::Permanent(DownloadError::Failed(reason)) } else { Failure::Transient(reason) }
 }

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use super::platform::{HEADER, check_program};
-use super::unpack::{self, Limits, Refusal};
+use super::unpack::{self, Limits, UnpackError};
 use super::wanted::find_in_sums;
 use super::{Platform, cache};
-use crate::fuzzing::{fit_to_be_shown, harmless, scratch};
+use crate::fuzzing::{assert_displayable, assert_no_control_chars, scratch};
 use crate::units::{Bytes, Version};
 use crate::view::{Style, error_text};
 
@@ -36,8 +36,8 @@ pub fn archive(packed: &[u8], into: &Path) {
                 assert_eq!(check_program(&bytes[..HEADER], &Platform::linux("amd64")), Ok(()));
             }
         }
-        Err(Refusal::Content(why)) => fit_to_be_shown(&error_text(&why, &[], Style::plain(80))),
-        Err(Refusal::Local(error)) => panic!("{error}"),
+        Err(UnpackError::Content(why)) => assert_displayable(&error_text(&why, &[], Style::plain(80))),
+        Err(UnpackError::Local(error)) => panic!("{error}"),
     }
 }
 
@@ -59,7 +59,7 @@ pub fn record(text: &[u8]) {
 /// Parses `text` both as a mirror's `SHA256SUMS` and as the header of a program.
 pub fn sums(text: &[u8]) {
     if let Err(what) = check_program(&text[..text.len().min(HEADER)], &Platform::linux("amd64")) {
-        harmless(&what);
+        assert_no_control_chars(&what);
     }
     let text = String::from_utf8_lossy(text);
     if let Some(digest) = find_in_sums(&text, "etcd-v3.5.33-linux-amd64.tar.gz") {

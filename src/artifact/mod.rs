@@ -29,7 +29,7 @@ pub use fetch::FETCH_STALL;
 pub use platform::Platform;
 
 use self::digests::DIGESTS;
-use self::fetch::Bounds;
+use self::fetch::DownloadLimits;
 use self::search::Search;
 use self::unpack::Limits;
 use crate::spec::model::ReleaseSource;
@@ -92,10 +92,10 @@ pub async fn in_cache(
     platform: &Platform,
     cache: &Path,
 ) -> Option<Release> {
-    let (bounds, client) = (Bounds::default(), OnceLock::new());
-    let search = Search { version, platform, cache, client, bounds, limits: Limits::default() };
+    let (bounds, client) = (DownloadLimits::default(), OnceLock::new());
+    let search = Search { version, platform, cache, client, download_limits: bounds, limits: Limits::default() };
     let found = search.in_cache(sources).await;
-    DIGESTS.keep(cache);
+    DIGESTS.save(cache);
     found
 }
 
@@ -109,9 +109,16 @@ pub async fn resolve(
     known: impl Fn(&str) -> Option<Sha256>,
     progress: &(dyn Fn(Fetched) + Send + Sync),
 ) -> Result<Release, ArtifactError> {
-    let bounds = Bounds::default();
-    let search = Search { version, platform, cache, client: OnceLock::new(), bounds, limits: Limits::default() };
+    let bounds = DownloadLimits::default();
+    let search = Search {
+        version,
+        platform,
+        cache,
+        client: OnceLock::new(),
+        download_limits: bounds,
+        limits: Limits::default(),
+    };
     let found = search.run(sources, &known, progress).await;
-    DIGESTS.keep(cache);
+    DIGESTS.save(cache);
     found
 }

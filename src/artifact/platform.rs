@@ -104,7 +104,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_program_for_another_machine_is_told() {
+    fn a_program_for_another_architecture_is_rejected() {
         for machine in MACHINES {
             assert_eq!(check_program(&elf(machine.arch), &Platform::linux(machine.arch)), Ok(()));
         }

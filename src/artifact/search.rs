@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use super::digests::DIGESTS;
-use super::fetch::{self, Bounds, Miss};
-use super::unpack::{self, Limits, Refusal};
-use super::wanted::{Place, Sums, Wanted, find_in_sums, shown, top_folder};
+use super::fetch::{self, DownloadError, DownloadLimits};
+use super::unpack::{self, Limits, UnpackError};
+use super::wanted::{Location, ResolvedSource, Sums, find_in_sums, redact_url, top_dir};
 use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Platform, Release, cache};
 use crate::spec::model::ReleaseSource;
 use crate::units::{Bytes, Sha256, Version};
@@ -19,13 +19,13 @@ pub(super) struct Search<'a> {
     pub cache: &'a Path,
     /// Built on first use, because building it takes longer than a cache lookup.
     pub client: OnceLock<reqwest::Client>,
-    pub bounds: Bounds,
+    pub download_limits: DownloadLimits,
     pub limits: Limits,
 }
 
 /// The result of trying one source.
 enum Outcome {
-    Here(Release),
+    Found(Release),
     Missing(String),
 }
 
@@ -40,50 +40,53 @@ impl Search<'_> {
             return Err(ArtifactError::UnknownPlatform(self.platform.clone()));
         }
         let all: Vec<_> =
-            sources.iter().map(|source| Wanted::new(source, self.version, self.platform, known)).collect();
-        if let Some(release) = self.look_in_cache(all.iter().flatten()).await? {
+            sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform, known)).collect();
+        if let Some(release) = self.find_cached(all.iter().flatten()).await? {
             return Ok(release);
         }
         let mut attempts = Vec::new();
         for wanted in all {
-            let (source, seen) = match wanted {
+            let (source, reason) = match wanted {
                 Ok(wanted) => match self.obtain(&wanted, progress).await? {
-                    Outcome::Here(release) => return Ok(release),
-                    Outcome::Missing(seen) => (wanted.name, seen),
+                    Outcome::Found(release) => return Ok(release),
+                    Outcome::Missing(reason) => (wanted.name, reason),
                 },
-                Err(wrong) => wrong,
+                Err(invalid) => invalid,
             };
-            attempts.push(Attempt { source, seen });
+            attempts.push(Attempt { source, seen: reason });
         }
         Err(ArtifactError::NoSource { version: self.version.clone(), platform: self.platform.clone(), attempts })
     }
 
     /// Returns the HTTP client. A failure is not fatal, because another source may be a local file.
-    fn client(&self) -> Result<&reqwest::Client, Miss> {
+    fn client(&self) -> Result<&reqwest::Client, DownloadError> {
         if let Some(client) = self.client.get() {
             return Ok(client);
         }
-        let client = fetch::client(&self.bounds).build().map_err(|error| fetch::no_client(&error))?;
+        let client = fetch::client(&self.download_limits).build().map_err(|error| fetch::client_error(&error))?;
         Ok(self.client.get_or_init(|| client))
     }
 
-    async fn text_of(&self, url: &reqwest::Url) -> Result<String, Miss> {
-        fetch::download_text(self.client()?, &self.bounds, url).await
+    async fn fetch_text(&self, url: &reqwest::Url) -> Result<String, DownloadError> {
+        fetch::download_text(self.client()?, &self.download_limits, url).await
     }
 
     pub(super) async fn in_cache(&self, sources: &[ReleaseSource]) -> Option<Release> {
-        let all = sources.iter().map(|source| Wanted::new(source, self.version, self.platform, &|_| None));
+        let all = sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform, &|_| None));
         let all: Vec<_> = all.flatten().collect();
-        self.look_in_cache(all.iter()).await.ok().flatten()
+        self.find_cached(all.iter()).await.ok().flatten()
     }
 
     /// Returns the cached release if it came from a source that is still declared, and has the digest that the source
     /// pins. A local source is compared with the cache every time.
-    async fn look_in_cache(&self, wanted: impl Iterator<Item = &Wanted>) -> Result<Option<Release>, ArtifactError> {
-        let place = cache::place(self.cache, self.version, self.platform);
+    async fn find_cached(
+        &self,
+        wanted: impl Iterator<Item = &ResolvedSource>,
+    ) -> Result<Option<Release>, ArtifactError> {
+        let place = cache::release_dir(self.cache, self.version, self.platform);
         let (version, platform, cache) = (self.version.clone(), self.platform.clone(), self.cache.to_owned());
         let load = move || {
-            DIGESTS.recall(&cache);
+            DIGESTS.load(&cache);
             Ok(cache::load(&place, &version, &platform))
         };
         let Some(mut release) = self.blocking(load).await? else { return Ok(None) };
@@ -91,7 +94,7 @@ impl Search<'_> {
             if wanted.pin.is_some() && wanted.pin != release.archive_sha256 {
                 continue;
             }
-            if let Place::File(path) = &wanted.place {
+            if let Location::File(path) = &wanted.place {
                 let (path, known) = (path.clone(), release.clone());
                 if !self.blocking(move || Ok(source_is_unchanged(&path, &known))).await? {
                     continue;
@@ -107,33 +110,33 @@ impl Search<'_> {
 
     async fn obtain(
         &self,
-        wanted: &Wanted,
+        wanted: &ResolvedSource,
         progress: &(dyn Fn(Fetched) + Send + Sync),
     ) -> Result<Outcome, ArtifactError> {
         let cache = self.cache.to_owned();
-        let workshop = self.blocking(move || cache::workshop(&cache)).await?;
-        let archive = workshop.path().join("archive.part");
+        let staging_dir = self.blocking(move || cache::create_staging_dir(&cache)).await?;
+        let archive = staging_dir.path().join("archive.part");
         let fetched = match &wanted.place {
-            Place::File(path) if path.is_dir() => return self.take_folder(wanted, path, workshop).await,
-            Place::File(path) => {
-                let (from, to, most) = (path.clone(), archive.clone(), self.bounds.archive);
-                self.blocking(move || Ok(copy_in(&from, &to, most))).await?
+            Location::File(path) if path.is_dir() => return self.import_directory(wanted, path, staging_dir).await,
+            Location::File(path) => {
+                let (from, to, max_size) = (path.clone(), archive.clone(), self.download_limits.archive);
+                self.blocking(move || Ok(copy_in(&from, &to, max_size))).await?
             }
-            Place::Web(url) => {
+            Location::Web(url) => {
                 let mut file = tokio::fs::File::create(&archive).await.map_err(|error| self.cache_error(&error))?;
                 match self.client() {
-                    Ok(client) => fetch::download(client, &self.bounds, url, &mut file, progress).await,
+                    Ok(client) => fetch::download(client, &self.download_limits, url, &mut file, progress).await,
                     Err(miss) => Err(miss),
                 }
-                .map_err(Miss::seen)
+                .map_err(DownloadError::into_message)
             }
         };
         let digest = match fetched {
             Ok(digest) => digest,
-            Err(seen) => return Ok(Outcome::Missing(seen)),
+            Err(reason) => return Ok(Outcome::Missing(reason)),
         };
         let checked = match self.expected(wanted).await? {
-            Err(seen) => return Ok(Outcome::Missing(seen)),
+            Err(reason) => return Ok(Outcome::Missing(reason)),
             Ok(None) => Checked::FirstUse,
             Ok(Some((expected, checked))) if expected == digest => {
                 tracing::debug!(source = wanted.name, %digest, "the digest matches");
@@ -141,22 +144,22 @@ impl Search<'_> {
             }
             Ok(Some((expected, checked))) => return Err(wrong_digest(wanted, digest, expected, checked)),
         };
-        let (top, platform, limits) = (top_folder(self.version, self.platform), self.platform.clone(), self.limits);
-        let folder = workshop.path().join("release");
+        let (top, platform, limits) = (top_dir(self.version, self.platform), self.platform.clone(), self.limits);
+        let dir = staging_dir.path().join("release");
         let unpacking = tokio::task::spawn_blocking(move || {
-            std::fs::DirBuilder::new().mode(0o700).create(&folder).map_err(Refusal::Local)?;
-            let archive = std::fs::File::open(&archive).map_err(Refusal::Local)?;
-            unpack::unpack(archive, &top, &platform, &folder, limits)
+            std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
+            let archive = std::fs::File::open(&archive).map_err(UnpackError::Local)?;
+            unpack::unpack(archive, &top, &platform, &dir, limits)
         });
-        let binaries = self.unrefused(wanted, unpacking.await)?;
-        self.install(wanted, workshop, binaries, Some(digest), checked).await.map(Outcome::Here)
+        let binaries = self.check_unpacked(wanted, unpacking.await)?;
+        self.install(wanted, staging_dir, binaries, Some(digest), checked).await.map(Outcome::Found)
     }
 
-    async fn take_folder(
+    async fn import_directory(
         &self,
-        wanted: &Wanted,
+        wanted: &ResolvedSource,
         path: &Path,
-        workshop: tempfile::TempDir,
+        staging_dir: tempfile::TempDir,
     ) -> Result<Outcome, ArtifactError> {
         if wanted.pin.is_some() || wanted.sums != Sums::None {
             return Err(ArtifactError::Refused {
@@ -166,19 +169,19 @@ impl Search<'_> {
             });
         }
         let (path, platform, limits) = (path.to_owned(), self.platform.clone(), self.limits);
-        let folder = workshop.path().join("release");
-        let taking = tokio::task::spawn_blocking(move || {
-            std::fs::DirBuilder::new().mode(0o700).create(&folder).map_err(Refusal::Local)?;
-            unpack::take_folder(&path, &platform, &folder, limits)
+        let dir = staging_dir.path().join("release");
+        let copying = tokio::task::spawn_blocking(move || {
+            std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
+            unpack::copy_from_dir(&path, &platform, &dir, limits)
         });
-        let binaries = self.unrefused(wanted, taking.await)?;
-        self.install(wanted, workshop, binaries, None, Checked::FirstUse).await.map(Outcome::Here)
+        let binaries = self.check_unpacked(wanted, copying.await)?;
+        self.install(wanted, staging_dir, binaries, None, Checked::FirstUse).await.map(Outcome::Found)
     }
 
     async fn install(
         &self,
-        wanted: &Wanted,
-        workshop: tempfile::TempDir,
+        wanted: &ResolvedSource,
+        staging_dir: tempfile::TempDir,
         binaries: BTreeMap<String, Binary>,
         archive_sha256: Option<Sha256>,
         checked: Checked,
@@ -192,41 +195,44 @@ impl Search<'_> {
             archive_sha256,
             checked,
         };
-        let place = cache::place(self.cache, self.version, self.platform);
+        let place = cache::release_dir(self.cache, self.version, self.platform);
         self.blocking(move || {
             let place = match place.parent().map(Path::canonicalize) {
                 Some(Ok(parent)) => parent.join(place.file_name().unwrap_or_default()),
                 _ => place,
             };
-            cache::install(&workshop.path().join("release"), &place, release)
+            cache::install(&staging_dir.path().join("release"), &place, release)
         })
         .await
     }
 
     /// Returns the digest that the archive must have and where it comes from, or `None` if no digest is available. The
     /// inner error says why the checksum file could not be read.
-    async fn expected(&self, wanted: &Wanted) -> Result<Result<Option<(Sha256, Checked)>, String>, ArtifactError> {
+    async fn expected(
+        &self,
+        wanted: &ResolvedSource,
+    ) -> Result<Result<Option<(Sha256, Checked)>, String>, ArtifactError> {
         if let Some(pin) = wanted.pin {
             return Ok(Ok(Some((pin, Checked::Pinned))));
         }
         let (text, sums_name) = match &wanted.sums {
             Sums::None => return Ok(Ok(None)),
-            Sums::Perhaps(url) => match self.text_of(url).await {
-                Ok(text) => (text, shown(url)),
-                Err(Miss::NotThere(_)) => return Ok(Ok(None)),
-                Err(miss) => return Ok(Err(format!("{}: {}", shown(url), miss.seen()))),
+            Sums::Optional(url) => match self.fetch_text(url).await {
+                Ok(text) => (text, redact_url(url)),
+                Err(DownloadError::NotFound(_)) => return Ok(Ok(None)),
+                Err(miss) => return Ok(Err(format!("{}: {}", redact_url(url), miss.into_message()))),
             },
-            Sums::Declared(Place::Web(url)) => match self.text_of(url).await {
-                Ok(text) => (text, shown(url)),
-                Err(miss) => return Ok(Err(format!("{}: {}", shown(url), miss.seen()))),
+            Sums::Declared(Location::Web(url)) => match self.fetch_text(url).await {
+                Ok(text) => (text, redact_url(url)),
+                Err(miss) => return Ok(Err(format!("{}: {}", redact_url(url), miss.into_message()))),
             },
-            Sums::Declared(Place::File(path)) => match read_sums(path, self.bounds.sums).await {
+            Sums::Declared(Location::File(path)) => match read_sums(path, self.download_limits.sums).await {
                 Ok(text) => (text, path.display().to_string()),
                 Err(error) => return Ok(Err(format!("{}: {error}", path.display()))),
             },
         };
         // A mirror may have renamed the archive, so its checksum file may list either name.
-        let upstream = format!("{}.tar.gz", top_folder(self.version, self.platform));
+        let upstream = format!("{}.tar.gz", top_dir(self.version, self.platform));
         let own = wanted.name.rsplit('/').next().unwrap_or_default();
         match find_in_sums(&text, own).or_else(|| find_in_sums(&text, &upstream)) {
             Some(digest) => Ok(Ok(Some((digest, Checked::Sums)))),
@@ -240,19 +246,19 @@ impl Search<'_> {
         }
     }
 
-    fn unrefused(
+    fn check_unpacked(
         &self,
-        wanted: &Wanted,
-        result: Result<Result<BTreeMap<String, Binary>, Refusal>, tokio::task::JoinError>,
+        wanted: &ResolvedSource,
+        result: Result<Result<BTreeMap<String, Binary>, UnpackError>, tokio::task::JoinError>,
     ) -> Result<BTreeMap<String, Binary>, ArtifactError> {
         match result {
             Ok(Ok(binaries)) => Ok(binaries),
-            Ok(Err(Refusal::Content(reason))) => Err(ArtifactError::Refused {
+            Ok(Err(UnpackError::Content(reason))) => Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
                 reason,
                 fix: format!("check the file at that source: it must be etcd {} for {}", self.version, self.platform),
             }),
-            Ok(Err(Refusal::Local(error))) => Err(self.cache_error(&error)),
+            Ok(Err(UnpackError::Local(error))) => Err(self.cache_error(&error)),
             Err(error) => Err(self.cache_error(&std::io::Error::other(error))),
         }
     }
@@ -273,21 +279,21 @@ impl Search<'_> {
 }
 
 /// Copies a local archive, so that the verified bytes are the ones that get unpacked. Returns its digest.
-fn copy_in(from: &Path, to: &Path, most: Bytes) -> Result<Sha256, String> {
+fn copy_in(from: &Path, to: &Path, max_size: Bytes) -> Result<Sha256, String> {
     let meta = std::fs::metadata(from).map_err(|error| error.to_string())?;
     if !meta.is_file() {
         return Err("it is neither a file nor a directory".into());
     }
-    if meta.len() > most.0 {
-        return Err(format!("it is larger than {most}, which is too large for an etcd release"));
+    if meta.len() > max_size.0 {
+        return Err(format!("it is larger than {max_size}, which is too large for an etcd release"));
     }
-    std::fs::copy(from, to).and_then(|_| DIGESTS.of(to)).map_err(|error| error.to_string())
+    std::fs::copy(from, to).and_then(|_| DIGESTS.digest(to)).map_err(|error| error.to_string())
 }
 
-async fn read_sums(path: &Path, most: Bytes) -> std::io::Result<String> {
+async fn read_sums(path: &Path, max_size: Bytes) -> std::io::Result<String> {
     use tokio::io::AsyncReadExt;
     let mut text = String::new();
-    tokio::fs::File::open(path).await?.take(most.0).read_to_string(&mut text).await?;
+    tokio::fs::File::open(path).await?.take(max_size.0).read_to_string(&mut text).await?;
     Ok(text)
 }
 
@@ -295,24 +301,24 @@ async fn read_sums(path: &Path, most: Bytes) -> std::io::Result<String> {
 /// cache.
 fn source_is_unchanged(path: &Path, release: &Release) -> bool {
     match release.archive_sha256 {
-        Some(digest) => DIGESTS.of(path).map_or(!path.exists(), |now| now == digest),
+        Some(digest) => DIGESTS.digest(path).map_or(!path.exists(), |now| now == digest),
         None if !path.exists() => true,
         None => unpack::PROGRAMS.iter().all(|(program, _)| match release.binaries.get(*program) {
-            Some(binary) => DIGESTS.of(&path.join(program)).is_ok_and(|now| now == binary.sha256),
+            Some(binary) => DIGESTS.digest(&path.join(program)).is_ok_and(|now| now == binary.sha256),
             None => !path.join(program).exists(),
         }),
     }
 }
 
-fn wrong_digest(wanted: &Wanted, seen: Sha256, expected: Sha256, checked: Checked) -> ArtifactError {
-    let who = match checked {
+fn wrong_digest(wanted: &ResolvedSource, actual: Sha256, expected: Sha256, checked: Checked) -> ArtifactError {
+    let origin = match checked {
         Checked::Pinned => "the pinned digest",
         Checked::Sums | Checked::FirstUse => "the digest in its SHA256SUMS",
     };
     ArtifactError::Refused {
         source_name: wanted.name.clone(),
         reason: format!(
-            "its sha256 is {seen}, but {who} is {expected}: the archive is corrupt, truncated or has been replaced"
+            "its sha256 is {actual}, but {origin} is {expected}: the archive is corrupt, truncated or has been replaced"
         ),
         fix: "compare it with the digest on etcd's release page, then fetch it again or use another source".into(),
     }

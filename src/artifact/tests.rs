@@ -15,14 +15,14 @@ use crate::spec::model::UrlSource;
 
 const VERSION: Version = Version::new(3, 5, 33);
 
-fn bounds() -> Bounds {
-    Bounds {
+fn download_limits() -> DownloadLimits {
+    DownloadLimits {
         connect: Duration::from_secs(5),
         stall: Duration::from_millis(300),
         total: Duration::from_secs(10),
         archive: Bytes::mebi(1),
         sums: Bytes(10_000),
-        tries: 3,
+        attempts: 3,
         pause: Duration::from_millis(1),
     }
 }
@@ -32,10 +32,16 @@ async fn get(cache: &Path, sources: &[ReleaseSource]) -> Result<Release, Artifac
 }
 
 async fn get_for(cache: &Path, sources: &[ReleaseSource], platform: &Platform) -> Result<Release, ArtifactError> {
-    let bounds = bounds();
+    let bounds = download_limits();
     let client = fetch::client(&bounds).no_proxy().build().unwrap();
-    let search =
-        Search { version: &VERSION, platform, cache, client: client.into(), bounds, limits: Limits::default() };
+    let search = Search {
+        version: &VERSION,
+        platform,
+        cache,
+        client: client.into(),
+        download_limits: bounds,
+        limits: Limits::default(),
+    };
     search.run(sources, &|_| None, &|_| {}).await
 }
 
@@ -54,12 +60,12 @@ struct Server {
 }
 
 #[derive(Clone)]
-enum Answer {
+enum Reply {
     Whole(Vec<u8>),
     /// Sends these bytes, then keeps the connection open without sending more.
-    Silent(Vec<u8>),
+    Stall(Vec<u8>),
     /// Closes the connection halfway for the first N requests, then sends the whole response.
-    CutFirst(usize, Vec<u8>),
+    TruncateFirst(usize, Vec<u8>),
 }
 
 fn ok(body: &[u8]) -> Vec<u8> {
@@ -67,25 +73,25 @@ fn ok(body: &[u8]) -> Vec<u8> {
         .concat()
 }
 
-fn status(line: &str) -> Answer {
-    Answer::Whole(format!("HTTP/1.1 {line}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").into_bytes())
+fn status(line: &str) -> Reply {
+    Reply::Whole(format!("HTTP/1.1 {line}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").into_bytes())
 }
 
-fn redirect(to: &str) -> Answer {
+fn redirect(to: &str) -> Reply {
     status(&format!("302 Found\r\nLocation: {to}"))
 }
 
 impl Server {
-    async fn start(answers: impl IntoIterator<Item = (&'static str, Answer)>) -> Self {
+    async fn start(replies: impl IntoIterator<Item = (&'static str, Reply)>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let base = format!("http://{}", listener.local_addr().unwrap());
         let requests = Arc::new(AtomicUsize::new(0));
-        let answers: Arc<BTreeMap<&str, Answer>> = Arc::new(answers.into_iter().collect());
+        let replies: Arc<BTreeMap<&str, Reply>> = Arc::new(replies.into_iter().collect());
         let counter = Arc::clone(&requests);
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let number = counter.fetch_add(1, Ordering::SeqCst);
-                tokio::spawn(serve(stream, Arc::clone(&answers), number));
+                tokio::spawn(serve(stream, Arc::clone(&replies), number));
             }
         });
         Self { base, requests }
@@ -100,26 +106,28 @@ impl Server {
     }
 }
 
-async fn serve(mut stream: TcpStream, answers: Arc<BTreeMap<&str, Answer>>, number: usize) -> std::io::Result<()> {
+async fn serve(mut stream: TcpStream, replies: Arc<BTreeMap<&str, Reply>>, number: usize) -> std::io::Result<()> {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") {
         request.push(stream.read_u8().await?);
     }
     let request = String::from_utf8_lossy(&request).into_owned();
     let path = request.split(' ').nth(1).unwrap_or_default();
-    match answers.get(path) {
+    match replies.get(path) {
         None => stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").await,
-        Some(Answer::Whole(bytes)) => stream.write_all(bytes).await,
-        Some(Answer::CutFirst(times, bytes)) if number < *times => stream.write_all(&bytes[..bytes.len() / 2]).await,
-        Some(Answer::CutFirst(_, bytes)) => stream.write_all(bytes).await,
-        Some(Answer::Silent(bytes)) => {
+        Some(Reply::Whole(bytes)) => stream.write_all(bytes).await,
+        Some(Reply::TruncateFirst(times, bytes)) if number < *times => {
+            stream.write_all(&bytes[..bytes.len() / 2]).await
+        }
+        Some(Reply::TruncateFirst(_, bytes)) => stream.write_all(bytes).await,
+        Some(Reply::Stall(bytes)) => {
             stream.write_all(bytes).await?;
             std::future::pending().await
         }
     }
 }
 
-fn seen(error: ArtifactError) -> String {
+fn failure_reason(error: ArtifactError) -> String {
     match error {
         ArtifactError::NoSource { mut attempts, .. } if attempts.len() == 1 => attempts.remove(0).seen,
         other => panic!("{other}"),
@@ -129,7 +137,7 @@ fn seen(error: ArtifactError) -> String {
 #[tokio::test]
 async fn a_pinned_release_is_fetched_once_and_verified_each_time() {
     let archive = good_archive();
-    let server = Server::start([("/etcd.tar.gz", Answer::Whole(ok(&archive)))]).await;
+    let server = Server::start([("/etcd.tar.gz", Reply::Whole(ok(&archive)))]).await;
     let cache = tempfile::tempdir().unwrap();
     let sources = [pinned(&server.url("/etcd.tar.gz"), Sha256::of(&archive))];
     let release = get(cache.path(), &sources).await.unwrap();
@@ -156,12 +164,12 @@ async fn a_pinned_release_is_fetched_once_and_verified_each_time() {
 }
 
 #[tokio::test]
-async fn a_flipped_bit_or_a_cut_is_refused_before_anything_is_unpacked() {
+async fn a_corrupt_or_truncated_archive_is_refused_before_unpacking() {
     let archive = good_archive();
     let mut flipped = archive.clone();
     flipped[archive.len() / 2] ^= 1;
     let cut = archive[..archive.len() / 2].to_vec();
-    let server = Server::start([("/flipped", Answer::Whole(ok(&flipped))), ("/cut", Answer::Whole(ok(&cut)))]).await;
+    let server = Server::start([("/flipped", Reply::Whole(ok(&flipped))), ("/cut", Reply::Whole(ok(&cut)))]).await;
     let cache = tempfile::tempdir().unwrap();
     for path in ["/flipped", "/cut"] {
         let sources = [pinned(&server.url(path), Sha256::of(&archive)), pinned("http://127.0.0.1:1/", Sha256::of(b""))];
@@ -174,13 +182,13 @@ async fn a_flipped_bit_or_a_cut_is_refused_before_anything_is_unpacked() {
 }
 
 #[tokio::test]
-async fn the_first_source_that_has_it_serves_and_each_failure_is_listed() {
+async fn the_first_working_source_is_used_and_each_failure_is_listed() {
     let archive = good_archive();
     let digest = Sha256::of(&archive);
     let server = Server::start([
         ("/forbidden", status("403 Forbidden")),
         ("/broken", status("503 Service Unavailable")),
-        ("/good", Answer::Whole(ok(&archive))),
+        ("/good", Reply::Whole(ok(&archive))),
     ])
     .await;
     let cache = tempfile::tempdir().unwrap();
@@ -194,7 +202,7 @@ async fn the_first_source_that_has_it_serves_and_each_failure_is_listed() {
         ])
         .collect();
     let text = get(cache.path(), &bad).await.unwrap_err().to_string();
-    for (at, said) in [
+    for (at, message) in [
         ("/missing", "404 Not Found"),
         ("/forbidden", "403 Forbidden"),
         ("/broken", "503 Service Unavailable (tried 3 times)"),
@@ -202,7 +210,7 @@ async fn the_first_source_that_has_it_serves_and_each_failure_is_listed() {
         ("file:///no/such/etcd.tar.gz", "No such file"),
         ("ftp://mirror.example/etcd.tar.gz", "not supported"),
     ] {
-        assert!(text.lines().any(|line| line.contains(at) && line.contains(said)), "{at} {said}: {text}");
+        assert!(text.lines().any(|line| line.contains(at) && line.contains(message)), "{at} {message}: {text}");
     }
     // 404 and 403 are requested once each, and 503 three times.
     assert_eq!(server.requests(), 5);
@@ -213,21 +221,21 @@ async fn the_first_source_that_has_it_serves_and_each_failure_is_listed() {
 }
 
 #[tokio::test]
-async fn silence_size_and_redirects_are_bounded() {
+async fn stalls_size_and_redirects_are_limited() {
     let archive = good_archive();
     let digest = Sha256::of(&archive);
     let headers = b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\nabc".to_vec();
     let huge = b"HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n".to_vec();
     let endless = [b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n".to_vec(), vec![7; 2_000_000]].concat();
     let server = Server::start([
-        ("/silent", Answer::Silent(Vec::new())),
-        ("/stalls", Answer::Silent(headers)),
-        ("/huge", Answer::Whole(huge)),
-        ("/endless", Answer::Whole(endless)),
+        ("/silent", Reply::Stall(Vec::new())),
+        ("/stalls", Reply::Stall(headers)),
+        ("/huge", Reply::Whole(huge)),
+        ("/endless", Reply::Whole(endless)),
         ("/loop", redirect("/loop")),
         ("/moved", redirect("/moved2")),
         ("/moved2", redirect("/good")),
-        ("/good", Answer::Whole(ok(&archive))),
+        ("/good", Reply::Whole(ok(&archive))),
     ])
     .await;
     let cache = tempfile::tempdir().unwrap();
@@ -239,17 +247,17 @@ async fn silence_size_and_redirects_are_bounded() {
         ("/loop", "too many redirects"),
     ] {
         let started = Instant::now();
-        let said = seen(get(cache.path(), &[pinned(&server.url(path), digest)]).await.unwrap_err());
-        assert!(said.contains(expected), "{path}: {said}");
+        let message = failure_reason(get(cache.path(), &[pinned(&server.url(path), digest)]).await.unwrap_err());
+        assert!(message.contains(expected), "{path}: {message}");
         assert!(started.elapsed() < Duration::from_secs(5));
     }
     assert!(get(cache.path(), &[pinned(&server.url("/moved"), digest)]).await.is_ok());
 }
 
 #[tokio::test]
-async fn a_cut_download_is_tried_again_from_its_start() {
+async fn a_truncated_download_is_retried_from_the_start() {
     let archive = good_archive();
-    let server = Server::start([("/etcd.tar.gz", Answer::CutFirst(2, ok(&archive)))]).await;
+    let server = Server::start([("/etcd.tar.gz", Reply::TruncateFirst(2, ok(&archive)))]).await;
     let cache = tempfile::tempdir().unwrap();
     let release = get(cache.path(), &[pinned(&server.url("/etcd.tar.gz"), Sha256::of(&archive))]).await.unwrap();
     assert_eq!(release.archive_sha256, Some(Sha256::of(&archive)));
@@ -276,8 +284,8 @@ async fn a_file_is_checked_by_sums_or_by_a_pin_or_marked_as_first_use() {
     });
     let fresh = || tempfile::tempdir_in(dir.path()).unwrap();
 
-    let said = seen(get(fresh().path(), std::slice::from_ref(&with_sums)).await.unwrap_err());
-    assert!(said.contains("SHA256SUMS") && said.contains("No such file"), "{said}");
+    let message = failure_reason(get(fresh().path(), std::slice::from_ref(&with_sums)).await.unwrap_err());
+    assert!(message.contains("SHA256SUMS") && message.contains("No such file"), "{message}");
     std::fs::write(&sums, format!("{digest}  another.tar.gz\n")).unwrap();
     let error = get(fresh().path(), std::slice::from_ref(&with_sums)).await.unwrap_err().to_string();
     assert!(error.contains("does not list"), "{error}");
@@ -303,24 +311,24 @@ async fn a_file_is_checked_by_sums_or_by_a_pin_or_marked_as_first_use() {
 }
 
 #[tokio::test]
-async fn a_folder_serves_and_a_change_in_it_is_seen() {
+async fn a_directory_is_a_source_and_changes_in_it_are_detected() {
     let dir = tempfile::tempdir().unwrap();
     let cache = dir.path().join("cache");
-    let folder = dir.path().join("my build");
-    std::fs::create_dir(&folder).unwrap();
+    let build_dir = dir.path().join("my build");
+    std::fs::create_dir(&build_dir).unwrap();
     let program = |fill: u8| [platform::tests::elf("amd64"), vec![fill; 1000]].concat();
     for name in ["etcd", "etcdctl"] {
-        std::fs::write(folder.join(name), program(1)).unwrap();
+        std::fs::write(build_dir.join(name), program(1)).unwrap();
     }
     let url = format!("file://{}/my%20build", dir.path().display());
     let sources = [ReleaseSource::Url(source(&url))];
     let release = get(&cache, &sources).await.unwrap();
     assert_eq!((release.binaries.len(), release.archive_sha256, release.checked), (2, None, Checked::FirstUse));
     assert_eq!(get(&cache, &sources).await.unwrap(), release);
-    std::fs::write(folder.join("etcd"), program(2)).unwrap();
+    std::fs::write(build_dir.join("etcd"), program(2)).unwrap();
     let changed = get(&cache, &sources).await.unwrap();
     assert_eq!(changed.binaries["etcd"].sha256, Sha256::of(&program(2)));
-    std::fs::write(folder.join("etcdutl"), program(3)).unwrap();
+    std::fs::write(build_dir.join("etcdutl"), program(3)).unwrap();
     assert_eq!(get(&cache, &sources).await.unwrap().binaries.len(), 3);
 
     let error = get(&dir.path().join("other"), &[pinned(&url, Sha256::of(b""))]).await.unwrap_err();
@@ -333,9 +341,9 @@ async fn a_folder_serves_and_a_change_in_it_is_seen() {
 }
 
 #[tokio::test]
-async fn many_at_once_end_with_one_good_release() {
+async fn concurrent_fetches_produce_one_valid_release() {
     let archive = good_archive();
-    let server = Server::start([("/etcd.tar.gz", Answer::Whole(ok(&archive)))]).await;
+    let server = Server::start([("/etcd.tar.gz", Reply::Whole(ok(&archive)))]).await;
     let cache = tempfile::tempdir().unwrap();
     let sources = [pinned(&server.url("/etcd.tar.gz"), Sha256::of(&archive))];
     let all = futures_util::future::join_all((0..8).map(|_| get(cache.path(), &sources))).await;
@@ -346,9 +354,9 @@ async fn many_at_once_end_with_one_good_release() {
 }
 
 #[tokio::test]
-async fn a_record_that_is_not_ours_is_not_believed() {
+async fn an_invalid_cache_record_is_ignored() {
     let archive = good_archive();
-    let server = Server::start([("/etcd.tar.gz", Answer::Whole(ok(&archive)))]).await;
+    let server = Server::start([("/etcd.tar.gz", Reply::Whole(ok(&archive)))]).await;
     let cache = tempfile::tempdir().unwrap();
     let sources = [pinned(&server.url("/etcd.tar.gz"), Sha256::of(&archive))];
     let release = get(cache.path(), &sources).await.unwrap();
@@ -374,14 +382,14 @@ async fn a_record_that_is_not_ours_is_not_believed() {
 #[tokio::test]
 async fn no_secret_of_a_url_is_shown_or_stored() {
     let archive = good_archive();
-    let server = Server::start([("/etcd.tar.gz?token=hush", Answer::Whole(ok(&archive)))]).await;
+    let server = Server::start([("/etcd.tar.gz?token=hush", Reply::Whole(ok(&archive)))]).await;
     let cache = tempfile::tempdir().unwrap();
     let url = server.url("/etcd.tar.gz?token=hush").replace("http://", "http://user:hush@");
     let release = get(cache.path(), &[pinned(&url, Sha256::of(&archive))]).await.unwrap();
     assert_eq!(release.source, server.url("/etcd.tar.gz"));
     assert!(!std::fs::read_to_string(release.dir.join("release.json")).unwrap().contains("hush"));
-    let nowhere = "http://user:hush@127.0.0.1:1/etcd.tar.gz?token=hush";
-    let error = get(cache.path(), &[pinned(nowhere, Sha256::of(&archive))]).await.unwrap_err().to_string();
+    let unreachable = "http://user:hush@127.0.0.1:1/etcd.tar.gz?token=hush";
+    let error = get(cache.path(), &[pinned(unreachable, Sha256::of(&archive))]).await.unwrap_err().to_string();
     assert!(!error.contains("hush") && error.contains("refused"), "{error}");
     let wrong = get(&cache.path().join("new"), &[pinned(&url, Sha256::of(b""))]).await.unwrap_err().to_string();
     assert!(!wrong.contains("hush"), "{wrong}");

@@ -16,12 +16,12 @@ use crate::units::{Bytes, Sha256};
 
 /// The programs of a release, and whether every release has them (`etcdutl` was added in 3.5).
 pub(super) const PROGRAMS: [(&str, Presence); 3] =
-    [("etcd", Presence::Always), ("etcdctl", Presence::Always), ("etcdutl", Presence::Perhaps)];
+    [("etcd", Presence::Always), ("etcdctl", Presence::Always), ("etcdutl", Presence::Optional)];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presence {
     Always,
-    Perhaps,
+    Optional,
 }
 
 /// The size limits for unpacking. Tests use smaller ones.
@@ -42,7 +42,7 @@ impl Default for Limits {
 
 /// Why extraction failed.
 #[derive(Debug)]
-pub(super) enum Refusal {
+pub(super) enum UnpackError {
     /// The source's content is invalid.
     Content(String),
     /// A local I/O error.
@@ -56,52 +56,52 @@ pub(super) fn unpack(
     platform: &Platform,
     into: &Path,
     limits: Limits,
-) -> Result<BTreeMap<String, Binary>, Refusal> {
-    let broken = |error: io::Error| Refusal::Content(format!("the archive is corrupt: {error}"));
-    let stream = Bounded { inner: GzDecoder::new(io::BufReader::new(archive)), left: limits.unpacked.0 };
+) -> Result<BTreeMap<String, Binary>, UnpackError> {
+    let broken = |error: io::Error| UnpackError::Content(format!("the archive is corrupt: {error}"));
+    let stream = LimitedReader { inner: GzDecoder::new(io::BufReader::new(archive)), remaining: limits.unpacked.0 };
     let mut archive = Archive::new(stream);
     let mut found = BTreeMap::new();
     for (count, entry) in archive.entries().map_err(broken)?.enumerate() {
         if count >= limits.entries {
-            return Err(Refusal::Content(format!("it has more than {} entries", limits.entries)));
+            return Err(UnpackError::Content(format!("it has more than {} entries", limits.entries)));
         }
         let mut entry = entry.map_err(broken)?;
         let path = entry.path().map_err(broken)?.into_owned();
         let kind = entry.header().entry_type();
-        let Some(program) = program_at(&path, kind, top).map_err(Refusal::Content)? else { continue };
+        let Some(program) = program_at(&path, kind, top).map_err(UnpackError::Content)? else { continue };
         if found.contains_key(program) {
-            return Err(Refusal::Content(format!("it contains {program} twice")));
+            return Err(UnpackError::Content(format!("it contains {program} twice")));
         }
         let binary = store(&mut entry, program, platform, into, limits.program)?;
         found.insert(program.to_owned(), binary);
     }
     // Read to the end, so that gzip verifies its checksum.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(broken)?;
-    check_complete(&found).map_err(Refusal::Content)?;
+    check_complete(&found).map_err(UnpackError::Content)?;
     Ok(found)
 }
 
 /// Copies the programs from a local directory.
-pub(super) fn take_folder(
-    folder: &Path,
+pub(super) fn copy_from_dir(
+    dir: &Path,
     platform: &Platform,
     into: &Path,
     limits: Limits,
-) -> Result<BTreeMap<String, Binary>, Refusal> {
+) -> Result<BTreeMap<String, Binary>, UnpackError> {
     let mut found = BTreeMap::new();
     for (program, _) in PROGRAMS {
-        let unreadable = |error: io::Error| Refusal::Content(format!("cannot read {program}: {error}"));
-        let mut file = match File::open(folder.join(program)) {
+        let unreadable = |error: io::Error| UnpackError::Content(format!("cannot read {program}: {error}"));
+        let mut file = match File::open(dir.join(program)) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             Err(error) => return Err(unreadable(error)),
         };
         if !file.metadata().map_err(unreadable)?.is_file() {
-            return Err(Refusal::Content(format!("{program} is not a file")));
+            return Err(UnpackError::Content(format!("{program} is not a file")));
         }
         found.insert(program.to_owned(), store(&mut file, program, platform, into, limits.program)?);
     }
-    check_complete(&found).map_err(Refusal::Content)?;
+    check_complete(&found).map_err(UnpackError::Content)?;
     Ok(found)
 }
 
@@ -115,19 +115,21 @@ fn check_complete(found: &BTreeMap<String, Binary>) -> Result<(), String> {
 /// Returns the program that an entry holds, or `None` for documents and directories. Fails for an entry that no etcd
 /// release contains.
 fn program_at(path: &Path, kind: EntryType, top: &str) -> Result<Option<&'static str>, String> {
-    let shown = || path.display().to_string().chars().flat_map(char::escape_debug).take(200).collect::<String>();
+    let display_path = || path.display().to_string().chars().flat_map(char::escape_debug).take(200).collect::<String>();
     let mut names = Vec::new();
     for component in path.components() {
         match component {
-            Component::Normal(name) => names.push(name.to_str().ok_or_else(|| format!("{}: not UTF-8", shown()))?),
+            Component::Normal(name) => {
+                names.push(name.to_str().ok_or_else(|| format!("{}: not UTF-8", display_path()))?)
+            }
             Component::CurDir => {}
             Component::RootDir | Component::Prefix(_) | Component::ParentDir => {
-                return Err(format!("it contains \"{}\", a path outside its directory", shown()));
+                return Err(format!("it contains \"{}\", a path outside its directory", display_path()));
             }
         }
     }
     if matches!(kind, EntryType::Char | EntryType::Block | EntryType::Fifo) {
-        return Err(format!("it contains \"{}\", which is a device or a pipe", shown()));
+        return Err(format!("it contains \"{}\", which is a device or a pipe", display_path()));
     }
     // Global headers do not belong to any path in the archive.
     if kind == EntryType::XGlobalHeader || names.is_empty() {
@@ -136,7 +138,7 @@ fn program_at(path: &Path, kind: EntryType, top: &str) -> Result<Option<&'static
     if names[0] != top {
         return Err(format!(
             "it contains \"{}\", but everything should be under \"{top}\"; it may be for another version or platform",
-            shown()
+            display_path()
         ));
     }
     let program = match names[1..] {
@@ -155,51 +157,51 @@ fn store(
     program: &str,
     platform: &Platform,
     into: &Path,
-    most: Bytes,
-) -> Result<Binary, Refusal> {
+    max_size: Bytes,
+) -> Result<Binary, UnpackError> {
     let path = into.join(program);
     let mut file =
-        std::fs::OpenOptions::new().write(true).create_new(true).mode(0o700).open(&path).map_err(Refusal::Local)?;
+        std::fs::OpenOptions::new().write(true).create_new(true).mode(0o700).open(&path).map_err(UnpackError::Local)?;
     let mut head = Vec::with_capacity(HEADER);
     let mut hasher = sha2::Sha256::new();
-    let mut piece = vec![0; 128 * 1024];
+    let mut chunk = vec![0; 128 * 1024];
     let mut size = 0;
     loop {
-        let length = match source.read(&mut piece) {
+        let length = match source.read(&mut chunk) {
             Ok(0) => break,
             Ok(length) => length,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(Refusal::Content(format!("{program} is corrupt: {error}"))),
+            Err(error) => return Err(UnpackError::Content(format!("{program} is corrupt: {error}"))),
         };
-        let piece = &piece[..length];
+        let chunk = &chunk[..length];
         size += length as u64;
-        if size > most.0 {
-            return Err(Refusal::Content(format!(
-                "{program} is larger than {most}, which is too large for an etcd program"
+        if size > max_size.0 {
+            return Err(UnpackError::Content(format!(
+                "{program} is larger than {max_size}, which is too large for an etcd program"
             )));
         }
-        head.extend(piece.iter().take(HEADER - head.len()));
-        hasher.update(piece);
-        file.write_all(piece).map_err(Refusal::Local)?;
+        head.extend(chunk.iter().take(HEADER - head.len()));
+        hasher.update(chunk);
+        file.write_all(chunk).map_err(UnpackError::Local)?;
     }
-    check_program(&head, platform).map_err(|what| Refusal::Content(format!("{program} is {what}")))?;
+    check_program(&head, platform).map_err(|what| UnpackError::Content(format!("{program} is {what}")))?;
     // The umask may have cleared some bits.
-    file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700)).map_err(Refusal::Local)?;
-    file.sync_all().map_err(Refusal::Local)?;
+    file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700)).map_err(UnpackError::Local)?;
+    file.sync_all().map_err(UnpackError::Local)?;
     Ok(Binary { path, sha256: Sha256(hasher.finalize().into()), size: Bytes(size) })
 }
 
 /// A reader that fails, instead of silently truncating, when the input exceeds a limit.
-struct Bounded<R> {
+struct LimitedReader<R> {
     inner: R,
-    left: u64,
+    remaining: u64,
 }
 
-impl<R: Read> Read for Bounded<R> {
+impl<R: Read> Read for LimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.inner.read(buffer)?;
-        self.left = self
-            .left
+        self.remaining = self
+            .remaining
             .checked_sub(length as u64)
             .ok_or_else(|| io::Error::other("its unpacked size is far larger than any etcd release"))?;
         Ok(length)

@@ -10,17 +10,17 @@ use crate::units::{Sha256, Version};
 
 /// A source, resolved for one release.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Wanted {
+pub(super) struct ResolvedSource {
     /// The URL without user name, password or query, for messages and records.
     pub name: String,
-    pub place: Place,
+    pub place: Location,
     /// The pinned digest of the archive.
     pub pin: Option<Sha256>,
     pub sums: Sums,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Location {
     Web(Url),
     /// A local .tar.gz file or directory.
     File(PathBuf),
@@ -31,11 +31,11 @@ pub(super) enum Place {
 pub(super) enum Sums {
     None,
     /// A file that may be missing, because upstream publishes none before 3.4.1.
-    Perhaps(Url),
-    Declared(Place),
+    Optional(Url),
+    Declared(Location),
 }
 
-impl Wanted {
+impl ResolvedSource {
     /// Resolves `source`. `known` maps an upstream file name to its digest in quorate's built-in knowledge, if there is
     /// one. An error holds the source's name and why its declaration is invalid.
     pub(super) fn new(
@@ -51,11 +51,11 @@ impl Wanted {
             }
             ReleaseSource::Url(source) => Self::declared(source, version, platform)?,
         };
-        if let (true, Place::Web(url)) = (source.is_upstream(), &wanted.place) {
-            wanted.pin = wanted.pin.or_else(|| known(&format!("{}.tar.gz", top_folder(version, platform))));
+        if let (true, Location::Web(url)) = (source.is_upstream(), &wanted.place) {
+            wanted.pin = wanted.pin.or_else(|| known(&format!("{}.tar.gz", top_dir(version, platform))));
             if wanted.sums == Sums::None {
                 let sums = url.join("SHA256SUMS").map_err(|error| (wanted.name.clone(), error.to_string()))?;
-                wanted.sums = Sums::Perhaps(sums);
+                wanted.sums = Sums::Optional(sums);
             }
         }
         Ok(wanted)
@@ -66,7 +66,7 @@ impl Wanted {
         let (name, place) = place(&expand(&source.url))?;
         let by_arch = source.sha256.get(&format!("{version}-{}", platform.arch));
         let pin = by_arch.or_else(|| source.sha256.get(&version.to_string())).copied();
-        if matches!(&place, Place::Web(url) if url.scheme() == "http") && pin.is_none() {
+        if matches!(&place, Location::Web(url) if url.scheme() == "http") && pin.is_none() {
             return Err((
                 name,
                 format!("http:// is accepted only with a pinned digest: `sha256 = {{ \"{version}\" = … }}`"),
@@ -76,7 +76,7 @@ impl Wanted {
             None => Sums::None,
             Some(template) => {
                 let (sums_name, sums) = self::place(&expand(template))?;
-                if matches!(&sums, Place::Web(url) if url.scheme() == "http") && pin.is_none() {
+                if matches!(&sums, Location::Web(url) if url.scheme() == "http") && pin.is_none() {
                     return Err((
                         sums_name,
                         "checksums fetched over http:// cannot be trusted: use https:// or file://".into(),
@@ -90,17 +90,17 @@ impl Wanted {
 }
 
 /// Returns the name of the top-level directory in an etcd archive.
-pub(super) fn top_folder(version: &Version, platform: &Platform) -> String {
+pub(super) fn top_dir(version: &Version, platform: &Platform) -> String {
     format!("etcd-v{version}-{}-{}", platform.os, platform.arch)
 }
 
-fn place(text: &str) -> Result<(String, Place), (String, String)> {
+fn place(text: &str) -> Result<(String, Location), (String, String)> {
     let url = Url::parse(text).map_err(|error| (text.chars().take(200).collect(), format!("invalid URL: {error}")))?;
-    let name = shown(&url);
+    let name = redact_url(&url);
     match url.scheme() {
-        "http" | "https" => Ok((name, Place::Web(url))),
+        "http" | "https" => Ok((name, Location::Web(url))),
         "file" => match url.to_file_path() {
-            Ok(path) => Ok((name, Place::File(path))),
+            Ok(path) => Ok((name, Location::File(path))),
             Err(()) => Err((name, "a file:// URL needs an absolute path: file:///srv/etcd.tar.gz".into())),
         },
         other => Err((name, format!("{other}:// is not supported: use https://, http:// or file://"))),
@@ -108,7 +108,7 @@ fn place(text: &str) -> Result<(String, Place), (String, String)> {
 }
 
 /// Returns the URL without the parts that may contain secrets.
-pub(super) fn shown(url: &Url) -> String {
+pub(super) fn redact_url(url: &Url) -> String {
     let mut url = url.clone();
     // This fails only for URLs that cannot have credentials, such as file:///x.
     let _ = url.set_username("");
@@ -136,16 +136,17 @@ mod tests {
         UrlSource { url: url.into(), sha256: [].into(), sha256sums: None }
     }
 
-    fn wanted(source: UrlSource) -> Result<Wanted, (String, String)> {
-        Wanted::new(&ReleaseSource::Url(source), &Version::new(3, 2, 32), &Platform::linux("amd64"), &|_| None)
+    fn wanted(source: UrlSource) -> Result<ResolvedSource, (String, String)> {
+        ResolvedSource::new(&ReleaseSource::Url(source), &Version::new(3, 2, 32), &Platform::linux("amd64"), &|_| None)
     }
 
     #[test]
-    fn upstream_is_named_as_it_names_itself() {
+    fn upstream_uses_the_official_release_url() {
         let digest = Sha256::of(b"x");
         let known = |file: &str| (file == "etcd-v3.2.32-linux-arm64.tar.gz").then_some(digest);
         let version = Version::new(3, 2, 32);
-        let wanted = Wanted::new(&ReleaseSource::Upstream, &version, &Platform::linux("arm64"), &known).unwrap();
+        let wanted =
+            ResolvedSource::new(&ReleaseSource::Upstream, &version, &Platform::linux("arm64"), &known).unwrap();
         assert_eq!(
             wanted.name,
             "https://github.com/etcd-io/etcd/releases/download/v3.2.32/etcd-v3.2.32-linux-arm64.tar.gz"
@@ -154,25 +155,25 @@ mod tests {
     }
 
     #[test]
-    fn pins_without_a_url_leave_other_releases_to_upstreams_sums() {
+    fn unpinned_upstream_releases_use_upstream_checksums() {
         let digest = Sha256::of(b"x");
         let pinned = |key: &str| UrlSource { sha256: [(key.into(), digest)].into(), ..url(&UrlSource::upstream_url()) };
         let base = "https://github.com/etcd-io/etcd/releases/download/v3.2.32";
         let found = wanted(pinned("3.2.32-amd64")).unwrap();
         assert_eq!((found.name, found.pin), (format!("{base}/etcd-v3.2.32-linux-amd64.tar.gz"), Some(digest)));
         let other = wanted(pinned("3.3.27-amd64")).unwrap();
-        assert_eq!((other.pin, other.sums), (None, Sums::Perhaps(format!("{base}/SHA256SUMS").parse().unwrap())));
+        assert_eq!((other.pin, other.sums), (None, Sums::Optional(format!("{base}/SHA256SUMS").parse().unwrap())));
     }
 
     #[test]
-    fn a_declared_source_is_filled_in_and_its_pin_found() {
+    fn a_declared_source_is_expanded_and_its_pin_is_found() {
         let [version, arch] = ["version", "arch"].map(UrlSource::placeholder);
         let mut source = url(&format!("https://u:secret@mirror.example/{version}/{arch}.tgz?token=secret"));
         source.sha256 = [("3.2.32".into(), Sha256::of(b"all")), ("3.2.32-amd64".into(), Sha256::of(b"amd64"))].into();
         let found = wanted(source).unwrap();
         assert_eq!(found.name, "https://mirror.example/3.2.32/amd64.tgz");
         assert_eq!(found.pin, Some(Sha256::of(b"amd64")));
-        assert!(matches!(found.place, Place::Web(url) if url.query() == Some("token=secret")));
+        assert!(matches!(found.place, Location::Web(url) if url.query() == Some("token=secret")));
     }
 
     #[test]
@@ -190,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_sums_as_release_pages_have_them() {
+    fn parses_checksum_files_from_release_pages() {
         let (a, b) = (Sha256::of(b"a"), Sha256::of(b"b"));
         let text = format!("{a}  etcd-a.tar.gz\r\n{b} *./etcd-b.tar.gz\nnonsense\nabcd  etcd-c.tar.gz\n");
         assert_eq!(find_in_sums(&text, "etcd-a.tar.gz"), Some(a));

@@ -9,13 +9,13 @@ use std::path::{Component, Path, PathBuf};
 use flate2::read::GzDecoder;
 
 use super::BackupError;
-use crate::etcd::shown;
+use crate::etcd::quote_untrusted;
 use crate::units::{Bytes, RaftIndex};
 
 /// The maximum size of a v2 backup, packed and unpacked.
 pub(super) const PACKED_LIMIT: Bytes = Bytes::mebi(4 * 1024);
 const UNPACKED_LIMIT: Bytes = Bytes::mebi(16 * 1024);
-const MOST_FILES: u32 = 10_000;
+const MAX_FILES: u32 = 10_000;
 
 /// A summary of an archive's contents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -27,21 +27,21 @@ pub(super) struct Contents {
 
 /// Whether an archive is only read, or also unpacked.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Into<'a> {
+pub(super) enum Destination<'a> {
     Nothing,
-    Folder(&'a Path),
+    Directory(&'a Path),
 }
 
 /// Reads an archive to its end.
-pub(super) async fn read(archive: &Path, into: Into<'_>) -> Result<Contents, BackupError> {
+pub(super) async fn read(archive: &Path, into: Destination<'_>) -> Result<Contents, BackupError> {
     let archive = archive.to_owned();
-    let folder = match into {
-        Into::Nothing => None,
-        Into::Folder(folder) => Some(folder.to_owned()),
+    let dir = match into {
+        Destination::Nothing => None,
+        Destination::Directory(dir) => Some(dir.to_owned()),
     };
     tokio::task::spawn_blocking(move || {
         let file = File::open(&archive).map_err(|error| BackupError::file(&archive, &error))?;
-        read_from(BufReader::new(file), folder.as_deref())
+        read_from(BufReader::new(file), dir.as_deref())
     })
     .await
     .map_err(|error| unusable(error.to_string()))?
@@ -51,17 +51,17 @@ fn unusable(problem: impl std::convert::Into<String>) -> BackupError {
     BackupError::Archive { problem: problem.into() }
 }
 
-pub(super) fn read_from(packed: impl Read, folder: Option<&Path>) -> Result<Contents, BackupError> {
+pub(super) fn read_from(packed: impl Read, dir: Option<&Path>) -> Result<Contents, BackupError> {
     let broken = |error: std::io::Error| unusable(format!("not a complete tar.gz: {error}"));
     let mut unpacked = GzDecoder::new(packed).take(UNPACKED_LIMIT.0);
     let mut contents = Contents::default();
     let mut files = 0;
-    if let Some(folder) = folder {
+    if let Some(dir) = dir {
         // Both directories are needed even if one is empty: 2.x does not start without `snap`.
         for name in ["member/snap", "member/wal"] {
-            let path = folder.join(name);
-            let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&path);
-            made.map_err(|error| BackupError::file(&path, &error))?;
+            let path = dir.join(name);
+            let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&path);
+            created.map_err(|error| BackupError::file(&path, &error))?;
         }
     }
     {
@@ -69,22 +69,27 @@ pub(super) fn read_from(packed: impl Read, folder: Option<&Path>) -> Result<Cont
         for entry in tar.entries().map_err(broken)? {
             let mut entry = entry.map_err(broken)?;
             files += 1;
-            if files > MOST_FILES {
-                return Err(unusable(format!("more than {MOST_FILES} files")));
+            if files > MAX_FILES {
+                return Err(unusable(format!("more than {MAX_FILES} files")));
             }
             let name = entry.path_bytes().into_owned();
             let kind = entry.header().entry_type();
-            match place(&entry.path().map_err(broken)?) {
-                Some(Place::Folder) if kind.is_dir() => {}
-                Some(Place::Wal(path)) if kind.is_file() => {
+            match classify_entry(&entry.path().map_err(broken)?) {
+                Some(EntryKind::Directory) if kind.is_dir() => {}
+                Some(EntryKind::Wal(path)) if kind.is_file() => {
                     contents.wal_files += 1;
-                    store(&mut entry, folder, &path)?;
+                    store(&mut entry, dir, &path)?;
                 }
-                Some(Place::Snap(path, index)) if kind.is_file() => {
+                Some(EntryKind::Snap(path, index)) if kind.is_file() => {
                     contents.snap_index = contents.snap_index.max(Some(index));
-                    store(&mut entry, folder, &path)?;
+                    store(&mut entry, dir, &path)?;
                 }
-                _ => return Err(unusable(format!("it contains {}, which etcdctl does not create", shown(&name)))),
+                _ => {
+                    return Err(unusable(format!(
+                        "it contains {}, which etcdctl does not create",
+                        quote_untrusted(&name)
+                    )));
+                }
             }
         }
     }
@@ -99,14 +104,14 @@ pub(super) fn read_from(packed: impl Read, folder: Option<&Path>) -> Result<Cont
     Ok(contents)
 }
 
-enum Place {
-    Folder,
+enum EntryKind {
+    Directory,
     Wal(PathBuf),
     Snap(PathBuf, RaftIndex),
 }
 
 /// Classifies an entry by its path. Returns `None` for anything that does not belong in the archive.
-fn place(path: &Path) -> Option<Place> {
+fn classify_entry(path: &Path) -> Option<EntryKind> {
     let mut parts = Vec::new();
     for part in path.components() {
         match part {
@@ -116,15 +121,15 @@ fn place(path: &Path) -> Option<Place> {
         }
     }
     match parts.as_slice() {
-        [] | ["member"] | ["member", "snap" | "wal"] => Some(Place::Folder),
+        [] | ["member"] | ["member", "snap" | "wal"] => Some(EntryKind::Directory),
         ["member", "wal", name] => {
             let (sequence, index) = hex_pair(name.strip_suffix(".wal")?)?;
-            Some(Place::Wal(format!("member/wal/{sequence:016x}-{index:016x}.wal").into()))
+            Some(EntryKind::Wal(format!("member/wal/{sequence:016x}-{index:016x}.wal").into()))
         }
         ["member", "snap", name] => {
             let (term, index) = hex_pair(name.strip_suffix(".snap")?)?;
             let path = format!("member/snap/{term:016x}-{index:016x}.snap").into();
-            Some(Place::Snap(path, RaftIndex(index)))
+            Some(EntryKind::Snap(path, RaftIndex(index)))
         }
         _ => None,
     }
@@ -134,26 +139,27 @@ fn place(path: &Path) -> Option<Place> {
 fn hex_pair(text: &str) -> Option<(u64, u64)> {
     let (one, other) = text.split_once('-')?;
     let number = |text: &str| {
-        let plain = text.len() == 16 && text.bytes().all(|b| b.is_ascii_hexdigit() && !b.is_ascii_uppercase());
-        if plain { u64::from_str_radix(text, 16).ok() } else { None }
+        let is_valid = text.len() == 16 && text.bytes().all(|b| b.is_ascii_hexdigit() && !b.is_ascii_uppercase());
+        if is_valid { u64::from_str_radix(text, 16).ok() } else { None }
     };
     Some((number(one)?, number(other)?))
 }
 
-fn store(entry: &mut impl Read, folder: Option<&Path>, name: &Path) -> Result<(), BackupError> {
-    let Some(folder) = folder else {
+fn store(entry: &mut impl Read, dir: Option<&Path>, name: &Path) -> Result<(), BackupError> {
+    let Some(dir) = dir else {
         // Read the entry anyway, to check that it is complete.
         return std::io::copy(entry, &mut std::io::sink())
             .map(drop)
             .map_err(|error| unusable(format!("not a complete tar.gz: {error}")));
     };
-    let path = folder.join(name);
-    let wrong = |error: std::io::Error| BackupError::file(&path, &error);
-    let mut file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(wrong)?;
+    let path = dir.join(name);
+    let file_error = |error: std::io::Error| BackupError::file(&path, &error);
+    let mut file =
+        std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(file_error)?;
     if name.extension().is_some_and(|kind| kind == "wal") {
-        return without_padding(BufReader::new(entry), BufWriter::new(file)).map_err(wrong);
+        return without_padding(BufReader::new(entry), BufWriter::new(file)).map_err(file_error);
     }
-    std::io::copy(entry, &mut file).map(drop).map_err(wrong)
+    std::io::copy(entry, &mut file).map(drop).map_err(file_error)
 }
 
 /// Copies a WAL into the format that every version reads. Since 3.0, etcdctl pads each record to a multiple of eight
@@ -233,9 +239,9 @@ mod tests {
     }
 
     #[test]
-    fn a_log_of_3_x_is_one_that_2_x_reads() {
+    fn wal_of_3_x_is_converted_for_2_x() {
         let record = |length: i64, bytes: &[u8]| [&length.to_le_bytes(), bytes].concat();
-        let plain = |log: &[u8]| {
+        let unpadded = |log: &[u8]| {
             let mut out = Vec::new();
             without_padding(log, &mut out).unwrap();
             out
@@ -244,12 +250,12 @@ mod tests {
         let padded = i64::from_le_bytes([5, 0, 0, 0, 0, 0, 0, 0x83]);
         let reserved = [0; 4096].as_slice();
         let log = [record(8, b"aligned!"), record(padded, b"fiveb\0\0\0"), record(8, b"the last"), reserved.to_vec()];
-        let of_2_x = [record(8, b"aligned!"), record(5, b"fiveb"), record(8, b"the last")].concat();
-        assert_eq!(plain(&log.concat()), of_2_x);
-        assert_eq!(plain(&of_2_x), of_2_x);
+        let v2_wal = [record(8, b"aligned!"), record(5, b"fiveb"), record(8, b"the last")].concat();
+        assert_eq!(unpadded(&log.concat()), v2_wal);
+        assert_eq!(unpadded(&v2_wal), v2_wal);
         // Truncated in the middle of a length, or of a record.
-        assert_eq!(plain(&of_2_x[..of_2_x.len() - 3]), of_2_x[..of_2_x.len() - 3]);
-        assert_eq!(plain(&of_2_x[..19]), of_2_x[..19]);
+        assert_eq!(unpadded(&v2_wal[..v2_wal.len() - 3]), v2_wal[..v2_wal.len() - 3]);
+        assert_eq!(unpadded(&v2_wal[..19]), v2_wal[..19]);
     }
 
     fn good() -> Vec<u8> {
@@ -262,19 +268,19 @@ mod tests {
     }
 
     fn problem(packed: &[u8]) -> String {
-        let folder = tempfile::tempdir().unwrap();
-        let error = read_from(packed, Some(folder.path())).unwrap_err();
+        let dir = tempfile::tempdir().unwrap();
+        let error = read_from(packed, Some(dir.path())).unwrap_err();
         assert!(matches!(error, BackupError::Archive { .. }), "{error}");
         error.to_string()
     }
 
     #[test]
-    fn unpacks_what_etcdctl_makes() {
-        let folder = tempfile::tempdir().unwrap();
-        let contents = read_from(good().as_slice(), Some(folder.path())).unwrap();
+    fn unpacks_an_etcdctl_backup() {
+        let dir = tempfile::tempdir().unwrap();
+        let contents = read_from(good().as_slice(), Some(dir.path())).unwrap();
         assert_eq!(contents, Contents { wal_files: 1, snap_index: Some(RaftIndex(0x2711)) });
-        assert_eq!(std::fs::read(folder.path().join(WAL)).unwrap(), [7; 3000]);
-        assert_eq!(std::fs::read(folder.path().join(SNAP)).unwrap(), b"snap");
+        assert_eq!(std::fs::read(dir.path().join(WAL)).unwrap(), [7; 3000]);
+        assert_eq!(std::fs::read(dir.path().join(SNAP)).unwrap(), b"snap");
         assert_eq!(read_from(good().as_slice(), None).unwrap(), contents);
     }
 
@@ -303,15 +309,15 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_there_twice_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
+    fn duplicate_file_is_refused() {
+        let dir = tempfile::tempdir().unwrap();
         let wal = (WAL, EntryType::Regular, &b"wal"[..]);
-        assert!(read_from(packed(&[wal, wal]).as_slice(), Some(folder.path())).is_err());
+        assert!(read_from(packed(&[wal, wal]).as_slice(), Some(dir.path())).is_err());
     }
 
     proptest! {
         #[test]
-        fn any_cut_is_noticed(at in 0usize..1000) {
+        fn any_truncation_is_detected(at in 0usize..1000) {
             let good = good();
             prop_assume!(at < good.len());
             prop_assert!(read_from(&good[..at], None).is_err());

@@ -25,8 +25,9 @@ use tokio::time::Instant;
 use super::examine::{Examined, unpack};
 use super::open::Opened;
 use super::pack::{Packed, pack};
-use super::trial::{
-    ASK, KEEPER, KEEPER_HEAD, Release, bare, deadline_for, dialer_to, lead_nowhere, path_text, run_v2, serve_v2, tail,
+use super::test_restore::{
+    Release, TOOL_TIMEOUT, WRAPPER_HEAD, WRAPPER_SCRIPT, block_outgoing_connections, clean_command, deadline_for,
+    dialer_to, enable_v2, path_text, run_v2, tail,
 };
 use super::{BackupError, Tools, v2_compare};
 use crate::etcd::ListedMember;
@@ -38,9 +39,9 @@ const PORT_ATTEMPTS: u32 = 3;
 /// The number of raft entries between snapshots on the first member. It is low so that a snapshot comes soon.
 const SNAPSHOT_COUNT: &str = "10";
 /// The maximum number of quorum reads, each of which appends an entry, that are made to trigger a raft snapshot.
-const MOST_READS: u32 = 400;
+const MAX_READS: u32 = 400;
 /// How many raft entries members may be apart and still count as caught up.
-const NEAR: u64 = 1;
+const MAX_LAG: u64 = 1;
 
 /// The inputs for assembling a cluster.
 pub struct Assembly<'a> {
@@ -68,11 +69,11 @@ pub async fn assemble(assembly: &Assembly<'_>) -> Result<Vec<Assembled>, BackupE
     let mut attempt = 0;
     loop {
         attempt += 1;
-        let place = tempfile::Builder::new()
+        let work_dir = tempfile::Builder::new()
             .prefix("assembly-")
             .tempdir_in(assembly.scratch)
             .map_err(|error| BackupError::file(assembly.scratch, &error))?;
-        match attempt_in(assembly, &release, place.path()).await {
+        match attempt_in(assembly, &release, work_dir.path()).await {
             Err(BackupError::Assembly { log, .. })
                 if attempt < PORT_ATTEMPTS && log.contains("address already in use") => {}
             result => return result,
@@ -80,17 +81,21 @@ pub async fn assemble(assembly: &Assembly<'_>) -> Result<Vec<Assembled>, BackupE
     }
 }
 
-async fn attempt_in(assembly: &Assembly<'_>, release: &Release, place: &Path) -> Result<Vec<Assembled>, BackupError> {
-    let unpacked = place.join("backup");
+async fn attempt_in(
+    assembly: &Assembly<'_>,
+    release: &Release,
+    work_dir: &Path,
+) -> Result<Vec<Assembled>, BackupError> {
+    let unpacked = work_dir.join("backup");
     let size = unpack(assembly.opened, &unpacked).await?;
-    let mut cluster = Scratch { release, place, limit: deadline_for(size), nodes: Vec::new() };
-    cluster.found(assembly, &unpacked).await?;
+    let mut cluster = Scratch { release, work_dir, limit: deadline_for(size), nodes: Vec::new() };
+    cluster.bootstrap(assembly, &unpacked).await?;
     for (name, _) in assembly.members.iter().skip(1) {
         cluster.join(name).await?;
     }
     cluster.check(assembly).await?;
-    cluster.give_real_urls(assembly.members).await?;
-    let data_dirs = cluster.end().await?;
+    cluster.set_real_urls(assembly.members).await?;
+    let data_dirs = cluster.stop_all().await?;
     let mut assembled = Vec::new();
     for (member, data_dir) in data_dirs {
         let packed = pack(&data_dir, &assembly.out.join(format!("{member}.tar.gz"))).await?;
@@ -102,7 +107,7 @@ async fn attempt_in(assembly: &Assembly<'_>, release: &Release, place: &Path) ->
 /// The temporary cluster during assembly. Only quorate knows its addresses.
 struct Scratch<'a> {
     release: &'a Release,
-    place: &'a Path,
+    work_dir: &'a Path,
     limit: Duration,
     nodes: Vec<Node>,
 }
@@ -118,12 +123,12 @@ enum Join {
 const CHANGE_ATTEMPTS: u32 = 4;
 
 /// Sets a member's peer URLs. Retrying is safe, because the change is idempotent.
-async fn give_urls(client: &Client, member: MemberId, peer_urls: &[String]) -> Result<(), EtcdError> {
+async fn set_peer_urls(client: &Client, member: MemberId, peer_urls: &[String]) -> Result<(), EtcdError> {
     let mut attempt = 1;
     loop {
         match client.v2_update_member(member, peer_urls).await {
             Err(EtcdError::HttpStatus { status: 500, .. }) if attempt < CHANGE_ATTEMPTS => attempt += 1,
-            answer => return answer,
+            result => return result,
         }
     }
 }
@@ -141,31 +146,31 @@ struct Node {
 
 impl Scratch<'_> {
     /// Starts the first member from the backup, makes it take a raft snapshot, and makes it reachable for the others.
-    async fn found(&mut self, assembly: &Assembly<'_>, unpacked: &Path) -> Result<(), BackupError> {
+    async fn bootstrap(&mut self, assembly: &Assembly<'_>, unpacked: &Path) -> Result<(), BackupError> {
         let Some((name, _)) = assembly.members.first() else { return Err(BackupError::Nothing) };
         let mut node = self.node(name)?;
         self.renew_identity(unpacked, &node.data_dir).await?;
         node.launch(self, Join::ForceNewCluster)?;
         self.await_barrier(&mut node).await?;
         self.await_raft_snapshot(&mut node).await?;
-        node.end(self.limit).await?;
+        node.stop(self.limit).await?;
         node.launch(self, Join::Existing)?;
         self.await_barrier(&mut node).await?;
         // It advertises http://localhost:2380, and a member that is added before this is corrected crashes.
         let id = node.client.v2_status().await?.member_id;
-        give_urls(&node.client, id, std::slice::from_ref(&node.peer_url)).await?;
+        set_peer_urls(&node.client, id, std::slice::from_ref(&node.peer_url)).await?;
         self.nodes.push(node);
         Ok(())
     }
 
     fn node(&self, name: &MemberName) -> Result<Node, BackupError> {
-        let wrong = |error: std::io::Error| BackupError::file(self.place, &error);
+        let file_error = |error: std::io::Error| BackupError::file(self.work_dir, &error);
         // Bind both ports at once, so that they differ.
-        let taken = [(Ipv4Addr::LOCALHOST, 0); 2].map(TcpListener::bind);
-        let [client, peer] = taken;
-        let (client, peer) = (client.map_err(wrong)?, peer.map_err(wrong)?);
-        let client_address = client.local_addr().map_err(wrong)?;
-        let peer_url = format!("http://{}", peer.local_addr().map_err(wrong)?);
+        let listeners = [(Ipv4Addr::LOCALHOST, 0); 2].map(TcpListener::bind);
+        let [client, peer] = listeners;
+        let (client, peer) = (client.map_err(file_error)?, peer.map_err(file_error)?);
+        let client_address = client.local_addr().map_err(file_error)?;
+        let peer_url = format!("http://{}", peer.local_addr().map_err(file_error)?);
         let client = Client::new(Endpoint {
             label: format!("{name} of the temporary cluster"),
             dial: dialer_to(client_address),
@@ -174,7 +179,7 @@ impl Scratch<'_> {
             login: self.release.login.clone(),
             deadline: self.limit,
         });
-        let (data_dir, log) = (self.place.join(name.as_str()), self.place.join(format!("{name}.log")));
+        let (data_dir, log) = (self.work_dir.join(name.as_str()), self.work_dir.join(format!("{name}.log")));
         Ok(Node { name: name.clone(), data_dir, client_address, peer_url, client, process: None, log })
     }
 
@@ -193,15 +198,15 @@ impl Scratch<'_> {
     }
 
     async fn await_barrier(&self, node: &mut Node) -> Result<(), BackupError> {
-        let end = Instant::now() + self.limit;
+        let stop_all = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(50));
         loop {
             tick.tick().await;
-            node.must_run(self.release)?;
+            node.check_running(self.release)?;
             match node.client.v2_barrier().await {
                 Ok(()) => return Ok(()),
-                Err(error @ EtcdError::Denied { .. }) => return Err(BackupError::of_copy(error)),
-                Err(error) if Instant::now() >= end => return Err(node.error(self.release, &error.to_string())),
+                Err(error @ EtcdError::Denied { .. }) => return Err(BackupError::from_restored_copy(error)),
+                Err(error) if Instant::now() >= stop_all => return Err(node.error(self.release, &error.to_string())),
                 Err(_) => {}
             }
         }
@@ -212,9 +217,9 @@ impl Scratch<'_> {
     async fn await_raft_snapshot(&self, node: &mut Node) -> Result<(), BackupError> {
         let (snap, before) = (node.data_dir.join("member/snap"), node.client.v2_status().await?.raft_index);
         let mut tick = tokio::time::interval(Duration::from_millis(5));
-        for _ in 0..MOST_READS {
+        for _ in 0..MAX_READS {
             tick.tick().await;
-            node.must_run(self.release)?;
+            node.check_running(self.release)?;
             node.client.v2_barrier().await?;
             if newest_raft_snapshot(&snap).is_some_and(|index| index > before.0) {
                 return Ok(());
@@ -226,17 +231,17 @@ impl Scratch<'_> {
     /// Adds a member, and waits until it has caught up and all members agree on the leader.
     async fn join(&mut self, name: &MemberName) -> Result<(), BackupError> {
         let mut node = self.node(name)?;
-        let end = Instant::now() + self.limit;
+        let stop_all = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(100));
         loop {
             tick.tick().await;
             let Some(first) = self.nodes.first_mut() else { return Err(BackupError::Nothing) };
-            first.must_run(self.release)?;
+            first.check_running(self.release)?;
             // This is refused while there is no leader, which can happen because adding a member changes the quorum
             // size.
             match first.client.v2_add_member(std::slice::from_ref(&node.peer_url)).await {
                 Ok(()) => break,
-                Err(error) if Instant::now() >= end => return Err(first.error(self.release, &error.to_string())),
+                Err(error) if Instant::now() >= stop_all => return Err(first.error(self.release, &error.to_string())),
                 Err(_) => {}
             }
         }
@@ -249,18 +254,18 @@ impl Scratch<'_> {
     /// Waits until every member lists the new one. At startup the new member asks any of them for the list, and exits
     /// if it is not in it yet ("member count is unequal").
     async fn await_listed(&mut self, peer_url: &str) -> Result<(), BackupError> {
-        let end = Instant::now() + self.limit;
+        let stop_all = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(50));
         for node in &mut self.nodes {
             loop {
                 tick.tick().await;
-                node.must_run(self.release)?;
+                node.check_running(self.release)?;
                 let listed = node.client.v2_members().await;
                 let has = |one: &ListedMember| one.peer_urls.iter().any(|url| url == peer_url);
                 if listed.as_ref().is_ok_and(|listed| listed.members.iter().any(has)) {
                     break;
                 }
-                if Instant::now() >= end {
+                if Instant::now() >= stop_all {
                     let why = listed.err().map_or_else(
                         || format!("its member list lacks the member at {peer_url}"),
                         |error| error.to_string(),
@@ -273,29 +278,29 @@ impl Scratch<'_> {
     }
 
     async fn await_agreement(&mut self) -> Result<(), BackupError> {
-        let end = Instant::now() + self.limit;
+        let stop_all = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(50));
         loop {
             tick.tick().await;
-            let mut seen = Vec::new();
+            let mut statuses = Vec::new();
             let mut problem = None;
             for node in &mut self.nodes {
-                node.must_run(self.release)?;
+                node.check_running(self.release)?;
                 match node.client.v2_barrier().await.and(node.client.v2_status().await) {
-                    Ok(status) => seen.push((status.leader, status.raft_index.0)),
+                    Ok(status) => statuses.push((status.leader, status.raft_index.0)),
                     Err(error) => problem = Some(error.to_string()),
                 }
             }
-            let indexes = seen.iter().map(|(_, index)| *index);
-            let apart = indexes.clone().max().unwrap_or_default() - indexes.min().unwrap_or_default();
+            let indexes = statuses.iter().map(|(_, index)| *index);
+            let lag = indexes.clone().max().unwrap_or_default() - indexes.min().unwrap_or_default();
             // Each barrier adds two entries that the members queried earlier had not seen.
-            let near = apart <= NEAR + 2 * self.nodes.len() as u64;
+            let is_caught_up = lag <= MAX_LAG + 2 * self.nodes.len() as u64;
             let one_leader =
-                seen.iter().all(|(leader, _)| leader.is_some() && Some(leader) == seen.first().map(|s| &s.0));
-            if seen.len() == self.nodes.len() && near && one_leader {
+                statuses.iter().all(|(leader, _)| leader.is_some() && Some(leader) == statuses.first().map(|s| &s.0));
+            if statuses.len() == self.nodes.len() && is_caught_up && one_leader {
                 return Ok(());
             }
-            if Instant::now() >= end {
+            if Instant::now() >= stop_all {
                 let why = problem.unwrap_or_else(|| "the members do not agree on a leader".to_owned());
                 return match self.nodes.last() {
                     Some(node) => Err(node.error(self.release, &why)),
@@ -310,15 +315,15 @@ impl Scratch<'_> {
         for node in &self.nodes {
             if let Some(expected) = &assembly.examined.v2 {
                 let tree = node.client.v2_tree(Consistency::Linearizable).await?;
-                v2_compare::holds(expected, &tree)
+                v2_compare::verify_restored(expected, &tree)
                     .map_err(|problem| BackupError::V2Differs { problem: format!("{}: {problem}", node.name) })?;
             }
             if let Some(v3) = &assembly.examined.v3
                 && let Some(keys) = &v3.keys
             {
-                let found = node.client.digest_at(Some(v3.revision)).await?;
-                if found.digest != keys.digest {
-                    return Err(differs(&node.name, v3.revision, found.keys, keys.keys));
+                let bootstrap = node.client.digest_at(Some(v3.revision)).await?;
+                if bootstrap.digest != keys.digest {
+                    return Err(differs(&node.name, v3.revision, bootstrap.keys, keys.keys));
                 }
             }
         }
@@ -327,7 +332,7 @@ impl Scratch<'_> {
 
     /// Sets the real peer URLs, the leader's last. The existing connections stay open, so every member receives all
     /// changes.
-    async fn give_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
+    async fn set_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
         let Some(first) = self.nodes.first() else { return Err(BackupError::Nothing) };
         let status = first.client.v2_status().await?;
         let listed = first.client.v2_members().await?.members;
@@ -340,13 +345,13 @@ impl Scratch<'_> {
             return Err(first.error(self.release, "not every member is listed, or there is no leader"));
         };
         for (id, urls) in order {
-            give_urls(&leader.client, id, urls).await?;
+            set_peer_urls(&leader.client, id, urls).await?;
         }
         self.await_real_urls(members).await
     }
 
     async fn await_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
-        let end = Instant::now() + self.limit;
+        let stop_all = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(20));
         loop {
             tick.tick().await;
@@ -360,7 +365,7 @@ impl Scratch<'_> {
             }
             match behind {
                 None => return Ok(()),
-                Some((node, why)) if Instant::now() >= end => return Err(node.error(self.release, &why)),
+                Some((node, why)) if Instant::now() >= stop_all => return Err(node.error(self.release, &why)),
                 Some(_) => {}
             }
         }
@@ -368,7 +373,7 @@ impl Scratch<'_> {
 
     /// Stops the members one by one, the leader first, so that it can transfer leadership to a member that is still
     /// running.
-    async fn end(&mut self) -> Result<Vec<(MemberName, PathBuf)>, BackupError> {
+    async fn stop_all(&mut self) -> Result<Vec<(MemberName, PathBuf)>, BackupError> {
         let mut data_dirs = Vec::new();
         while !self.nodes.is_empty() {
             let leader = match self.nodes.first() {
@@ -376,14 +381,14 @@ impl Scratch<'_> {
                 None => None,
             };
             let mut at = 0;
-            for (place, node) in self.nodes.iter().enumerate() {
+            for (index, node) in self.nodes.iter().enumerate() {
                 let id = node.client.v2_status().await.ok().map(|status| status.member_id);
                 if id.is_some() && id == leader {
-                    at = place;
+                    at = index;
                 }
             }
             let mut node = self.nodes.remove(at);
-            node.end(self.limit).await?;
+            node.stop(self.limit).await?;
             data_dirs.push((node.name.clone(), node.data_dir.clone()));
         }
         data_dirs.sort();
@@ -418,8 +423,8 @@ fn are_listed(members: &[(MemberName, Vec<String>)], listed: &[ListedMember]) ->
 }
 
 /// Returns the raft index of the newest `.snap` file.
-fn newest_raft_snapshot(folder: &Path) -> Option<u64> {
-    let entries = std::fs::read_dir(folder).ok()?.flatten();
+fn newest_raft_snapshot(dir: &Path) -> Option<u64> {
+    let entries = std::fs::read_dir(dir).ok()?.flatten();
     entries
         .filter_map(|entry| {
             let name = entry.file_name().into_string().ok()?;
@@ -430,12 +435,12 @@ fn newest_raft_snapshot(folder: &Path) -> Option<u64> {
 
 impl Node {
     fn launch(&mut self, cluster: &Scratch<'_>, join: Join) -> Result<(), BackupError> {
-        let wrong = |error: std::io::Error| BackupError::file(&self.log, &error);
-        let log_file = std::fs::OpenOptions::new().create(true).append(true).open(&self.log).map_err(wrong)?;
-        let mut command: Command = bare(Path::new("/bin/sh"));
+        let file_error = |error: std::io::Error| BackupError::file(&self.log, &error);
+        let log_file = std::fs::OpenOptions::new().create(true).append(true).open(&self.log).map_err(file_error)?;
+        let mut command: Command = clean_command(Path::new("/bin/sh"));
         let client_url = format!("http://{}", self.client_address);
         command
-            .args(["-c", &[KEEPER_HEAD, "beside=\n", KEEPER].concat(), "quorate-assembly", ""])
+            .args(["-c", &[WRAPPER_HEAD, "beside=\n", WRAPPER_SCRIPT].concat(), "quorate-assembly", ""])
             .arg(cluster.release.dir.join("etcd"))
             .args(["--name", self.name.as_str(), "--data-dir"])
             .arg(&self.data_dir)
@@ -445,12 +450,12 @@ impl Node {
         if join == Join::ForceNewCluster {
             command.args(["--force-new-cluster", "--snapshot-count", SNAPSHOT_COUNT]);
         }
-        lead_nowhere(&mut command);
-        serve_v2(&mut command);
+        block_outgoing_connections(&mut command);
+        enable_v2(&mut command);
         command
-            .current_dir(cluster.place)
+            .current_dir(cluster.work_dir)
             .stdin(Stdio::piped())
-            .stdout(log_file.try_clone().map_err(wrong)?)
+            .stdout(log_file.try_clone().map_err(file_error)?)
             .stderr(log_file);
         let process = command
             .spawn()
@@ -459,7 +464,7 @@ impl Node {
         Ok(())
     }
 
-    fn must_run(&mut self, release: &Release) -> Result<(), BackupError> {
+    fn check_running(&mut self, release: &Release) -> Result<(), BackupError> {
         match self.process.as_mut().map(Child::try_wait) {
             Some(Ok(Some(status))) => Err(self.error(release, &format!("it exited ({status})"))),
             _ => Ok(()),
@@ -477,7 +482,7 @@ impl Node {
 
     /// Stops the member with SIGTERM, so that everything is flushed to disk. If it hangs, it is killed together with
     /// its wrapper script.
-    async fn end(&mut self, limit: Duration) -> Result<(), BackupError> {
+    async fn stop(&mut self, limit: Duration) -> Result<(), BackupError> {
         self.client.close().await;
         let Some(mut process) = self.process.take() else { return Ok(()) };
         let mut stdin = process.stdin.take();
@@ -490,7 +495,7 @@ impl Node {
             return Ok(());
         }
         drop(stdin);
-        let _ = tokio::time::timeout(ASK, process.wait()).await;
+        let _ = tokio::time::timeout(TOOL_TIMEOUT, process.wait()).await;
         Err(BackupError::File { path: self.data_dir.clone(), reason: format!("etcd did not stop within {limit:?}") })
     }
 }

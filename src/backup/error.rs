@@ -92,7 +92,7 @@ impl Hinted for BackupError {
 
 impl BackupError {
     /// Converts an error from a restored copy, which has the users from the time of the backup.
-    pub(super) fn of_copy(error: EtcdError) -> Self {
+    pub(super) fn from_restored_copy(error: EtcdError) -> Self {
         match error {
             EtcdError::Denied { .. } => Self::AuthInTrial { said: error.advised().seen },
             other => Self::Etcd(other),

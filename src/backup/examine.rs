@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::network::Network;
 use super::open::Opened;
-use super::trial::{Release, Start, Trial};
+use super::test_restore::{Release, Start, TestRestore};
 use super::{BackupError, Manifest, Tools, archive, v3};
 use crate::etcd::HashKv;
 use crate::etcd::{Consistency, KeyDigest, V2Tree};
@@ -52,65 +52,69 @@ impl Examined {
 /// Runs a test restore of the backup in `scratch`.
 pub async fn examine(opened: &Opened, tools: &Tools<'_>, scratch: &Path) -> Result<Examined, BackupError> {
     let release = Release::find(tools).await?;
-    let place = tempfile::Builder::new()
+    let work_dir = tempfile::Builder::new()
         .prefix("examine-")
         .tempdir_in(scratch)
         .map_err(|error| BackupError::file(scratch, &error))?;
-    let v3 = examine_v3(opened, &release, place.path()).await?;
-    let v2 = examine_v2(opened, &release, place.path()).await?;
+    let v3 = examine_v3(opened, &release, work_dir.path()).await?;
+    let v2 = examine_v2(opened, &release, work_dir.path()).await?;
     Ok(Examined { v3, v2 })
 }
 
-async fn examine_v3(opened: &Opened, release: &Release, place: &Path) -> Result<Option<ExaminedV3>, BackupError> {
+async fn examine_v3(opened: &Opened, release: &Release, work_dir: &Path) -> Result<Option<ExaminedV3>, BackupError> {
     let Some(snapshot) = &opened.snapshot else { return Ok(None) };
-    let data_dir = place.join("v3");
+    let data_dir = work_dir.join("v3");
     release.restore_snapshot(&snapshot.path, &data_dir, snapshot.size).await?;
-    let trial = Trial::start(release, &data_dir, snapshot.size, Start::Plain).await?;
+    let trial = TestRestore::start(release, &data_dir, snapshot.size, Start::Plain).await?;
     let read = read_v3(&trial).await;
     trial.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let examined = read?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    let told = opened.kept.manifest.v3.as_ref();
-    if let Some(keys) = told.and_then(|told| told.keys.as_ref())
+    let recorded = opened.kept.manifest.v3.as_ref();
+    if let Some(keys) = recorded.and_then(|recorded| recorded.keys.as_ref())
         && Some((keys.keys, keys.digest)) != examined.keys.as_ref().map(|keys| (keys.keys, keys.digest))
     {
-        let shown = |keys: &KeyDigest| format!("{} keys, digest {}", keys.keys, keys.digest.short());
+        let describe = |keys: &KeyDigest| format!("{} keys, digest {}", keys.keys, keys.digest.short());
         return Err(BackupError::Differs {
             what: "keys",
-            restored: examined.keys.as_ref().map(shown).unwrap_or_default(),
-            live: format!("{} when the backup was taken", shown(keys)),
+            restored: examined.keys.as_ref().map(describe).unwrap_or_default(),
+            live: format!("{} when the backup was taken", describe(keys)),
         });
     }
     Ok(Some(examined))
 }
 
-async fn read_v3(trial: &Trial) -> Result<ExaminedV3, BackupError> {
-    let status = trial.client.status().await.map_err(BackupError::of_copy)?;
+async fn read_v3(trial: &TestRestore) -> Result<ExaminedV3, BackupError> {
+    let status = trial.client.status().await.map_err(BackupError::from_restored_copy)?;
     let (revision, told_down_to) = (status.revision, status.downgrade_to);
-    let keys = trial.client.digest_at(Some(revision)).await.map_err(BackupError::of_copy)?;
+    let keys = trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?;
     let hash_kv = match trial.client.hash_kv(revision).await {
         Ok(hash) => Some(hash),
         Err(error) if error.is_unsupported() => None,
-        Err(error) => return Err(BackupError::of_copy(error)),
+        Err(error) => return Err(BackupError::from_restored_copy(error)),
     };
-    let alarms = trial.client.alarms().await.map_err(BackupError::of_copy)?;
+    let alarms = trial.client.alarms().await.map_err(BackupError::from_restored_copy)?;
     let alarms = alarms.into_iter().map(|alarm| alarm.kind).collect();
     Ok(ExaminedV3 { revision, keys: Some(keys), hash_kv, alarms, told_down_to })
 }
 
-async fn examine_v2(opened: &Opened, release: &Release, place: &Path) -> Result<Option<V2Tree>, BackupError> {
+async fn examine_v2(opened: &Opened, release: &Release, work_dir: &Path) -> Result<Option<V2Tree>, BackupError> {
     let Some(packed) = &opened.v2_archive else { return Ok(None) };
-    let data_dir = place.join("v2");
+    let data_dir = work_dir.join("v2");
     let size = unpack(opened, &data_dir).await?;
-    let network = Network::apart(release.listens_on).await;
-    let trial =
-        Trial::start(release, &data_dir, Bytes(size.0 + packed.size.0), Start::ForceNewCluster { network: &network })
-            .await?;
+    let network = Network::isolate(release.listens_on).await;
+    let trial = TestRestore::start(
+        release,
+        &data_dir,
+        Bytes(size.0 + packed.size.0),
+        Start::ForceNewCluster { network: &network },
+    )
+    .await?;
     let read = trial.client.v2_tree(Consistency::Linearizable).await;
     trial.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
-    let tree = read.map_err(BackupError::of_copy)?;
+    let tree = read.map_err(BackupError::from_restored_copy)?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
     Ok(Some(tree))
 }
@@ -119,7 +123,7 @@ async fn examine_v2(opened: &Opened, release: &Release, place: &Path) -> Result<
 /// size.
 pub(super) async fn unpack(opened: &Opened, data_dir: &Path) -> Result<Bytes, BackupError> {
     let Some(packed) = &opened.v2_archive else { return Ok(Bytes::default()) };
-    archive::read(&packed.path, archive::Into::Folder(data_dir)).await?;
+    archive::read(&packed.path, archive::Destination::Directory(data_dir)).await?;
     let mut size = packed.size;
     if let Some(snapshot) = &opened.snapshot {
         v3::copy_database(&snapshot.path, &data_dir.join("member/snap/db"), snapshot.size).await?;

@@ -11,26 +11,26 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::{BackupError, folder};
+use super::{BackupError, directory};
 use crate::etcd::{KeyDigest, snapshot};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
 
 pub(super) const FILE: &str = "manifest.json";
 /// The manifest's checksum file, in the format of `sha256sum`. Older backups have none.
-const SUM: &str = "manifest.json.sha256";
+const CHECKSUM_FILE: &str = "manifest.json.sha256";
 pub(super) const SNAPSHOT: &str = "snapshot.db";
 pub(super) const V2_ARCHIVE: &str = "v2.tar.gz";
 const FORMAT: u32 = 1;
 /// The maximum size of a manifest.
-const LARGEST: u64 = 1024 * 1024;
+const MAX_MANIFEST_SIZE: u64 = 1024 * 1024;
 
 /// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
 /// the only way to roll back across several rungs.
-const MINOR_STAYS: Duration = Duration::from_secs(30 * 24 * 3600);
+const MINOR_RETENTION: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// The maximum number of bytes that are read from the checksum file.
-const DIGEST_LINE: u64 = 200;
+const MAX_CHECKSUM_FILE_SIZE: u64 = 200;
 
 /// What a backup contains and how it was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,9 +102,9 @@ impl std::fmt::Display for Check {
     }
 }
 
-impl Kept {
+impl StoredBackup {
     /// Checks that the backup's files exist and have their recorded sizes, without reading them.
-    fn files_there(&self) -> Result<(), BackupError> {
+    fn check_file_sizes(&self) -> Result<(), BackupError> {
         let parts = [
             (SNAPSHOT, self.manifest.v3.as_ref().map(|part| part.size)),
             (V2_ARCHIVE, self.manifest.v2.as_ref().map(|part| part.size)),
@@ -135,58 +135,62 @@ impl Manifest {
 
     pub(super) async fn write(&self, dir: &Path) -> Result<(), BackupError> {
         let path = dir.join(FILE);
-        let wrong = |error: std::io::Error| BackupError::file(&path, &error);
-        let mut text = serde_json::to_vec_pretty(self).map_err(|error| wrong(error.into()))?;
+        let file_error = |error: std::io::Error| BackupError::file(&path, &error);
+        let mut text = serde_json::to_vec_pretty(self).map_err(|error| file_error(error.into()))?;
         text.push(b'\n');
-        write_whole(&path, &text).await?;
+        write_synced(&path, &text).await?;
         let sum = format!("{}  {FILE}\n", Sha256::of(&text));
-        write_whole(&dir.join(SUM), sum.as_bytes()).await
+        write_synced(&dir.join(CHECKSUM_FILE), sum.as_bytes()).await
     }
 
     pub(super) fn read(dir: &Path) -> Result<Self, BackupError> {
         let path = dir.join(FILE);
-        let wrong = |reason: String| BackupError::Damaged { path: path.clone(), reason };
-        let size = path.metadata().map_err(|error| wrong(error.to_string()))?.len();
-        if size > LARGEST {
-            return Err(wrong(format!("{size} bytes is too large for a manifest")));
+        let file_error = |reason: String| BackupError::Damaged { path: path.clone(), reason };
+        let size = path.metadata().map_err(|error| file_error(error.to_string()))?.len();
+        if size > MAX_MANIFEST_SIZE {
+            return Err(file_error(format!("{size} bytes is too large for a manifest")));
         }
-        let text = std::fs::read(&path).map_err(|error| wrong(error.to_string()))?;
-        as_written(&text, &dir.join(SUM)).map_err(&wrong)?;
+        let text = std::fs::read(&path).map_err(|error| file_error(error.to_string()))?;
+        verify_checksum(&text, &dir.join(CHECKSUM_FILE)).map_err(&file_error)?;
         #[derive(Deserialize)]
         struct Head {
             format: u32,
         }
-        let head: Head = serde_json::from_slice(&text).map_err(|error| wrong(format!("not a manifest: {error}")))?;
+        let head: Head =
+            serde_json::from_slice(&text).map_err(|error| file_error(format!("not a manifest: {error}")))?;
         if head.format != FORMAT {
-            return Err(wrong(format!("format {}, but this version of quorate reads format {FORMAT}", head.format)));
+            return Err(file_error(format!(
+                "format {}, but this version of quorate reads format {FORMAT}",
+                head.format
+            )));
         }
-        serde_json::from_slice(&text).map_err(|error| wrong(format!("not a manifest: {error}")))
+        serde_json::from_slice(&text).map_err(|error| file_error(format!("not a manifest: {error}")))
     }
 }
 
-async fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
-    let wrong = |error: std::io::Error| BackupError::file(path, &error);
-    let mut file = folder::create_file(path).await?;
-    file.write_all(bytes).await.map_err(wrong)?;
-    file.sync_all().await.map_err(wrong)
+async fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
+    let file_error = |error: std::io::Error| BackupError::file(path, &error);
+    let mut file = directory::create_file(path).await?;
+    file.write_all(bytes).await.map_err(file_error)?;
+    file.sync_all().await.map_err(file_error)
 }
 
 /// Verifies a manifest against its checksum file. The backup's files are verified against the manifest, so it must be
 /// intact itself.
-fn as_written(text: &[u8], sum: &Path) -> Result<(), String> {
+fn verify_checksum(text: &[u8], sum: &Path) -> Result<(), String> {
     let name = sum.display();
-    let mut said = Vec::new();
-    match std::fs::File::open(sum).and_then(|file| file.take(DIGEST_LINE).read_to_end(&mut said)) {
+    let mut line = Vec::new();
+    match std::fs::File::open(sum).and_then(|file| file.take(MAX_CHECKSUM_FILE_SIZE).read_to_end(&mut line)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(format!("its digest cannot be read: {name}: {error}")),
         Ok(_) => {}
     }
-    let said = String::from_utf8_lossy(&said);
-    let is = Sha256::of(text);
-    match said.split_whitespace().next().and_then(|word| word.parse::<Sha256>().ok()) {
+    let line = String::from_utf8_lossy(&line);
+    let actual = Sha256::of(text);
+    match line.split_whitespace().next().and_then(|word| word.parse::<Sha256>().ok()) {
         None => Err(format!("{name} contains no digest")),
-        Some(was) if was != is => {
-            Err(format!("it was changed after it was written: its SHA-256 is {is}, but {name} records {was}"))
+        Some(recorded) if recorded != actual => {
+            Err(format!("it was changed after it was written: its SHA-256 is {actual}, but {name} records {recorded}"))
         }
         Some(_) => Ok(()),
     }
@@ -194,7 +198,7 @@ fn as_written(text: &[u8], sum: &Path) -> Result<(), String> {
 
 /// A backup on disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kept {
+pub struct StoredBackup {
     pub path: PathBuf,
     pub manifest: Manifest,
 }
@@ -203,7 +207,7 @@ pub struct Kept {
 #[derive(Debug, Default)]
 pub struct Listing {
     /// Oldest first.
-    pub complete: Vec<Kept>,
+    pub complete: Vec<StoredBackup>,
     pub broken: Vec<Broken>,
 }
 
@@ -217,11 +221,11 @@ pub struct Broken {
 
 impl Listing {
     /// Returns the complete backup with this ID, if any, or the error if that backup is broken.
-    pub fn find(self, id: &str) -> Result<Option<Kept>, BackupError> {
+    pub fn find(self, id: &str) -> Result<Option<StoredBackup>, BackupError> {
         if let Some(broken) = self.broken.into_iter().find(|broken| broken.id == id) {
             return Err(broken.error);
         }
-        Ok(self.complete.into_iter().find(|kept| kept.manifest.id == id))
+        Ok(self.complete.into_iter().find(|backup| backup.manifest.id == id))
     }
 }
 
@@ -241,8 +245,8 @@ pub fn list(dir: &Path) -> Result<Listing, BackupError> {
             continue;
         }
         let id = entry.file_name().to_string_lossy().into_owned();
-        match read_kept(path, &id) {
-            Ok(kept) => listing.complete.push(kept),
+        match read_backup(path, &id) {
+            Ok(backup) => listing.complete.push(backup),
             Err(error) => listing.broken.push(Broken { id, error }),
         }
     }
@@ -253,15 +257,15 @@ pub fn list(dir: &Path) -> Result<Listing, BackupError> {
 }
 
 /// Reads the backup in a directory with this name.
-fn read_kept(path: PathBuf, id: &str) -> Result<Kept, BackupError> {
+fn read_backup(path: PathBuf, id: &str) -> Result<StoredBackup, BackupError> {
     let manifest = Manifest::read(&path)?;
     if manifest.id != id {
-        let reason = format!("its manifest belongs to backup {}", crate::etcd::shown(manifest.id.as_bytes()));
+        let reason = format!("its manifest belongs to backup {}", crate::etcd::quote_untrusted(manifest.id.as_bytes()));
         return Err(BackupError::Damaged { path, reason });
     }
-    let kept = Kept { path, manifest };
-    kept.files_there()?;
-    Ok(kept)
+    let backup = StoredBackup { path, manifest };
+    backup.check_file_sizes()?;
+    Ok(backup)
 }
 
 /// Whether a directory could be a backup. The manifest is not read.
@@ -271,17 +275,17 @@ pub fn has_manifest(dir: &Path) -> bool {
 }
 
 /// Returns the complete backup with this ID, if any. A run that resumes after a controller crash uses this.
-pub fn find(dir: &Path, id: &str) -> Result<Option<Kept>, BackupError> {
-    Ok(list(dir)?.complete.into_iter().find(|kept| kept.manifest.id == id))
+pub fn find(dir: &Path, id: &str) -> Result<Option<StoredBackup>, BackupError> {
+    Ok(list(dir)?.complete.into_iter().find(|backup| backup.manifest.id == id))
 }
 
 /// Which backups to remove and which to keep.
 #[derive(Debug, Default)]
 pub struct Pruning {
     /// Oldest first.
-    pub remove: Vec<Kept>,
+    pub remove: Vec<StoredBackup>,
     /// Each with the reason for keeping it.
-    pub keep: Vec<(Kept, String)>,
+    pub keep: Vec<(StoredBackup, String)>,
 }
 
 /// What has been seen of one cluster's backups so far, going from newest to oldest.
@@ -304,30 +308,30 @@ pub fn decide_pruning(
     keep: u32,
     needed: &BTreeMap<String, String>,
 ) -> Pruning {
-    let of_cluster: Vec<_> = listing.complete.into_iter().filter(|kept| &kept.manifest.cluster == cluster).collect();
+    let backups: Vec<_> = listing.complete.into_iter().filter(|backup| &backup.manifest.cluster == cluster).collect();
     let mut newer: BTreeMap<ClusterId, Newer> = BTreeMap::new();
     let mut pruning = Pruning::default();
-    for kept in of_cluster.into_iter().rev() {
-        let newer = newer.entry(kept.manifest.cluster_id).or_default();
+    for backup in backups.into_iter().rev() {
+        let newer = newer.entry(backup.manifest.cluster_id).or_default();
         let is_newest_restored =
-            kept.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);
-        let minor = kept.manifest.server_version.minor();
-        let taken_at = OffsetDateTime::parse(&kept.manifest.taken_at, &Rfc3339).ok();
+            backup.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);
+        let minor = backup.manifest.server_version.minor();
+        let taken_at = OffsetDateTime::parse(&backup.manifest.taken_at, &Rfc3339).ok();
         let newest = newer.newest.get_or_insert(taken_at.unwrap_or(OffsetDateTime::UNIX_EPOCH));
-        let is_way_back =
-            newer.minors.insert(minor) && taken_at.is_some_and(|taken_at| *newest - taken_at < MINOR_STAYS);
-        let place = newer.count;
+        let is_newest_of_minor =
+            newer.minors.insert(minor) && taken_at.is_some_and(|taken_at| *newest - taken_at < MINOR_RETENTION);
+        let rank = newer.count;
         newer.count += 1;
-        if let Some(why) = needed.get(&kept.manifest.id) {
-            pruning.keep.push((kept, why.clone()));
-        } else if place < keep.max(1) as usize {
-            pruning.keep.push((kept, format!("one of the newest {keep} with its cluster ID")));
+        if let Some(why) = needed.get(&backup.manifest.id) {
+            pruning.keep.push((backup, why.clone()));
+        } else if rank < keep.max(1) as usize {
+            pruning.keep.push((backup, format!("one of the newest {keep} with its cluster ID")));
         } else if is_newest_restored {
-            pruning.keep.push((kept, "the newest verified by a test restore".to_owned()));
-        } else if is_way_back {
-            pruning.keep.push((kept, format!("the newest of etcd {minor}, kept for 30 days")));
+            pruning.keep.push((backup, "the newest verified by a test restore".to_owned()));
+        } else if is_newest_of_minor {
+            pruning.keep.push((backup, format!("the newest of etcd {minor}, kept for 30 days")));
         } else {
-            pruning.remove.push(kept);
+            pruning.remove.push(backup);
         }
     }
     pruning.keep.reverse();
@@ -343,20 +347,20 @@ pub fn prune(
     needed: &BTreeMap<String, String>,
 ) -> Result<Vec<String>, BackupError> {
     let mut removed = Vec::new();
-    for kept in decide_pruning(list(dir)?, cluster, keep, needed).remove {
-        folder::remove(dir, &kept.manifest.id)?;
-        removed.push(kept.manifest.id);
+    for backup in decide_pruning(list(dir)?, cluster, keep, needed).remove {
+        directory::remove(dir, &backup.manifest.id)?;
+        removed.push(backup.manifest.id);
     }
     Ok(removed)
 }
 
 /// Reads the files of a stored backup and verifies them against its manifest.
-pub async fn verify_stored(kept: &Kept) -> Result<(), BackupError> {
-    if let Some(v3) = &kept.manifest.v3 {
-        snapshot::verify(&kept.path.join(SNAPSHOT), Some(v3.sha256)).await?;
+pub async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
+    if let Some(v3) = &backup.manifest.v3 {
+        snapshot::verify(&backup.path.join(SNAPSHOT), Some(v3.sha256)).await?;
     }
-    if let Some(v2) = &kept.manifest.v2 {
-        let path = kept.path.join(V2_ARCHIVE);
+    if let Some(v2) = &backup.manifest.v2 {
+        let path = backup.path.join(V2_ARCHIVE);
         let (size, found) = file_digest(&path).await?;
         if (size, found) != (v2.size, v2.sha256) {
             let reason = format!(
@@ -370,15 +374,15 @@ pub async fn verify_stored(kept: &Kept) -> Result<(), BackupError> {
 }
 
 pub(super) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupError> {
-    let wrong = |error: std::io::Error| BackupError::file(path, &error);
-    let mut file = tokio::fs::File::open(path).await.map_err(wrong)?;
-    let (mut hash, mut size, mut piece) = (sha2::Sha256::new(), 0, vec![0; 256 * 1024]);
+    let file_error = |error: std::io::Error| BackupError::file(path, &error);
+    let mut file = tokio::fs::File::open(path).await.map_err(file_error)?;
+    let (mut hash, mut size, mut buffer) = (sha2::Sha256::new(), 0, vec![0; 256 * 1024]);
     loop {
-        let read = file.read(&mut piece).await.map_err(wrong)?;
+        let read = file.read(&mut buffer).await.map_err(file_error)?;
         if read == 0 {
             return Ok((Bytes(size), Sha256(hash.finalize().into())));
         }
-        hash.update(&piece[..read]);
+        hash.update(&buffer[..read]);
         size += read as u64;
     }
 }
@@ -386,11 +390,11 @@ pub(super) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupEr
 /// Validates the manifest in a backup directory against its schema.
 #[cfg(test)]
 #[track_caller]
-pub(super) fn as_its_schema_says(dir: &Path) -> serde_json::Value {
+pub(super) fn assert_matches_schema(dir: &Path) -> serde_json::Value {
     let text = std::fs::read(dir.join(FILE)).unwrap();
-    let whole = serde_json::from_slice(&text).unwrap();
-    assert_eq!(crate::view::testing::schema::fault_by("backup-manifest", &whole), None);
-    whole
+    let json = serde_json::from_slice(&text).unwrap();
+    assert_eq!(crate::view::testing::schema::violation_by("backup-manifest", &json), None);
+    json
 }
 
 #[cfg(test)]
@@ -428,7 +432,7 @@ mod tests {
 
     /// Production and staging may have the same name in their specs and share a backup directory.
     #[tokio::test]
-    async fn two_clusters_of_one_name_do_not_take_each_others_backups() {
+    async fn clusters_with_the_same_name_are_pruned_separately() {
         let root = tempfile::tempdir().unwrap();
         for (id, cluster, hour) in [("a", 1, 1), ("b", 2, 2), ("c", 2, 3)] {
             let taken_at = format!("2026-11-21T0{hour}:00:00Z");
@@ -450,7 +454,7 @@ mod tests {
         let none = BTreeMap::new();
         assert_eq!(prune(root.path(), &prod, 2, &none).unwrap(), ["a"]);
         let listing = list(root.path()).unwrap();
-        let left: Vec<_> = listing.complete.iter().map(|kept| kept.manifest.id.as_str()).collect();
+        let left: Vec<_> = listing.complete.iter().map(|backup| backup.manifest.id.as_str()).collect();
         assert_eq!(left, ["b", "c", "d"]);
         assert_eq!(listing.broken.len(), 2, "broken backups are neither counted nor removed");
         assert_eq!(prune(root.path(), &prod, 0, &none).unwrap(), ["b"], "the newest backup is always kept");
@@ -459,12 +463,12 @@ mod tests {
         assert!(root.path().join("d/manifest.json").exists() && root.path().join("e").exists());
     }
 
-    fn find_in(dir: &Path, id: &str) -> Result<Option<Kept>, BackupError> {
+    fn find_in(dir: &Path, id: &str) -> Result<Option<StoredBackup>, BackupError> {
         list(dir).unwrap().find(id)
     }
 
     #[tokio::test]
-    async fn a_manifest_that_was_changed_is_none() {
+    async fn modified_manifest_is_rejected() {
         let root = tempfile::tempdir().unwrap();
         put(root.path(), &manifest("a", "prod", "2026-11-21T01:00:00Z")).await;
         let (path, sum) = (root.path().join("a/manifest.json"), root.path().join("a/manifest.json.sha256"));
@@ -473,8 +477,11 @@ mod tests {
         let listing = list(root.path()).unwrap();
         assert!(listing.complete.is_empty());
         assert!(listing.broken[0].error.to_string().contains("it was changed after it was written"), "{listing:?}");
-        let said = find_in(root.path(), "a").unwrap_err().advised().pack();
-        assert!(said.contains("it was changed after it was written") && said.contains("use another backup"), "{said}");
+        let message = find_in(root.path(), "a").unwrap_err().advised().pack();
+        assert!(
+            message.contains("it was changed after it was written") && message.contains("use another backup"),
+            "{message}"
+        );
         assert!(find_in(root.path(), "b").unwrap().is_none());
         std::fs::write(&sum, "what?").unwrap();
         assert!(list(root.path()).unwrap().broken[0].error.to_string().contains("contains no digest"));
@@ -483,44 +490,44 @@ mod tests {
         assert_eq!(list(root.path()).unwrap().complete.len(), 1);
     }
 
-    fn of_v3() -> V3Content {
+    fn v3_content() -> V3Content {
         let keys = KeyDigest { revision: Some(Revision(18)), keys: 12, digest: Sha256::of(b"keys") };
         V3Content { size: Bytes(20_480), sha256: Sha256::of(b"db"), revision: Revision(18), keys: Some(keys) }
     }
 
-    fn of_v2() -> V2Content {
+    fn v2_content() -> V2Content {
         let keys = KeyDigest { revision: None, keys: 3, digest: Sha256::of(b"v2") };
         V2Content { size: Bytes(512), sha256: Sha256::of(b"tar"), snap_index: Some(RaftIndex(7)), keys: Some(keys) }
     }
 
     #[tokio::test]
-    async fn a_manifest_is_as_its_schema_says() {
+    async fn manifest_matches_its_schema() {
         let root = tempfile::tempdir().unwrap();
         let bare = || manifest("a", "prod", "2026-11-21T01:00:00Z");
-        let no_keys = V2Content { snap_index: None, keys: None, ..of_v2() };
+        let no_keys = V2Content { snap_index: None, keys: None, ..v2_content() };
         for (id, v3, v2) in [
-            ("v3", Some(of_v3()), None),
-            ("v3-hash", Some(V3Content { keys: None, ..of_v3() }), None),
-            ("v2", None, Some(of_v2())),
+            ("v3", Some(v3_content()), None),
+            ("v3-hash", Some(V3Content { keys: None, ..v3_content() }), None),
+            ("v2", None, Some(v2_content())),
             ("v2-hash", None, Some(no_keys)),
-            ("both", Some(of_v3()), Some(of_v2())),
+            ("both", Some(v3_content()), Some(v2_content())),
         ] {
             put(root.path(), &Manifest { id: id.to_owned(), cluster_version: None, v3, v2, ..bare() }).await;
-            as_its_schema_says(&root.path().join(id));
+            assert_matches_schema(&root.path().join(id));
         }
         // The schema is strict: every field is required, and no others are allowed.
-        let whole = as_its_schema_says(&root.path().join("both"));
-        assert_eq!(crate::view::let_through("backup-manifest", &whole), std::collections::BTreeSet::new());
-        for (field, wrong) in [("format", 2.into()), ("raft_index", "77".into()), ("verify", "none".into())] {
-            let mut whole = whole.clone();
-            whole[field] = wrong;
-            assert!(crate::view::testing::schema::fault_by("backup-manifest", &whole).is_some(), "{field}");
+        let json = assert_matches_schema(&root.path().join("both"));
+        assert_eq!(crate::view::accepted("backup-manifest", &json), std::collections::BTreeSet::new());
+        for (field, invalid) in [("format", 2.into()), ("raft_index", "77".into()), ("verify", "none".into())] {
+            let mut json = json.clone();
+            json[field] = invalid;
+            assert!(crate::view::testing::schema::violation_by("backup-manifest", &json).is_some(), "{field}");
         }
     }
 
     /// Otherwise pruning might keep it instead of an intact backup.
     #[tokio::test]
-    async fn a_backup_whose_files_are_not_there_is_broken() {
+    async fn backup_with_missing_files_is_broken() {
         let root = tempfile::tempdir().unwrap();
         let v2 = V2Content { size: Bytes(3), sha256: Sha256::of(b"abc"), snap_index: None, keys: None };
         put(root.path(), &Manifest { v2: Some(v2), ..manifest("a", "prod", "2026-11-21T01:00:00Z") }).await;
@@ -533,7 +540,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_run_may_still_need_is_never_pruned() {
+    async fn needed_backups_are_never_pruned() {
         let root = tempfile::tempdir().unwrap();
         let prod = "prod".parse().unwrap();
         for (id, verify) in [
@@ -548,9 +555,10 @@ mod tests {
         }
         let needed = BTreeMap::from([("a".to_owned(), "its run has not finished".to_owned())]);
         let pruning = decide_pruning(list(root.path()).unwrap(), &prod, 1, &needed);
-        let kept: Vec<_> = pruning.keep.iter().map(|(kept, why)| (kept.manifest.id.as_str(), why.as_str())).collect();
+        let retained: Vec<_> =
+            pruning.keep.iter().map(|(retained, why)| (retained.manifest.id.as_str(), why.as_str())).collect();
         assert_eq!(
-            kept,
+            retained,
             [
                 ("a", "its run has not finished"),
                 ("c", "the newest verified by a test restore"),
@@ -563,7 +571,7 @@ mod tests {
 
     /// A multi-version upgrade takes a backup before each rung, which is more than `keep`.
     #[tokio::test]
-    async fn the_way_back_over_several_rungs_stays_for_a_while() {
+    async fn newest_backup_of_each_minor_is_kept_for_a_while() {
         let root = tempfile::tempdir().unwrap();
         let backups = [
             ("a", 3, "2026-09-01"),
@@ -579,13 +587,13 @@ mod tests {
             put(root.path(), &Manifest { server_version, verify: Verify::Hash, ..manifest }).await;
         }
         let pruning = decide_pruning(list(root.path()).unwrap(), &"prod".parse().unwrap(), 1, &BTreeMap::new());
-        let removed: Vec<_> = pruning.remove.iter().map(|kept| kept.manifest.id.as_str()).collect();
+        let removed: Vec<_> = pruning.remove.iter().map(|backup| backup.manifest.id.as_str()).collect();
         assert_eq!(removed, ["a", "b"]);
         assert_eq!(pruning.keep[0].1, "the newest of etcd 3.4, kept for 30 days");
     }
 
     #[tokio::test]
-    async fn refuses_manifests_that_are_not_its_own() {
+    async fn refuses_invalid_manifests() {
         let root = tempfile::tempdir().unwrap();
         put(root.path(), &manifest("a", "prod", "2026-11-21T01:00:00Z")).await;
         std::fs::rename(root.path().join("a"), root.path().join("renamed")).unwrap();
@@ -594,11 +602,11 @@ mod tests {
         std::fs::write(root.path().join("c/manifest.json"), vec![b' '; 2_000_000]).unwrap();
         let listing = list(root.path()).unwrap();
         assert!(listing.complete.is_empty());
-        let mut said: Vec<_> = listing.broken.iter().map(|broken| broken.error.to_string()).collect();
-        said.sort();
-        assert!(said[0].contains("format 2"), "{said:?}");
-        assert!(said[1].contains("too large"), "{said:?}");
-        assert!(said[2].contains("its manifest belongs to backup \"a\""), "{said:?}");
+        let mut messages: Vec<_> = listing.broken.iter().map(|broken| broken.error.to_string()).collect();
+        messages.sort();
+        assert!(messages[0].contains("format 2"), "{messages:?}");
+        assert!(messages[1].contains("too large"), "{messages:?}");
+        assert!(messages[2].contains("its manifest belongs to backup \"a\""), "{messages:?}");
         assert!(list(&root.path().join("nowhere")).unwrap().complete.is_empty());
     }
 }

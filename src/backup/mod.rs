@@ -16,9 +16,9 @@
 
 mod archive;
 mod assemble;
+mod directory;
 mod error;
 mod examine;
-mod folder;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 mod manifest;
@@ -30,7 +30,7 @@ mod relay;
 mod removed;
 mod snapshot_file;
 mod take;
-mod trial;
+mod test_restore;
 mod unfinished;
 mod v2;
 pub mod v2_compare;
@@ -47,12 +47,12 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 pub use assemble::{Assembled, Assembly, assemble};
+pub use directory::{orphans, remove_orphan};
 pub use error::BackupError;
 pub use examine::{Examined, ExaminedV3, examine};
-pub use folder::{orphans, remove_orphan};
 pub use manifest::{
-    Broken, Check, Kept, Listing, Manifest, Pruning, V2Content, V3Content, decide_pruning, find, has_manifest, list,
-    prune, verify_stored,
+    Broken, Check, Listing, Manifest, Pruning, StoredBackup, V2Content, V3Content, decide_pruning, find, has_manifest,
+    list, prune, verify_stored,
 };
 pub(crate) use open::open_path;
 pub use open::{BackupFile, Opened, open};
@@ -174,3 +174,7 @@ pub enum Progress {
         within: Duration,
     },
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::StoredBackup as Kept;

@@ -7,12 +7,12 @@ use std::time::Duration;
 use tokio::process::Command;
 
 use super::{TrialListens, relay};
-use crate::etcd::shown;
+use crate::etcd::quote_untrusted;
 
 /// The timeout of the command that tests whether a network namespace can be created.
-const TRY: Duration = Duration::from_secs(10);
+const UNSHARE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The `unshare` flags to try: first as root, then as any user if user namespaces are allowed.
-const WAYS: [&[&str]; 2] = [&["-n"], &["-r", "-n"]];
+const UNSHARE_FLAGS: [&[&str]; 2] = [&["-n"], &["-r", "-n"]];
 /// The loopback interface of a new namespace is down, and a copy that listens on TCP needs it.
 const LOOPBACK_UP: &str = "ip link set lo up 2>/dev/null || ifconfig lo up";
 
@@ -21,14 +21,14 @@ const LOOPBACK_UP: &str = "ip link set lo up 2>/dev/null || ifconfig lo up";
 pub(super) enum Network {
     /// An isolated namespace. If the copy cannot listen on a Unix socket, a `relay` in the namespace forwards one to
     /// its port.
-    Own { unshare: &'static [&'static str], relay: Option<PathBuf> },
+    Isolated { unshare: &'static [&'static str], relay: Option<PathBuf> },
     /// This machine's network.
     Shared { why: String },
 }
 
 impl Network {
     /// Returns the best isolation that this machine offers for a copy that would dial its old peers.
-    pub(super) async fn apart(listens_on: TrialListens) -> Self {
+    pub(super) async fn isolate(listens_on: TrialListens) -> Self {
         let (script, relay) = match listens_on {
             TrialListens::UnixSocket => (":", None),
             TrialListens::Loopback => match std::env::current_exe() {
@@ -37,9 +37,9 @@ impl Network {
             },
         };
         let mut why = String::new();
-        for way in WAYS {
-            match try_it(way, script).await {
-                Ok(()) => return Self::Own { unshare: way, relay },
+        for flags in UNSHARE_FLAGS {
+            match try_unshare(flags, script).await {
+                Ok(()) => return Self::Isolated { unshare: flags, relay },
                 Err(reason) => why = reason,
             }
         }
@@ -49,7 +49,7 @@ impl Network {
     /// Describes the network for the check result of a restored copy.
     pub(super) fn describe(&self) -> String {
         match self {
-            Self::Own { .. } => "in an isolated network".to_owned(),
+            Self::Isolated { .. } => "in an isolated network".to_owned(),
             Self::Shared { why } => format!(
                 "in this machine's network, because it cannot be isolated ({why}): at startup it may have briefly \
                  dialed members on this machine's loopback, which refused it"
@@ -60,7 +60,7 @@ impl Network {
     /// Returns the arguments that precede the wrapper script's command.
     pub(super) fn prefix(&self) -> Vec<&'static str> {
         match self {
-            Self::Own { unshare, .. } => std::iter::once("unshare").chain(unshare.iter().copied()).collect(),
+            Self::Isolated { unshare, .. } => std::iter::once("unshare").chain(unshare.iter().copied()).collect(),
             Self::Shared { .. } => Vec::new(),
         }
     }
@@ -68,7 +68,7 @@ impl Network {
     /// Returns the first lines of the wrapper script. `$beside` is the process that is stopped together with etcd.
     pub(super) fn preparation(&self) -> String {
         match self {
-            Self::Own { relay: Some(_), .. } => {
+            Self::Isolated { relay: Some(_), .. } => {
                 format!("{LOOPBACK_UP} || exit 69\n\"$relay\" {} 3<&- &\nbeside=$!\n", relay::ARGUMENTS)
             }
             _ => "beside=\n".to_owned(),
@@ -77,23 +77,23 @@ impl Network {
 
     pub(super) fn relay(&self) -> Option<&std::path::Path> {
         match self {
-            Self::Own { relay, .. } => relay.as_deref(),
+            Self::Isolated { relay, .. } => relay.as_deref(),
             Self::Shared { .. } => None,
         }
     }
 }
 
-async fn try_it(way: &[&str], script: &str) -> Result<(), String> {
+async fn try_unshare(flags: &[&str], script: &str) -> Result<(), String> {
     let mut command = Command::new("unshare");
-    command.env_clear().env("PATH", super::trial::PATH).args(way).args(["sh", "-c", script]);
+    command.env_clear().env("PATH", super::test_restore::PATH).args(flags).args(["sh", "-c", script]);
     command.stdin(std::process::Stdio::null()).kill_on_drop(true);
-    match tokio::time::timeout(TRY, command.output()).await {
+    match tokio::time::timeout(UNSHARE_TIMEOUT, command.output()).await {
         Ok(Ok(output)) if output.status.success() => Ok(()),
         Ok(Ok(output)) => {
-            let said = shown(&output.stderr[..output.stderr.len().min(200)]);
-            Err(if said.trim().is_empty() { format!("unshare: {}", output.status) } else { said.trim().to_owned() })
+            let stderr = quote_untrusted(&output.stderr[..output.stderr.len().min(200)]);
+            Err(if stderr.trim().is_empty() { format!("unshare: {}", output.status) } else { stderr.trim().to_owned() })
         }
         Ok(Err(error)) => Err(format!("cannot run unshare: {error}")),
-        Err(_) => Err(format!("unshare did not finish within {TRY:?}")),
+        Err(_) => Err(format!("unshare did not finish within {UNSHARE_TIMEOUT:?}")),
     }
 }

@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use super::manifest::{self, Kept, Manifest, SNAPSHOT, V2_ARCHIVE};
+use super::manifest::{self, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE};
 use super::{BackupError, snapshot_file, verify_stored};
 use crate::units::{Bytes, Sha256};
 
 /// A backup whose files match its manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Opened {
-    pub kept: Kept,
+    pub kept: StoredBackup,
     pub snapshot: Option<BackupFile>,
     pub v2_archive: Option<BackupFile>,
 }
@@ -35,7 +35,7 @@ pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
         return open_path(path).await;
     }
-    open_kept(locate(dir, which)?).await
+    open_stored(locate(dir, which)?).await
 }
 
 /// Opens a backup directory or a snapshot file.
@@ -50,13 +50,13 @@ pub(crate) async fn open_path(path: &Path) -> Result<Opened, BackupError> {
         return Err(BackupError::not_a_snapshot(path, &"it is not a regular file"));
     }
     let manifest = Manifest::read(&path)?;
-    open_kept(Kept { path, manifest }).await
+    open_stored(StoredBackup { path, manifest }).await
 }
 
-async fn open_kept(kept: Kept) -> Result<Opened, BackupError> {
+async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupError> {
     verify_stored(&kept).await?;
-    let file = async |name: &str, is_there: bool| {
-        if !is_there {
+    let file = async |name: &str, exists: bool| {
+        if !exists {
             return Ok(None);
         }
         let path = kept.path.join(name);
@@ -72,7 +72,7 @@ async fn open_kept(kept: Kept) -> Result<Opened, BackupError> {
     Ok(Opened { kept, snapshot, v2_archive })
 }
 
-fn locate(dir: &Path, which: &str) -> Result<Kept, BackupError> {
+fn locate(dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {
     let listing = manifest::list(dir)?;
     let ids: Vec<String> = listing.complete.iter().map(|kept| kept.manifest.id.clone()).collect();
     listing.find(which)?.ok_or_else(|| BackupError::NoSuch {
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_is_not_there_is_told_with_what_is() {
+    async fn missing_backup_error_lists_the_available_ones() {
         let root = tempfile::tempdir().unwrap();
         let error = open(root.path(), "20261121T000000Z-00000000").await.unwrap_err().to_string();
         assert!(error.contains("20261121T000000Z-00000000") && error.contains("none"), "{error}");

@@ -45,15 +45,15 @@ fn pack_into(data_dir: &Path, to: &Path) -> std::io::Result<Bytes> {
     let mut file = tar.into_inner()?.finish()?;
     file.flush()?;
     file.sync_all()?;
-    size_of(&data_dir.join("member")).map(Bytes)
+    directory_size(&data_dir.join("member")).map(Bytes)
 }
 
-fn size_of(folder: &Path) -> std::io::Result<u64> {
+fn directory_size(dir: &Path) -> std::io::Result<u64> {
     let mut size = 0;
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
-        let facts = entry.metadata()?;
-        size += if facts.is_dir() { size_of(&entry.path())? } else { facts.len() };
+        let metadata = entry.metadata()?;
+        size += if metadata.is_dir() { directory_size(&entry.path())? } else { metadata.len() };
     }
     Ok(size)
 }
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_is_packed_is_member_and_nothing_beside_it() {
+    async fn only_the_member_directory_is_packed() {
         let root = tempfile::tempdir().unwrap();
         let data = root.path().join("data");
         std::fs::create_dir_all(data.join("member/snap")).unwrap();

@@ -5,47 +5,47 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use super::assemble::Assembled;
-use super::{BackupError, folder};
+use super::{BackupError, directory};
 use crate::atomic_file::{self, Kind};
 
 const FILE: &str = "set.json";
 /// The maximum size of the set's index file.
-const LARGEST: u64 = 1024 * 1024;
+const MAX_INDEX_SIZE: u64 = 1024 * 1024;
 
 /// Creates an empty directory for a run's set. Sets of earlier runs are removed, complete or not: they belong to the
 /// same cluster and will not be needed again.
 pub fn begin(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
-    let place = of_run(dir, run)?;
+    let set_dir = run_dir(dir, run)?;
     forget(dir)?;
-    let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&place);
-    made.map_err(|error| BackupError::file(&place, &error))?;
-    Ok(place)
+    let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&set_dir);
+    created.map_err(|error| BackupError::file(&set_dir, &error))?;
+    Ok(set_dir)
 }
 
 /// Writes the set's index file. It is written last, so its presence means that the set is complete.
 pub async fn save(dir: &Path, run: &str, set: &[Assembled]) -> Result<(), BackupError> {
-    let place = of_run(dir, run)?;
-    let path = place.join(FILE);
-    let wrong = |error: std::io::Error| BackupError::file(&path, &error);
-    let text = serde_json::to_vec_pretty(set).map_err(|error| wrong(error.into()))?;
-    atomic_file::write(&path, &text, Kind::Private).map_err(wrong)
+    let set_dir = run_dir(dir, run)?;
+    let path = set_dir.join(FILE);
+    let file_error = |error: std::io::Error| BackupError::file(&path, &error);
+    let text = serde_json::to_vec_pretty(set).map_err(|error| file_error(error.into()))?;
+    atomic_file::write(&path, &text, Kind::Private).map_err(file_error)
 }
 
 /// Returns the complete set of a run, if it exists.
 pub fn load(dir: &Path, run: &str) -> Result<Option<Vec<Assembled>>, BackupError> {
-    let path = of_run(dir, run)?.join(FILE);
-    let wrong = |reason: String| BackupError::File { path: path.clone(), reason };
+    let path = run_dir(dir, run)?.join(FILE);
+    let file_error = |reason: String| BackupError::File { path: path.clone(), reason };
     let size = match path.metadata() {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-        facts => facts.map_err(|error| wrong(error.to_string()))?.len(),
+        metadata => metadata.map_err(|error| file_error(error.to_string()))?.len(),
     };
-    if size > LARGEST {
-        return Err(wrong(format!("{size} bytes is too large")));
+    if size > MAX_INDEX_SIZE {
+        return Err(file_error(format!("{size} bytes is too large")));
     }
-    let text = std::fs::read(&path).map_err(|error| wrong(error.to_string()))?;
+    let text = std::fs::read(&path).map_err(|error| file_error(error.to_string()))?;
     serde_json::from_slice(&text)
         .map(Some)
-        .map_err(|error| wrong(format!("not a list of packed data directories: {error}")))
+        .map_err(|error| file_error(format!("not a list of packed data directories: {error}")))
 }
 
 /// Removes one cluster's sets, once all data is in place on the hosts.
@@ -57,8 +57,8 @@ pub fn forget(dir: &Path) -> Result<(), BackupError> {
 }
 
 /// Returns the directory of a run's set. The run ID comes from a marker file on a host, so it must not escape `dir`.
-fn of_run(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
-    folder::check_id(run)?;
+fn run_dir(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
+    directory::check_id(run)?;
     Ok(dir.join(run))
 }
 
@@ -69,14 +69,14 @@ mod tests {
     use crate::units::{Bytes, Sha256};
 
     #[tokio::test]
-    async fn a_set_is_whole_or_not_there() {
+    async fn set_is_complete_or_absent() {
         let root = tempfile::tempdir().unwrap();
         let dir = root.path().join("prod");
-        let place = begin(&dir, "r1").unwrap();
-        std::fs::write(place.join("m1.tar.gz"), "x").unwrap();
+        let set_dir = begin(&dir, "r1").unwrap();
+        std::fs::write(set_dir.join("m1.tar.gz"), "x").unwrap();
         assert!(load(&dir, "r1").unwrap().is_none());
         let packed =
-            Packed { path: place.join("m1.tar.gz"), size: Bytes(1), sha256: Sha256::of(b"x"), unpacked: Bytes(9) };
+            Packed { path: set_dir.join("m1.tar.gz"), size: Bytes(1), sha256: Sha256::of(b"x"), unpacked: Bytes(9) };
         let set = vec![Assembled { member: "m1".parse().unwrap(), packed }];
         save(&dir, "r1", &set).await.unwrap();
         assert_eq!(load(&dir, "r1").unwrap(), Some(set));

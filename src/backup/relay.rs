@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 pub(super) const ADDRESS: &str = "QUORATE_TRIAL_RELAY";
 pub(super) const SOCKET: &str = "relay";
 /// Further concurrent connections are refused, because the copy has only one reader.
-const CONNECTIONS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
 
 /// The relay takes no arguments.
 #[cfg(not(test))]
@@ -39,7 +39,7 @@ pub fn relay_if_asked() -> Option<ExitCode> {
 fn serve(listener: &UnixListener, address: SocketAddr) {
     let open = Arc::new(AtomicUsize::new(0));
     while let Ok((from, _)) = listener.accept() {
-        if open.fetch_add(1, Ordering::SeqCst) >= CONNECTIONS {
+        if open.fetch_add(1, Ordering::SeqCst) >= MAX_CONNECTIONS {
             open.fetch_sub(1, Ordering::SeqCst);
             continue;
         }
@@ -47,14 +47,14 @@ fn serve(listener: &UnixListener, address: SocketAddr) {
         std::thread::spawn(move || {
             // If the copy is not listening yet, the caller sees a closed connection and retries.
             if let Ok(to) = TcpStream::connect(address) {
-                lead(from, to);
+                forward(from, to);
             }
             open.fetch_sub(1, Ordering::SeqCst);
         });
     }
 }
 
-fn lead(from: UnixStream, to: TcpStream) {
+fn forward(from: UnixStream, to: TcpStream) {
     let (Ok(from_copy), Ok(to_copy), Ok(())) = (from.try_clone(), to.try_clone(), to.set_nodelay(true)) else {
         return;
     };

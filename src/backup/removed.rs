@@ -14,7 +14,7 @@ use crate::units::MemberId;
 
 const WORD: &[u8] = b"removed";
 /// The maximum number of digits in an ID.
-const MOST_DIGITS: usize = 16;
+const MAX_ID_DIGITS: usize = 16;
 const CHUNK: usize = 1 << 20;
 
 /// Returns those of `members` that the snapshot of the backup in `dir` records as removed.
@@ -29,22 +29,22 @@ pub async fn removed_members(dir: &Path, members: &[MemberId]) -> Result<Vec<Mem
 fn search(mut file: impl Read, members: &[MemberId], chunk: usize) -> std::io::Result<Vec<MemberId>> {
     let keys: Vec<(MemberId, String)> = members.iter().map(|member| (*member, format!("{:x}", member.0))).collect();
     let word = memchr::memmem::Finder::new(WORD);
-    let overlap = MOST_DIGITS + WORD.len();
+    let overlap = MAX_ID_DIGITS + WORD.len();
     let mut found = BTreeSet::new();
     let mut bytes = vec![0; chunk + overlap];
-    let mut held = 0;
+    let mut carried = 0;
     loop {
-        let read = file.read(&mut bytes[held..])?;
+        let read = file.read(&mut bytes[carried..])?;
         if read == 0 {
             return Ok(found.into_iter().collect());
         }
-        let filled = held + read;
+        let filled = carried + read;
         for at in word.find_iter(&bytes[..filled]) {
             let before = &bytes[..at];
             found.extend(keys.iter().filter(|(_, key)| before.ends_with(key.as_bytes())).map(|(member, _)| *member));
         }
-        held = filled.min(overlap);
-        bytes.copy_within(filled - held..filled, 0);
+        carried = filled.min(overlap);
+        bytes.copy_within(filled - carried..filled, 0);
     }
 }
 
@@ -57,13 +57,13 @@ mod tests {
 
     impl Read for Slow<'_> {
         fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
-            let most = self.1.min(into.len());
-            self.0.read(&mut into[..most])
+            let len = self.1.min(into.len());
+            self.0.read(&mut into[..len])
         }
     }
 
     #[test]
-    fn members_that_are_taken_for_removed_ones_are_found_wherever_they_stand() {
+    fn removed_members_are_found_at_any_offset() {
         let members = [MemberId(0xe985_8ccb_664c_aba9), MemberId(0x500d_c23f_b06a_eed9), MemberId(0xabc)];
         let mut file = vec![7; 5000];
         file.extend(b"62837767155440e1removede9858ccb664caba9removed");

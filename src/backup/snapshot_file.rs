@@ -4,7 +4,7 @@ use std::path::Path;
 
 use time::OffsetDateTime;
 
-use super::manifest::{self, Kept, Manifest, V3Content};
+use super::manifest::{self, Manifest, StoredBackup, V3Content};
 use super::open::{BackupFile, Opened};
 use super::{BackupError, take};
 use crate::etcd::SnapshotDb;
@@ -50,7 +50,7 @@ pub(super) async fn open(path: &Path) -> Result<Opened, BackupError> {
     };
     let (size, sha256) = manifest::file_digest(path).await?;
     Ok(Opened {
-        kept: Kept { path: path.to_owned(), manifest },
+        kept: StoredBackup { path: path.to_owned(), manifest },
         snapshot: Some(BackupFile { path: path.to_owned(), size, sha256 }),
         v2_archive: None,
     })

@@ -6,9 +6,9 @@ use std::time::Instant;
 use time::format_description::well_known::Rfc3339;
 use time::{OffsetDateTime, UtcOffset};
 
-use super::folder::PartDir;
+use super::directory::PartDir;
 use super::manifest::{self, Check, Manifest, SNAPSHOT, V2_ARCHIVE, V2Content, V3Content};
-use super::trial::Release;
+use super::test_restore::Release;
 use super::v3_compare::LiveMember;
 use super::{BackupError, Request, V2Part, V3Part, v2, v3};
 use crate::etcd::VersionAnswer;
@@ -172,13 +172,13 @@ async fn attempt(
     }
     let Some(release) = release else { return Ok(Outcome::Done(parts)) };
     if let Some((part, saved)) = &saved {
-        let (content, checks) = v3::prove(request, *part, follower, (release, dir), saved).await?;
+        let (content, checks) = v3::verify_by_restore(request, *part, follower, (release, dir), saved).await?;
         parts.v3 = Some(content);
         parts.checks.extend(checks);
     }
     if let Some(pulled) = &pulled {
         let db = saved.as_ref().map(|(_, saved)| saved);
-        let (content, checks) = v2::prove(request, release, dir, pulled, db).await?;
+        let (content, checks) = v2::verify_by_restore(request, release, dir, pulled, db).await?;
         parts.v2 = Some(content);
         parts.checks.extend(checks);
     }
@@ -194,7 +194,7 @@ async fn pull(
 ) -> Result<Outcome<v2::Pulled>, BackupError> {
     let pulled = v2::pull(request, part, dir).await?;
     if let Some((_, saved)) = saved
-        && let Outcome::Again(what) = v2::fits(&pulled, saved)
+        && let Outcome::Again(what) = v2::check_compatible(&pulled, saved)
     {
         return Ok(Outcome::Again(what));
     }

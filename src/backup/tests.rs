@@ -2,7 +2,7 @@
 
 mod compaction;
 mod refused;
-mod trial;
+mod test_restore;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ use crate::spec::model::{Become, Connection};
 /// An empty set of backups that runs still need.
 static NONE: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();
 
-struct Scene {
+struct Fixture {
     member: RealMember,
     client: Client,
     host: Host,
@@ -38,7 +38,7 @@ fn version_of(dir: &Path) -> Version {
     dir.file_name().unwrap().to_str().unwrap().parse().unwrap()
 }
 
-impl Scene {
+impl Fixture {
     async fn new(live: &Path, tools: &Path, options: &[&str]) -> Self {
         let member = RealMember::start(live, options).await;
         let client = member.client();
@@ -98,11 +98,11 @@ impl Scene {
         };
         change(&mut request);
         let taken = take_with_follower(&request, follower).await?;
-        manifest::as_its_schema_says(&taken.path);
+        manifest::assert_matches_schema(&taken.path);
         Ok(taken)
     }
 
-    fn nothing_is_left(&self) {
+    fn assert_nothing_is_left(&self) {
         let left: Vec<_> = std::fs::read_dir(&self.dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
         assert!(left.is_empty(), "{left:?}");
     }
@@ -166,14 +166,14 @@ fn files(path: &Path) -> Vec<String> {
 
 async fn backs_up_v3(live: &str, tools: &str, compare: V3Compare, expected: &str) {
     let (live, tools) = (release(live), release(tools));
-    let scene = Scene::new(&live, &tools, &[]).await;
+    let fixture = Fixture::new(&live, &tools, &[]).await;
     for number in 0..200 {
-        write(&scene.client, Api::V3, "key", number).await;
+        write(&fixture.client, Api::V3, "key", number).await;
     }
-    let wanted = scene.client.linearizable_read().await.unwrap();
-    let writer = Writer::start(&scene.client, Api::V3);
+    let wanted = fixture.client.linearizable_read().await.unwrap();
+    let writer = Writer::start(&fixture.client, Api::V3);
     let part = V3Part { not_older_than: Some(wanted), compare };
-    let taken = scene.take("b1", |request| request.v3 = Some(part)).await.unwrap();
+    let taken = fixture.take("b1", |request| request.v3 = Some(part)).await.unwrap();
     let written = writer.stop().await;
     assert!(written > 0);
     let v3 = taken.manifest.v3.as_ref().unwrap();
@@ -187,7 +187,7 @@ async fn backs_up_v3(live: &str, tools: &str, compare: V3Compare, expected: &str
     );
     println!("{checks:#?} in {} ms", taken.manifest.duration_ms);
 
-    let kept = list(&scene.dir).unwrap().complete.remove(0);
+    let kept = list(&fixture.dir).unwrap().complete.remove(0);
     assert_eq!(kept.manifest, taken.manifest);
     verify_stored(&kept).await.unwrap();
     let file = taken.path.join("snapshot.db");
@@ -218,48 +218,48 @@ async fn v3_of_3_5_restored_under_3_6_by_etcdutl() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn where_one_side_has_no_hash_kv_all_keys_are_read() {
+async fn all_keys_are_read_if_one_side_lacks_hash_kv() {
     backs_up_v3("3.2.32", "3.2.32", V3Compare::HashKv, "all keys at revision").await;
 }
 
 /// An idle cluster that was compacted to its newest revision. Up to 3.4 that revision has no hash, but its keys can be
 /// read.
-async fn backs_up_what_was_compacted_to_its_end(live: &str) {
+async fn backs_up_a_fully_compacted_cluster(live: &str) {
     let live = release(live);
-    let scene = Scene::new(&live, &live, &[]).await;
+    let fixture = Fixture::new(&live, &live, &[]).await;
     for number in 0..5 {
-        write(&scene.client, Api::V3, "key", number).await;
+        write(&fixture.client, Api::V3, "key", number).await;
     }
-    let newest = scene.client.linearizable_read().await.unwrap();
-    scene.client.compact(newest).await.unwrap();
+    let newest = fixture.client.linearizable_read().await.unwrap();
+    fixture.client.compact(newest).await.unwrap();
     let part = V3Part { not_older_than: Some(newest), compare: V3Compare::HashKv };
-    let taken = scene.take("b1", |request| request.v3 = Some(part)).await.unwrap();
+    let taken = fixture.take("b1", |request| request.v3 = Some(part)).await.unwrap();
     assert_eq!(taken.manifest.v3.unwrap().revision, newest);
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn compacted_to_its_end_on_3_3() {
-    backs_up_what_was_compacted_to_its_end("3.3.27").await;
+async fn fully_compacted_on_3_3() {
+    backs_up_a_fully_compacted_cluster("3.3.27").await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn compacted_to_its_end_on_3_4() {
-    backs_up_what_was_compacted_to_its_end("3.4.23").await;
+async fn fully_compacted_on_3_4() {
+    backs_up_a_fully_compacted_cluster("3.4.23").await;
 }
 
 async fn backs_up_v2(live: &str, tools: &str, with_snap: bool) {
     let (live, tools) = (release(live), release(tools));
     let snapshot_count = if with_snap { "1500" } else { "100000" };
-    let scene = Scene::new(&live, &tools, &["--snapshot-count", snapshot_count]).await;
+    let fixture = Fixture::new(&live, &tools, &["--snapshot-count", snapshot_count]).await;
     for number in 0..if with_snap { 1600 } else { 100 } {
-        write(&scene.client, Api::V2, "key", number).await;
+        write(&fixture.client, Api::V2, "key", number).await;
     }
-    let data_dir = scene.member.place.data_dir.to_str().unwrap();
-    let writer = Writer::start(&scene.client, Api::V2);
+    let data_dir = fixture.member.setup.data_dir.to_str().unwrap();
+    let writer = Writer::start(&fixture.client, Api::V2);
     let part = V2Part { data_dir, wal_dir: None };
-    let taken = scene
+    let taken = fixture
         .take("b1", |request| {
             request.v3 = None;
             request.v2 = Some(part);
@@ -272,7 +272,7 @@ async fn backs_up_v2(live: &str, tools: &str, with_snap: bool) {
     assert_eq!(files(&taken.path), ["manifest.json", "manifest.json.sha256", "v2.tar.gz"]);
     assert!(v2.keys.as_ref().unwrap().keys >= if with_snap { 1600 } else { 100 });
     println!("{:#?}", taken.manifest.checks);
-    let kept = list(&scene.dir).unwrap().complete.remove(0);
+    let kept = list(&fixture.dir).unwrap().complete.remove(0);
     verify_stored(&kept).await.unwrap();
     let file = taken.path.join("v2.tar.gz");
     let mut content = std::fs::read(&file).unwrap();
@@ -304,16 +304,16 @@ async fn backs_up_both(live: &str, tools: &str, v3_keys: u64, busy: Api) {
     let (live, tools) = (release(live), release(tools));
     let mut options = vec!["--snapshot-count", "3000"];
     options.extend((version_of(&live) >= Version::new(3, 4, 0)).then_some("--enable-v2=true"));
-    let scene = Scene::new(&live, &tools, &options).await;
+    let fixture = Fixture::new(&live, &tools, &options).await;
     for number in 0..3100 {
-        write(&scene.client, Api::V2, "key", number).await;
+        write(&fixture.client, Api::V2, "key", number).await;
     }
     for number in 0..v3_keys {
-        write(&scene.client, Api::V3, "key", number).await;
+        write(&fixture.client, Api::V3, "key", number).await;
     }
-    let data_dir = scene.member.place.data_dir.to_str().unwrap();
-    let writer = Writer::start(&scene.client, busy);
-    let taken = scene.take("b1", |request| request.v2 = Some(V2Part { data_dir, wal_dir: None })).await.unwrap();
+    let data_dir = fixture.member.setup.data_dir.to_str().unwrap();
+    let writer = Writer::start(&fixture.client, busy);
+    let taken = fixture.take("b1", |request| request.v2 = Some(V2Part { data_dir, wal_dir: None })).await.unwrap();
     assert!(writer.stop().await > 0);
     assert_eq!(files(&taken.path), ["manifest.json", "manifest.json.sha256", "snapshot.db", "v2.tar.gz"]);
     let (v2, v3) = (taken.manifest.v2.unwrap(), taken.manifest.v3.unwrap());
@@ -355,15 +355,15 @@ async fn both_of_3_4_with_the_tools_of_3_5() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn a_log_folder_of_its_own() {
+async fn dedicated_wal_directory() {
     let (live, tools) = (release("2.2.5"), release("2.2.5"));
     let wal = tempfile::tempdir().unwrap();
     let wal_dir = wal.path().join("wal");
     let wal_dir = wal_dir.to_str().unwrap();
-    let scene = Scene::new(&live, &tools, &["--wal-dir", wal_dir]).await;
-    write(&scene.client, Api::V2, "key", 1).await;
-    let data_dir = scene.member.place.data_dir.to_str().unwrap();
-    let taken = scene
+    let fixture = Fixture::new(&live, &tools, &["--wal-dir", wal_dir]).await;
+    write(&fixture.client, Api::V2, "key", 1).await;
+    let data_dir = fixture.member.setup.data_dir.to_str().unwrap();
+    let taken = fixture
         .take("b1", |request| {
             request.v3 = None;
             request.v2 = Some(V2Part { data_dir, wal_dir: Some(wal_dir) });
@@ -375,30 +375,30 @@ async fn a_log_folder_of_its_own() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn a_raft_snapshot_in_between_is_noticed() {
+async fn concurrent_raft_snapshot_is_detected() {
     let (live, tools) = (release("3.1.20"), release("3.2.32"));
-    let scene = Scene::new(&live, &tools, &["--snapshot-count", "5"]).await;
+    let fixture = Fixture::new(&live, &tools, &["--snapshot-count", "5"]).await;
     for number in 0..20 {
-        write(&scene.client, Api::V2, "key", number).await;
+        write(&fixture.client, Api::V2, "key", number).await;
     }
-    let data_dir = scene.member.place.data_dir.to_str().unwrap();
-    let writer = Writer::start(&scene.client, Api::V2);
-    let result = scene.take("b1", |request| request.v2 = Some(V2Part { data_dir, wal_dir: None })).await;
+    let data_dir = fixture.member.setup.data_dir.to_str().unwrap();
+    let writer = Writer::start(&fixture.client, Api::V2);
+    let result = fixture.take("b1", |request| request.v2 = Some(V2Part { data_dir, wal_dir: None })).await;
     writer.stop().await;
     let error = result.unwrap_err();
     assert!(matches!(&error, BackupError::TooBusy { attempts: 3, .. }), "{error}");
-    scene.nothing_is_left();
+    fixture.assert_nothing_is_left();
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn by_hash_alone_no_release_is_needed_and_older_ones_are_pruned() {
+async fn hash_verification_needs_no_release_and_older_backups_are_pruned() {
     let live = release("3.1.20");
-    let mut scene = Scene::new(&live, &live, &[]).await;
-    scene.release_dir = "/nowhere".into();
-    write(&scene.client, Api::V3, "key", 1).await;
+    let mut fixture = Fixture::new(&live, &live, &[]).await;
+    fixture.release_dir = "/nowhere".into();
+    write(&fixture.client, Api::V3, "key", 1).await;
     for (id, seconds) in [("b1", 0), ("b2", 5), ("b3", 10)] {
-        let taken = scene
+        let taken = fixture
             .take(id, |request| {
                 request.verify = Verify::Hash;
                 request.keep = 2;
@@ -409,7 +409,7 @@ async fn by_hash_alone_no_release_is_needed_and_older_ones_are_pruned() {
         assert_eq!(taken.pruned, if id == "b3" { vec!["b1".to_owned()] } else { Vec::new() });
         assert_eq!(taken.manifest.v3.unwrap().keys, None);
     }
-    let again = scene.take("b3", |request| request.verify = Verify::Hash).await.unwrap_err();
+    let again = fixture.take("b3", |request| request.verify = Verify::Hash).await.unwrap_err();
     assert!(matches!(again, BackupError::AlreadyThere { .. }), "{again}");
 }
 
@@ -427,20 +427,20 @@ fn listens_on(version: &Version) -> TrialListens {
 async fn a_snapshot_file_gives_its_version_its_revision_and_its_kind_of_keys() {
     for version in ["3.0.17", "3.3.27", "3.6.14"] {
         let etcd = release(version);
-        let scene = Scene::new(&etcd, &etcd, &[]).await;
-        let decided = || async { scene.client.version().await.unwrap().cluster.ok_or("no cluster version") };
+        let fixture = Fixture::new(&etcd, &etcd, &[]).await;
+        let decided = || async { fixture.client.version().await.unwrap().cluster.ok_or("no cluster version") };
         crate::etcd::testing::eventually("the cluster version", Duration::from_secs(30), || async {
-            decided().await?.minor().eq(&scene.tools.minor()).then_some(()).ok_or("an older cluster version")
+            decided().await?.minor().eq(&fixture.tools.minor()).then_some(()).ok_or("an older cluster version")
         })
         .await;
         for (key, kubernetes) in [("/app/registry/a", false), ("/registry/pods/default/web", true)] {
             // Larger than a page, so that the record has overflow pages.
-            let revision = scene.client.put(key.as_bytes(), &[b'x'; 20_000]).await.unwrap();
-            let path = scene.root.path().join("etcd.db");
-            scene.client.snapshot(&mut tokio::fs::File::create(&path).await.unwrap(), &|_, _| {}).await.unwrap();
+            let revision = fixture.client.put(key.as_bytes(), &[b'x'; 20_000]).await.unwrap();
+            let path = fixture.root.path().join("etcd.db");
+            fixture.client.snapshot(&mut tokio::fs::File::create(&path).await.unwrap(), &|_, _| {}).await.unwrap();
             let opened = open_path(&path).await.unwrap();
             assert!(opened.is_snapshot_file());
-            assert_eq!(opened.kept.manifest.server_version.minor(), scene.tools.minor());
+            assert_eq!(opened.kept.manifest.server_version.minor(), fixture.tools.minor());
             assert_eq!(opened.kept.manifest.v3.unwrap().revision, revision);
             assert_eq!(SnapshotDb::read(&path, SnapshotDb::has_kubernetes_keys).await.unwrap(), kubernetes);
         }

@@ -7,11 +7,11 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use super::BackupError;
-use super::folder::{PRIVATE_FILE, sync_dir};
+use super::directory::{PRIVATE_FILE, sync_dir};
 
 const NAME: &str = "being-restored.json";
 /// The maximum number of bytes that are read from the marker file.
-const LONGEST: u64 = 4096;
+const MAX_MARKER_SIZE: u64 = 4096;
 
 /// Writes the marker file before the first effect of a restore. `who` identifies the run in one line.
 pub fn begin_restore(backup: &Path, who: &str) -> Result<(), BackupError> {
@@ -45,7 +45,7 @@ pub fn unfinished_restore(backup: &Path) -> Option<String> {
         Ok(file) => file,
     };
     let mut text = Vec::new();
-    let _ = file.take(LONGEST).read_to_end(&mut text);
+    let _ = file.take(MAX_MARKER_SIZE).read_to_end(&mut text);
     Some(String::from_utf8_lossy(&text).lines().next().unwrap_or_default().to_owned())
 }
 
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_restores_a_backup_stands_in_it_until_that_is_done() {
+    fn restore_marker_exists_until_the_restore_ends() {
         let backup = tempfile::tempdir().unwrap();
         assert_eq!(unfinished_restore(backup.path()), None);
         end_restore(backup.path()).unwrap();
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_cannot_be_read_counts() {
+    fn unreadable_marker_counts() {
         let backup = tempfile::tempdir().unwrap();
         std::fs::create_dir(backup.path().join(NAME)).unwrap();
         assert_eq!(unfinished_restore(backup.path()).as_deref(), Some(""));

@@ -9,23 +9,23 @@ use std::time::Duration;
 use sha2::Digest as _;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-use super::archive::{self, Contents, Into, PACKED_LIMIT};
+use super::archive::{self, Contents, Destination, PACKED_LIMIT};
 use super::manifest::{Check, V2_ARCHIVE, V2Content};
 use super::network::Network;
 use super::take::Outcome;
-use super::trial::{Release, Start, Trial, deadline_for};
-use super::{BackupError, Progress, Request, V2Part, folder, v2_compare, v3};
+use super::test_restore::{Release, Start, TestRestore, deadline_for};
+use super::{BackupError, Progress, Request, V2Part, directory, v2_compare, v3};
 use crate::etcd::{Consistency, EtcdError, V2Tree};
 use crate::host::{Command, Output, Privilege};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Sha256};
 
 /// The timeout for creating the backup on the host and downloading it.
-const PULL: Duration = Duration::from_secs(30 * 60);
+const PULL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// `etcdctl` reads the WAL while etcd writes it, and fails if it catches a partial record.
 const TOOL_ATTEMPTS: u32 = 3;
 /// Progress is reported in steps of this many bytes.
-const STEP: u64 = 256 * 1024;
+const PROGRESS_STEP: u64 = 256 * 1024;
 
 /// Creates the backup in a private directory, streams it to stdout, and always removes it. etcdctl sees the member's
 /// directories through symlinks, because before 2.3 it has no option for a separate WAL directory. Since 3.3 it creates
@@ -55,11 +55,11 @@ pub(super) struct Pulled {
     size: Bytes,
     sha256: Sha256,
     pub contents: Contents,
-    looks: Option<Looks>,
+    live: Option<LiveTrees>,
 }
 
 /// The live keys before and after the backup was made.
-struct Looks {
+struct LiveTrees {
     before: V2Tree,
     after: V2Tree,
 }
@@ -77,15 +77,15 @@ pub(super) async fn pull(request: &Request<'_>, part: V2Part<'_>, dir: &Path) ->
         return Err(BackupError::NoHostTool { host: request.source.host.label().to_owned() });
     };
     let path = dir.join(V2_ARCHIVE);
-    let before = look(request).await?;
+    let before = read_live_tree(request).await?;
     // Without the barrier, 3.x would miss the last acknowledged write, because its commit is not in the WAL yet.
     client.v2_barrier().await?;
     let mut attempt = 0;
     let (size, sha256) = loop {
         attempt += 1;
-        let mut file = Counted::create(&path, request).await?;
+        let mut file = HashingWriter::create(&path, request).await?;
         let args = ["-c", PULL_SCRIPT, "quorate-v2-backup", etcdctl, part.data_dir, part.wal_dir.unwrap_or_default()];
-        let mut command = Command::new("sh", &args).deadline(PULL);
+        let mut command = Command::new("sh", &args).deadline(PULL_TIMEOUT);
         command.privilege = Privilege::Elevated;
         let output = request.source.host.receive(&command, &mut file, PACKED_LIMIT).await?;
         if output.success() {
@@ -96,13 +96,13 @@ pub(super) async fn pull(request: &Request<'_>, part: V2Part<'_>, dir: &Path) ->
         }
         tokio::fs::remove_file(&path).await.map_err(|error| BackupError::file(&path, &error))?;
     };
-    let after = look(request).await?;
-    let contents = archive::read(&path, Into::Nothing).await?;
-    let looks = before.zip(after).map(|(before, after)| Looks { before, after });
-    Ok(Pulled { size, sha256, contents, looks })
+    let after = read_live_tree(request).await?;
+    let contents = archive::read(&path, Destination::Nothing).await?;
+    let live = before.zip(after).map(|(before, after)| LiveTrees { before, after });
+    Ok(Pulled { size, sha256, contents, live })
 }
 
-async fn look(request: &Request<'_>) -> Result<Option<V2Tree>, EtcdError> {
+async fn read_live_tree(request: &Request<'_>) -> Result<Option<V2Tree>, EtcdError> {
     match request.verify {
         Verify::Restore => request.source.client.v2_tree(Consistency::Linearizable).await.map(Some),
         Verify::Hash => Ok(None),
@@ -118,11 +118,11 @@ fn pull_error(output: &Output) -> BackupError {
     };
     let status = output.status.map_or_else(|| "killed".to_owned(), |code| format!("exit {code}"));
     let tail = &output.stderr[output.stderr.len().saturating_sub(400)..];
-    BackupError::Tool { command: command.to_owned(), status, said: crate::etcd::shown(tail) }
+    BackupError::Tool { command: command.to_owned(), status, said: crate::etcd::quote_untrusted(tail) }
 }
 
 /// Unpacks the backup, starts it, and compares all keys. On 3.x, `db` is the snapshot of the same member.
-pub(super) async fn prove(
+pub(super) async fn verify_by_restore(
     request: &Request<'_>,
     release: &Release,
     dir: &Path,
@@ -130,26 +130,26 @@ pub(super) async fn prove(
     db: Option<&v3::Saved>,
 ) -> Result<(V2Content, Vec<Check>), BackupError> {
     let mut content = pulled.content();
-    let Some(looks) = &pulled.looks else { return Ok((content, Vec::new())) };
+    let Some(live) = &pulled.live else { return Ok((content, Vec::new())) };
     (request.progress)(Progress::Unpacking);
     let data_dir = dir.join("trial-v2");
-    archive::read(&dir.join(V2_ARCHIVE), Into::Folder(&data_dir)).await?;
+    archive::read(&dir.join(V2_ARCHIVE), Destination::Directory(&data_dir)).await?;
     let mut size = pulled.size;
     if let Some(saved) = db {
-        v3::place_db(dir, &data_dir, saved).await?;
+        v3::install_db(dir, &data_dir, saved).await?;
         size = Bytes(size.0 + saved.content().size.0);
     }
     let within = deadline_for(size);
     (request.progress)(Progress::Starting { within });
-    let network = Network::apart(release.listens_on).await;
-    let trial = Trial::start(release, &data_dir, size, Start::ForceNewCluster { network: &network }).await?;
+    let network = Network::isolate(release.listens_on).await;
+    let copy = TestRestore::start(release, &data_dir, size, Start::ForceNewCluster { network: &network }).await?;
     (request.progress)(Progress::Comparing { within });
-    let restored = trial.client.v2_tree(Consistency::Linearizable).await;
-    trial.stop().await;
+    let restored = copy.client.v2_tree(Consistency::Linearizable).await;
+    copy.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
-    let restored = restored.map_err(BackupError::of_copy)?;
+    let restored = restored.map_err(BackupError::from_restored_copy)?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    let compared = v2_compare::compare(&looks.before, &looks.after, &restored)
+    let compared = v2_compare::compare(&live.before, &live.after, &restored)
         .map_err(|problem| BackupError::V2Differs { problem })?;
     let check = Check {
         what: "test restore, all v2 keys and directories".to_owned(),
@@ -168,7 +168,7 @@ pub(super) async fn prove(
 
 /// Requests a retry if the raft snapshot in the backup is newer than the v3 snapshot, because etcd cannot start from
 /// that pair.
-pub(super) fn fits(pulled: &Pulled, saved: &v3::Saved) -> Outcome<()> {
+pub(super) fn check_compatible(pulled: &Pulled, saved: &v3::Saved) -> Outcome<()> {
     match pulled.contents.snap_index {
         Some(index) if index > saved.applied => Outcome::Again("took a raft snapshot in the meantime"),
         _ => Outcome::Done(()),
@@ -176,37 +176,37 @@ pub(super) fn fits(pulled: &Pulled, saved: &v3::Saved) -> Outcome<()> {
 }
 
 /// A file that is hashed and counted as it is written.
-struct Counted<'a> {
+struct HashingWriter<'a> {
     file: tokio::fs::File,
     hash: sha2::Sha256,
     size: u64,
-    told: u64,
+    reported: u64,
     request: &'a Request<'a>,
 }
 
-impl<'a> Counted<'a> {
+impl<'a> HashingWriter<'a> {
     async fn create(path: &Path, request: &'a Request<'a>) -> Result<Self, BackupError> {
-        let file = folder::create_file(path).await?;
-        Ok(Self { file, hash: sha2::Sha256::new(), size: 0, told: 0, request })
+        let file = directory::create_file(path).await?;
+        Ok(Self { file, hash: sha2::Sha256::new(), size: 0, reported: 0, request })
     }
 
     async fn finish(mut self, path: &Path) -> Result<(Bytes, Sha256), BackupError> {
-        let wrong = |error: std::io::Error| BackupError::file(path, &error);
-        self.file.flush().await.map_err(wrong)?;
-        self.file.sync_all().await.map_err(wrong)?;
-        (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL });
+        let file_error = |error: std::io::Error| BackupError::file(path, &error);
+        self.file.flush().await.map_err(file_error)?;
+        self.file.sync_all().await.map_err(file_error)?;
+        (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL_TIMEOUT });
         Ok((Bytes(self.size), Sha256(self.hash.finalize().into())))
     }
 }
 
-impl AsyncWrite for Counted<'_> {
+impl AsyncWrite for HashingWriter<'_> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<std::io::Result<usize>> {
         let written = ready!(Pin::new(&mut self.file).poll_write(cx, bytes))?;
         self.hash.update(&bytes[..written]);
         self.size += written as u64;
-        if self.size >= self.told + STEP {
-            self.told = self.size;
-            (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL });
+        if self.size >= self.reported + PROGRESS_STEP {
+            self.reported = self.size;
+            (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL_TIMEOUT });
         }
         Poll::Ready(Ok(written))
     }

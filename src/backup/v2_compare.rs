@@ -18,7 +18,7 @@
 
 use std::collections::HashMap;
 
-use crate::etcd::{V2Key, V2Tree, shown};
+use crate::etcd::{V2Key, V2Tree, quote_untrusted};
 
 /// The result of a successful comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,15 +57,15 @@ fn with_short_numbers(tree: &V2Tree) -> V2Tree {
 
 fn compare_as_named(before: &V2Tree, after: &V2Tree, restored: &V2Tree) -> Result<Compared, String> {
     let (before_nodes, after_nodes, restored_nodes) = (by_path(before), by_path(after), by_path(restored));
-    let lasting: Vec<(&V2Key, &V2Key)> = before
+    let unchanged: Vec<(&V2Key, &V2Key)> = before
         .nodes
         .iter()
         .filter(|key| same(after_nodes.get(&*key.path).copied(), key))
         .filter_map(|key| Some((key, *restored_nodes.get(&*key.path).filter(|found| found.node == key.node)?)))
         .collect();
-    if lasting.iter().any(|(live, found)| found.modified != live.modified) {
-        let newest = lasting.iter().map(|(_, found)| found.modified).max().unwrap_or_default();
-        return compare_moved(before, &after_nodes, restored, newest);
+    if unchanged.iter().any(|(live, found)| found.modified != live.modified) {
+        let newest = unchanged.iter().map(|(_, found)| found.modified).max().unwrap_or_default();
+        return compare_shifted(before, &after_nodes, restored, newest);
     }
     let mut compared = Compared { equal: 0, changed_meanwhile: 0, expired: 0 };
     let mut horizon = before.index;
@@ -97,7 +97,7 @@ fn compare_as_named(before: &V2Tree, after: &V2Tree, restored: &V2Tree) -> Resul
 
 /// Compares the trees when all indexes have shifted. `newest` is the highest index in the restored copy among the keys
 /// that did not change between the two reads.
-fn compare_moved(
+fn compare_shifted(
     before: &V2Tree,
     after: &HashMap<&str, &V2Key>,
     restored: &V2Tree,
@@ -106,8 +106,8 @@ fn compare_moved(
     let (before_nodes, restored_nodes) = (by_path(before), by_path(restored));
     let mut compared = Compared { equal: 0, changed_meanwhile: 0, expired: 0 };
     for key in &restored.nodes {
-        let is = |live: Option<&&V2Key>| live.is_some_and(|live| live.node == key.node);
-        if is(before_nodes.get(&*key.path)) || is(after.get(&*key.path)) {
+        let is_match = |live: Option<&&V2Key>| live.is_some_and(|live| live.node == key.node);
+        if is_match(before_nodes.get(&*key.path)) || is_match(after.get(&*key.path)) {
             compared.equal += 1;
         } else if key.modified < newest {
             return Err(stale(key, before_nodes.get(&*key.path).copied(), before.index));
@@ -128,45 +128,45 @@ fn compare_moved(
 /// Checks that a member has the restored keys, although clients may already be writing to it. The error names the first
 /// key that differs. Later writes have an index above that of `restored`. Removed keys leave no trace, so there may be
 /// at most as many missing keys as later writes.
-pub fn holds(restored: &V2Tree, live: &V2Tree) -> Result<Held, String> {
-    holds_as_named(restored, live)
-        .or_else(|why| holds_as_named(&with_short_numbers(restored), &with_short_numbers(live)).map_err(|_| why))
+pub fn verify_restored(restored: &V2Tree, live: &V2Tree) -> Result<RestoredCounts, String> {
+    verify_as_named(restored, live)
+        .or_else(|why| verify_as_named(&with_short_numbers(restored), &with_short_numbers(live)).map_err(|_| why))
 }
 
-fn holds_as_named(restored: &V2Tree, live: &V2Tree) -> Result<Held, String> {
+fn verify_as_named(restored: &V2Tree, live: &V2Tree) -> Result<RestoredCounts, String> {
     let (restored_nodes, live_nodes) = (by_path(restored), by_path(live));
-    let mut held = Held::default();
+    let mut counts = RestoredCounts::default();
     let mut removed = 0;
     for key in &restored.nodes {
         match live_nodes.get(&*key.path) {
-            Some(found) if found.node == key.node && found.modified == key.modified => held.equal += 1,
-            Some(found) if found.modified > restored.index => held.changed_since += 1,
-            None if may_expire(key, &restored_nodes) => held.expired += 1,
+            Some(found) if found.node == key.node && found.modified == key.modified => counts.equal += 1,
+            Some(found) if found.modified > restored.index => counts.changed_since += 1,
+            None if may_expire(key, &restored_nodes) => counts.expired += 1,
             // Removing a key leaves no trace except a higher index.
             None if removed < live.index.saturating_sub(restored.index) => {
-                held.changed_since += 1;
+                counts.changed_since += 1;
                 // Removing a directory removes its contents in a single write.
-                removed += u64::from(above(&key.path).is_none_or(|directory| live_nodes.contains_key(directory)));
+                removed += u64::from(parent_dir(&key.path).is_none_or(|directory| live_nodes.contains_key(directory)));
             }
             found => return Err(missing(key, found.copied(), restored.index)),
         }
     }
     for key in live.nodes.iter().filter(|key| key.modified <= restored.index) {
         if !restored_nodes.contains_key(&*key.path) {
-            return Err(format!("{} exists, but is not in the backup", shown(key.path.as_bytes())));
+            return Err(format!("{} exists, but is not in the backup", quote_untrusted(key.path.as_bytes())));
         }
     }
-    Ok(held)
+    Ok(counts)
 }
 
 /// Returns a key's parent directory, or `None` at the top level.
-fn above(path: &str) -> Option<&str> {
+fn parent_dir(path: &str) -> Option<&str> {
     path.rsplit_once('/').map(|(directory, _)| directory).filter(|directory| !directory.is_empty())
 }
 
 /// How a member's keys compare with the restored ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Held {
+pub struct RestoredCounts {
     pub equal: u64,
     pub changed_since: u64,
     pub expired: u64,
@@ -186,17 +186,17 @@ fn may_expire(key: &V2Key, nodes: &HashMap<&str, &V2Key>) -> bool {
     if key.expires {
         return true;
     }
-    while let Some((above, _)) = path.rsplit_once('/') {
-        if nodes.get(above).is_some_and(|directory| directory.expires) {
+    while let Some((parent, _)) = path.rsplit_once('/') {
+        if nodes.get(parent).is_some_and(|directory| directory.expires) {
             return true;
         }
-        path = above;
+        path = parent;
     }
     false
 }
 
 fn stale(key: &V2Key, live: Option<&V2Key>, index: u64) -> String {
-    let path = shown(key.path.as_bytes());
+    let path = quote_untrusted(key.path.as_bytes());
     match live {
         None => {
             format!(
@@ -215,7 +215,7 @@ fn stale(key: &V2Key, live: Option<&V2Key>, index: u64) -> String {
 }
 
 fn missing(key: &V2Key, found: Option<&V2Key>, horizon: u64) -> String {
-    let path = shown(key.path.as_bytes());
+    let path = quote_untrusted(key.path.as_bytes());
     match found {
         None => {
             format!("{path} (index {}) is missing from the restored copy, which reaches index {horizon}", key.modified)
@@ -230,6 +230,10 @@ fn missing(key: &V2Key, found: Option<&V2Key>, horizon: u64) -> String {
         ),
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{RestoredCounts as Held, verify_restored as holds};
 
 #[cfg(test)]
 mod tests {
@@ -265,23 +269,32 @@ mod tests {
     }
 
     #[test]
-    fn a_restored_cluster_holds_what_was_restored_while_clients_write() {
+    fn restored_keys_are_verified_while_clients_write() {
         let restored = tree(9, &[key("/a", 1, 5), key("/b", 2, 9)]);
-        assert_eq!(holds(&restored, &restored).unwrap(), Held { equal: 2, ..Held::default() });
+        assert_eq!(
+            verify_restored(&restored, &restored).unwrap(),
+            RestoredCounts { equal: 2, ..RestoredCounts::default() }
+        );
         let written = tree(11, &[key("/a", 3, 10), key("/b", 2, 9), key("/c", 1, 11)]);
-        assert_eq!(holds(&restored, &written).unwrap(), Held { equal: 1, changed_since: 1, expired: 0 });
+        assert_eq!(
+            verify_restored(&restored, &written).unwrap(),
+            RestoredCounts { equal: 1, changed_since: 1, expired: 0 }
+        );
         let removed = tree(10, &[key("/b", 2, 9)]);
-        assert_eq!(holds(&restored, &removed).unwrap().changed_since, 1);
+        assert_eq!(verify_restored(&restored, &removed).unwrap().changed_since, 1);
         let all_gone = tree(10, &[]);
-        assert!(holds(&restored, &all_gone).unwrap_err().contains("\"/b\""), "one write cannot remove two keys");
-        assert!(holds(&restored, &tree(9, &[key("/a", 1, 5)])).is_err());
-        assert!(holds(&restored, &tree(9, &[key("/a", 7, 5), key("/b", 2, 9)])).is_err());
+        assert!(
+            verify_restored(&restored, &all_gone).unwrap_err().contains("\"/b\""),
+            "one write cannot remove two keys"
+        );
+        assert!(verify_restored(&restored, &tree(9, &[key("/a", 1, 5)])).is_err());
+        assert!(verify_restored(&restored, &tree(9, &[key("/a", 7, 5), key("/b", 2, 9)])).is_err());
         let too_many = tree(9, &[key("/a", 1, 5), key("/b", 2, 9), key("/z", 1, 3)]);
-        assert!(holds(&restored, &too_many).unwrap_err().contains("not in the backup"));
+        assert!(verify_restored(&restored, &too_many).unwrap_err().contains("not in the backup"));
     }
 
     #[test]
-    fn a_gap_in_what_was_written_meanwhile_is_found() {
+    fn gap_in_concurrent_writes_is_detected() {
         let before = tree(5, &[key("/a", 1, 5)]);
         let after = tree(8, &[key("/a", 1, 5), key("/b", 1, 6), key("/c", 1, 7), key("/d", 1, 8)]);
         let whole = tree(9, &[key("/a", 1, 5), key("/b", 1, 6), key("/c", 1, 7)]);
@@ -291,27 +304,27 @@ mod tests {
     }
 
     /// Shifts the indexes as if the first write had been dropped from the log.
-    fn moved(tree: &V2Tree) -> V2Tree {
+    fn shifted(tree: &V2Tree) -> V2Tree {
         let nodes = tree.nodes.iter().map(|key| V2Key { modified: key.modified - 1, ..key.clone() }).collect();
         V2Tree { index: tree.index - 1, nodes }
     }
 
     #[test]
-    fn where_indexes_have_moved_order_and_values_count() {
+    fn shifted_indexes_are_compared_by_order_and_value() {
         let before = tree(9, &[key("/a", 1, 5), key("/b", 2, 8), key("/busy", 1, 9)]);
         let after = tree(12, &[key("/a", 1, 5), key("/b", 2, 8), key("/busy", 4, 12), key("/new", 1, 11)]);
         let between = tree(10, &[key("/a", 1, 5), key("/b", 2, 8), key("/busy", 3, 10)]);
         for whole in [&before, &between, &after] {
-            compare(&before, &after, &moved(whole)).unwrap();
+            compare(&before, &after, &shifted(whole)).unwrap();
         }
-        let refused = |restored: &[V2Key]| compare(&before, &after, &moved(&tree(12, restored))).unwrap_err();
+        let refused = |restored: &[V2Key]| compare(&before, &after, &shifted(&tree(12, restored))).unwrap_err();
         assert!(refused(&[key("/a", 1, 5), key("/busy", 1, 9)]).contains("\"/b\""));
         assert!(refused(&[key("/a", 7, 5), key("/b", 2, 8)]).contains("\"/a\""));
         assert!(refused(&[key("/a", 1, 5), key("/b", 2, 8), key("/gone", 1, 6)]).contains("\"/gone\""));
     }
 
     #[test]
-    fn what_expires_may_be_gone() {
+    fn expiring_keys_may_be_missing() {
         let expiring = V2Key { expires: true, ..key("/a", 1, 5) };
         let directory = V2Key { expires: true, node: V2Node::Directory, ..key("/d", 0, 3) };
         let live = tree(6, &[expiring, directory, key("/d/x", 1, 4), key("/e", 1, 6)]);
@@ -344,7 +357,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_lies_between_the_two_looks_is_always_accepted((writes, a, b, c) in a_writer()) {
+        fn any_state_between_the_two_reads_is_accepted((writes, a, b, c) in a_writer()) {
             let states = history(&writes);
             let mut at = [a, b, c];
             at.sort_unstable();
@@ -353,7 +366,7 @@ mod tests {
         }
 
         #[test]
-        fn a_lost_write_before_the_first_look_is_always_found((writes, a, b, lost) in a_writer()) {
+        fn lost_write_before_the_first_read_is_detected((writes, a, b, lost) in a_writer()) {
             let states = history(&writes);
             let (before, after) = (&states[a.min(b)], &states[a.max(b)]);
             // Remove a key that no later write touches from the restored copy.

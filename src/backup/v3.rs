@@ -6,30 +6,30 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::manifest::{Check, SNAPSHOT, V3Content};
-use super::trial::{Release, Start, Trial, deadline_for};
+use super::test_restore::{Release, Start, TestRestore, deadline_for};
 use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
-use super::{BackupError, Progress, Request, V3Part, folder};
+use super::{BackupError, Progress, Request, V3Part, directory};
 use crate::etcd::snapshot::{self, SnapshotFacts};
 use crate::etcd::{Client, SnapshotDb};
 use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
 /// The size of the digest at the end of a snapshot, which is not part of the database.
-const TRAILER: u64 = 32;
+const TRAILER_SIZE: u64 = 32;
 /// Progress is reported in steps of this many bytes.
-const STEP: u64 = 256 * 1024;
+const PROGRESS_STEP: u64 = 256 * 1024;
 
 /// A snapshot on disk.
 pub(super) struct Saved {
     facts: SnapshotFacts,
     /// The snapshot includes at least this revision.
-    at_least: Revision,
+    min_revision: Revision,
     /// Every raft snapshot up to this index was on the member's disk, with its db, before this snapshot was taken.
     pub applied: RaftIndex,
 }
 
 impl Saved {
     pub(super) fn content(&self) -> V3Content {
-        V3Content { size: self.facts.size, sha256: self.facts.sha256, revision: self.at_least, keys: None }
+        V3Content { size: self.facts.size, sha256: self.facts.sha256, revision: self.min_revision, keys: None }
     }
 }
 
@@ -43,19 +43,19 @@ pub(super) async fn save(
     let client = request.source.client;
     let applied = client.status().await?.raft_index;
     // After a linearizable read on this member, it has every acknowledged write.
-    let at_least = client.linearizable_read().await?;
+    let min_revision = client.linearizable_read().await?;
     if let Some(wanted) = part.not_older_than
-        && at_least < wanted
+        && min_revision < wanted
     {
         let member = request.source.name.to_string();
-        return Err(BackupError::TooOld { member, found: at_least, wanted });
+        return Err(BackupError::TooOld { member, found: min_revision, wanted });
     }
     let path = dir.join(SNAPSHOT);
-    let mut file = folder::create_file(&path).await?;
-    let told = AtomicU64::new(0);
+    let mut file = directory::create_file(&path).await?;
+    let reported = AtomicU64::new(0);
     let progress = |done: Bytes, of: Bytes| {
-        if done == of || done.0 >= told.load(Ordering::Relaxed) + STEP {
-            told.store(done.0, Ordering::Relaxed);
+        if done == of || done.0 >= reported.load(Ordering::Relaxed) + PROGRESS_STEP {
+            reported.store(done.0, Ordering::Relaxed);
             (request.progress)(Progress::Snapshot { done, of });
         }
     };
@@ -70,15 +70,15 @@ pub(super) async fn save(
     checks.push(Check {
         what: "snapshot age".to_owned(),
         result: format!(
-            "includes at least revision {at_least}{}",
+            "includes at least revision {min_revision}{}",
             part.not_older_than.map(|wanted| format!(", {wanted} is required")).unwrap_or_default()
         ),
     });
-    Ok(Saved { facts, at_least, applied })
+    Ok(Saved { facts, min_revision, applied })
 }
 
 /// Restores the snapshot, starts it, and compares it with `follower` or with the member that it was taken from.
-pub(super) async fn prove(
+pub(super) async fn verify_by_restore(
     request: &Request<'_>,
     part: V3Part,
     follower: Option<LiveMember<'_>>,
@@ -95,18 +95,18 @@ pub(super) async fn prove(
         (request.progress)(Progress::Restoring { within });
         release.restore_snapshot(&path, &data_dir, size).await?;
         (request.progress)(Progress::Starting { within });
-        let trial = Trial::start(release, &data_dir, size, Start::Plain).await?;
+        let copy = TestRestore::start(release, &data_dir, size, Start::Plain).await?;
         (request.progress)(Progress::Comparing { within });
-        Ok::<_, BackupError>(trial)
+        Ok::<_, BackupError>(copy)
     };
     let read_live = async { Ok(follower.unwrap_or(source).summarize(part.compare, &plan).await) };
-    let (live, trial) = tokio::try_join!(read_live, restore)?;
+    let (live, copy) = tokio::try_join!(read_live, restore)?;
     let compared = async {
-        check_revision(&trial.client, revision, saved).await?;
-        compare(part, (follower, source), live, &trial.client, &plan).await
+        check_revision(&copy.client, revision, saved).await?;
+        compare(part, (follower, source), live, &copy.client, &plan).await
     };
     let compared = compared.await;
-    trial.stop().await;
+    copy.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let (Verified { check, keys }, follower_problem) = compared?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
@@ -116,9 +116,9 @@ pub(super) async fn prove(
 }
 
 /// The copy may be ahead of the snapshot, because its leases expire while it runs.
-async fn check_revision(copy: &Client, of_snapshot: Revision, saved: &Saved) -> Result<(), BackupError> {
-    let restored = copy.status().await.map_err(BackupError::of_copy)?.revision.min(of_snapshot);
-    let wanted = of_snapshot.max(saved.at_least);
+async fn check_revision(copy: &Client, snapshot_revision: Revision, saved: &Saved) -> Result<(), BackupError> {
+    let restored = copy.status().await.map_err(BackupError::from_restored_copy)?.revision.min(snapshot_revision);
+    let wanted = snapshot_revision.max(saved.min_revision);
     if restored < wanted {
         let (restored, live) = (restored.to_string(), format!("{wanted} at the time of the snapshot"));
         return Err(BackupError::Differs { what: "revision", restored, live });
@@ -149,7 +149,7 @@ async fn compare(
 }
 
 /// Copies the database of a saved snapshot, without its trailing digest, to `member/snap/db` in a data directory.
-pub(super) async fn place_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Result<(), BackupError> {
+pub(super) async fn install_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Result<(), BackupError> {
     let (from, to) = (dir.join(SNAPSHOT), data_dir.join("member/snap/db"));
     if let Some(parent) = to.parent() {
         tokio::fs::create_dir_all(parent).await.map_err(|error| BackupError::file(parent, &error))?;
@@ -160,8 +160,8 @@ pub(super) async fn place_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Resu
 /// Copies the database out of a snapshot of this size, without its trailing digest.
 pub(super) async fn copy_database(from: &Path, to: &Path, size: Bytes) -> Result<(), BackupError> {
     let source = tokio::fs::File::open(from).await.map_err(|error| BackupError::file(from, &error))?;
-    let mut source = source.take(size.0.saturating_sub(TRAILER));
-    let mut file = folder::create_file(to).await?;
+    let mut source = source.take(size.0.saturating_sub(TRAILER_SIZE));
+    let mut file = directory::create_file(to).await?;
     tokio::io::copy(&mut source, &mut file).await.map_err(|error| BackupError::file(to, &error))?;
     file.flush().await.map_err(|error| BackupError::file(to, &error))
 }

@@ -75,7 +75,8 @@ impl LiveMember<'_> {
         let summary = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
         let (restored, changed_since) = match live {
             LiveSummary::Digest(live) => {
-                let restored = copy.digest_in_ranges(at, &plan.splits).await.map_err(BackupError::of_copy)?;
+                let restored =
+                    copy.digest_in_ranges(at, &plan.splits).await.map_err(BackupError::from_restored_copy)?;
                 if restored != live {
                     let at_revision = |digest| format!("{} at revision {at}", summary(digest));
                     let (restored, live) = (at_revision(&restored), at_revision(&live));
@@ -85,7 +86,10 @@ impl LiveMember<'_> {
             }
             // The live member has already accepted these credentials, so a denial comes from the copy.
             LiveSummary::Hash(_) | LiveSummary::Compacted => {
-                match compare_copy(copy, self.client, at, &plan.splits).await.map_err(BackupError::of_copy)? {
+                match compare_copy(copy, self.client, at, &plan.splits)
+                    .await
+                    .map_err(BackupError::from_restored_copy)?
+                {
                     Comparison::Equal(coverage) => (coverage.digest, coverage.changed_since),
                     Comparison::Differs(mismatch) => return Err(key_differs(&mismatch)),
                 }
@@ -115,7 +119,7 @@ fn has_no_hash(error: &EtcdError) -> bool {
 async fn hashes_match(live: HashKv, copy: &Client, at: Revision) -> Result<bool, BackupError> {
     let restored = match copy.hash_kv(at).await {
         Err(error) if has_no_hash(&error) => return Ok(false),
-        hash => hash.map_err(BackupError::of_copy)?,
+        hash => hash.map_err(BackupError::from_restored_copy)?,
     };
     if live.compact_revision != restored.compact_revision {
         return Ok(false);

@@ -12,15 +12,15 @@ use crate::view::Again;
 /// Returns the command that finishes this plan if its run is interrupted. `sensitive` lists the variables whose values
 /// are never shown.
 pub fn finish(context: &Context, plan: &Plan, sensitive: &[String]) -> Again {
-    of_plan(context, plan, plan.finished_by(), sensitive)
+    for_plan(context, plan, plan.finished_by(), sensitive)
 }
 
 /// Returns the command that applies this plan.
 pub fn perform(context: &Context, plan: &Plan, sensitive: &[String]) -> Again {
-    of_plan(context, plan, plan.done_by(), sensitive)
+    for_plan(context, plan, plan.done_by(), sensitive)
 }
 
-fn of_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &[String]) -> Again {
+fn for_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &[String]) -> Again {
     words.extend(until(plan));
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     command(context, &words, sensitive)
@@ -29,9 +29,9 @@ fn of_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &[
 /// Returns the `-until` option, if the plan stops before the declared version.
 fn until(plan: &Plan) -> Option<String> {
     let goal = plan.goal().minor();
-    let goes_on = matches!(plan.kind, Kind::Upgrade | Kind::Downgrade);
-    let goes_on = goes_on && plan.summary.from.as_ref() != Some(&plan.summary.to);
-    (goes_on && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
+    let changes_version = matches!(plan.kind, Kind::Upgrade | Kind::Downgrade);
+    let changes_version = changes_version && plan.summary.from.as_ref() != Some(&plan.summary.to);
+    (changes_version && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
 }
 
 /// Builds a command with the current options. `words` are the command's name and the arguments that follow the options.
@@ -97,7 +97,7 @@ pub fn given(context: &Context, sensitive: &[String]) -> Given {
 pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f mut Finding>, sensitive: &[String]) {
     let again = command(context, &["plan"], sensitive);
     for finding in findings {
-        finding.todo = again.told_in(&finding.todo);
+        finding.todo = again.complete_hint(&finding.todo);
     }
 }
 
@@ -110,7 +110,7 @@ pub fn in_failure(context: &Context, failure: Failure) -> Failure {
         _ => session::sensitive(context),
     };
     match sensitive {
-        Some(sensitive) => failure.told_with(&command(context, &["plan"], &sensitive)),
+        Some(sensitive) => failure.with_options(&command(context, &["plan"], &sensitive)),
         None => failure,
     }
 }
@@ -130,19 +130,19 @@ mod tests {
     }
 
     #[test]
-    fn commands_in_advice_are_given_what_this_one_was() {
+    fn suggested_commands_repeat_the_current_options() {
         let context = context("-chdir=prod plan -var a=1 -var pw=x -cluster=main");
         let advice =
             "see `journalctl`; then `quorate apply`, or `quorate restore BACKUP`; `quorate explain x` tells more";
-        let told = command(&context, &["plan"], &["pw".to_owned()]).told_in(advice);
+        let rewritten = command(&context, &["plan"], &["pw".to_owned()]).complete_hint(advice);
         let secret = "(and -var pw as before; possible secrets are not shown)";
         let apply = format!("`quorate apply -var a=1 -cluster=main` {secret}");
         let restore = format!("`quorate restore BACKUP -var a=1 -cluster=main` {secret}");
-        assert_eq!(told, format!("see `journalctl`; then {apply}, or {restore}; `quorate explain x` tells more"));
+        assert_eq!(rewritten, format!("see `journalctl`; then {apply}, or {restore}; `quorate explain x` tells more"));
     }
 
     #[test]
-    fn what_goes_on_from_a_saved_plan_is_given_what_that_was() {
+    fn follow_up_commands_repeat_the_options_of_a_saved_plan() {
         let secret = ["pw".to_owned()];
         let saved_with = given(&context("quorate plan -var v=2 -var pw=x -cluster=main"), &secret);
         for line in ["quorate plan", "quorate plan -var pw=x -cluster=main"] {
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_is_named_after_all_options() {
+    fn the_backup_argument_follows_all_options() {
         let given = context("quorate -chdir=prod plan -var a=1 -cluster=main");
         assert_eq!(
             command(&given, &["restore", "/srv/my backups/b1"], &[]).command(),
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_given_is_repeated() {
+    fn repeats_chdir_variables_and_cluster() {
         let plain = context("quorate plan -detailed-exitcode");
         assert_eq!(command(&plain, &["apply"], &[]).command(), "quorate apply");
         let all = context("quorate -chdir=prod plan -var a=1 -var-file=f.hclvars -var b=x;y -cluster=main");
@@ -175,8 +175,8 @@ mod tests {
     }
 
     #[test]
-    fn a_way_that_was_cut_short_is_cut_short_again() {
-        let mut plan = crate::view::testing::fixtures::held_upgrade();
+    fn repeats_until_for_a_partial_upgrade_path() {
+        let mut plan = crate::view::testing::fixtures::paused_upgrade();
         assert_eq!(finish(&context("quorate plan"), &plan, &[]).command(), "quorate apply");
         plan.declared.version = "3.4.23".parse().unwrap();
         let goal = plan.goal().minor();
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_of_earlier_is_typed_from_here() {
+    fn an_earlier_command_gets_the_current_chdir() {
         let earlier = command(&context("quorate -chdir=prod plan -var a=1"), &["apply"], &[]);
         let here = from_here(&context("quorate -chdir=../prod plan"), earlier.clone());
         assert_eq!(here.command(), "quorate -chdir=../prod apply -var a=1");
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_named_and_not_shown() {
+    fn a_sensitive_variable_is_named_without_its_value() {
         let given = context("quorate plan -var token=hunter2 -var a=1");
         let again = command(&given, &["apply"], &["token".to_owned()]);
         assert_eq!((again.command().as_str(), again.untold), ("quorate apply -var a=1", vec!["-var token".to_owned()]));

@@ -33,7 +33,7 @@ pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
                 let context = &Context { saved_with, chdir: elsewhere.or(context.chdir.clone()), ..context.clone() };
                 saved(plan, path, context).await.map_err(|failure| again::in_failure(context, failure))
             }
-            None => fresh(args, context).await,
+            None => plan_and_apply(args, context).await,
         }
     })
 }
@@ -59,25 +59,25 @@ async fn saved(plan: Plan, path: &Path, context: &Context) -> Result<Exit, Failu
     let reporter = screen.reporter(None);
     let events = |event| reporter.event(&event);
     let open = session::open_saved(&session, &plan, &events);
-    let live = session::patiently(screen, &reporter, session.patience(), open).await;
+    let live = session::with_wait_notice(screen, &reporter, session.describe_timeouts(), open).await;
     reporter.close();
     let live = live?;
     // A saved plan is stale once interrupted, so the run continues from the spec.
     apply_all(context, &session, plan, live).await
 }
 
-async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
+async fn plan_and_apply(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
-    session.go_until(args.until);
+    session.stop_at_minor(args.until);
     session::lock_for_run(context, &mut session, "apply")?;
     let Planned { mut plan, live } = super::plan::make(context, &session).await?;
     super::plan::stop_at(&mut plan, args.until)?;
     context.screen.show_plan(&plan);
     if plan.is_empty() && plan.later.is_empty() {
-        let changed = session.approve_of(&live);
+        let changed = session.accept_baseline(&live);
         if !changed.is_empty() {
             let names = changed.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
-            say(
+            notice(
                 context,
                 format!(
                     "the startup options of {names} changed since they were last approved, and are now the drift \
@@ -96,7 +96,7 @@ async fn apply_all(context: &Context, session: &Session, plan: Plan, live: Live)
     let terminal = Terminal { context, session, signals: Signals::listen()? };
     match upgrade_path::apply(&terminal, plan, live).await? {
         PathOutcome::Ended(ending) => Ok(Exit::of(&ending)),
-        PathOutcome::Unapproved { approved, planned } => Err(another_way(&planned, &approved)),
+        PathOutcome::Unapproved { approved, planned } => Err(unapproved_rung(&planned, &approved)),
     }
 }
 
@@ -121,7 +121,7 @@ impl Frontend for Terminal<'_> {
         let (context, screen) = (self.context, &self.context.screen);
         match event {
             PathEvent::Soaking { next, duration } => {
-                say(context, format!("the rung to {next} starts in {duration} (rung_soak)"));
+                notice(context, format!("the rung to {next} starts in {duration} (rung_soak)"));
             }
             PathEvent::NextRung(plan) => match screen.format {
                 Format::Human if !screen.verbose => screen.out.write(&rung_text(plan, screen.style())),
@@ -129,33 +129,33 @@ impl Frontend for Terminal<'_> {
             },
             PathEvent::Finished { goal, completed } => {
                 let took = Span::from_secs(completed.took.as_secs());
-                say(context, format!("completed {} rungs to {goal} in {took}", completed.rungs));
+                notice(context, format!("completed {} rungs to {goal} in {took}", completed.rungs));
             }
         }
     }
 
     async fn sleep(&self, duration: Duration) -> Option<String> {
-        self.signals.rest(duration).await
+        self.signals.sleep(duration).await
     }
 
     fn pending_signal(&self) -> Option<String> {
-        self.signals.asked()
+        self.signals.requested()
     }
 }
 
 /// Prints a notice between runs.
-fn say(context: &Context, text: String) {
+fn notice(context: &Context, text: String) {
     let reporter = context.screen.reporter(None);
     reporter.event(&Event::Notice { text });
     reporter.close();
 }
 
 /// The error for a rung that differs from the approved forecast.
-fn another_way(planned: &Version, foreseen: &Version) -> Failure {
+fn unapproved_rung(planned: &Version, approved: &Version) -> Failure {
     Failure::Ruled {
         rule: CommandRule::Approved,
         message: format!(
-            "the next rung was approved for {foreseen}, but now leads to {planned}, which is not approved"
+            "the next rung was approved for {approved}, but now leads to {planned}, which is not approved"
         ),
         todo: vec!["run `quorate plan` to see the remaining work, then `quorate apply` to continue".to_owned()],
     }
@@ -175,13 +175,13 @@ async fn run_one(
     plan: &Plan,
     live: Live,
     signals: &Signals,
-    climbed: Climbed,
+    progress: Climbed,
 ) -> Result<Ending, Failure> {
     let again = again::finish(context, plan, &session.sensitive);
     let reporter = context.screen.reporter(Some((plan, again.clone())));
-    reporter.goes_on_after(climbed);
+    reporter.goes_on_after(progress);
     let result = session::execute(session, (plan, &again), &live, signals, &|event| reporter.event(&event)).await;
-    signals.run_is_over();
+    signals.end_run();
     live.close().await;
     // Close before an error is printed too, so that the progress display does not overwrite it.
     reporter.close();

@@ -16,10 +16,10 @@ use crate::session::{CommandRule, Live, Session};
 use crate::view::{Output, TerminalKind};
 
 /// How long to wait for an answer. The cluster stays locked in the meantime.
-const PATIENCE: Duration = Duration::from_secs(60 * 60);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// The maximum length of an answer, in bytes.
-const LONGEST_ANSWER: u64 = 1024;
+const MAX_ANSWER_BYTES: u64 = 1024;
 
 /// The command that needs approval. Hints must repeat all of it, or they would suggest a different operation.
 pub struct Request {
@@ -33,10 +33,10 @@ pub struct Request {
 
 impl Request {
     /// Returns hints for running the command without a prompt.
-    fn without_a_question(&self, context: &Context, session: &Session) -> Vec<String> {
+    fn non_interactive_hints(&self, context: &Context, session: &Session) -> Vec<String> {
         let line = |words: &[&str], last: &str| {
             let words = words.iter().copied().chain(self.options.iter().map(String::as_str)).chain([last]);
-            again::command(context, &words.collect::<Vec<_>>(), &session.sensitive).in_words()
+            again::command(context, &words.collect::<Vec<_>>(), &session.sensitive).inline()
         };
         let first = match self.planned_by {
             Some(plan) => {
@@ -50,17 +50,17 @@ impl Request {
 
 /// Fails if the user cannot be prompted. `apply` calls this before it contacts any host.
 pub fn can_ask(context: &Context, request: &Request) -> Result<(), Failure> {
-    if nobody_to_ask(&context.screen).is_none() {
+    if why_cannot_prompt(&context.screen).is_none() {
         return Ok(());
     }
     // The spec defines which variables are sensitive.
-    let todo = request.without_a_question(context, &super::session::open(context)?);
+    let todo = request.non_interactive_hints(context, &super::session::open(context)?);
     can_ask_for(&format!("{} requires approval of the plan", request.command), &todo, &context.screen)
 }
 
 /// Like [`can_ask`], for any other prompt.
 pub fn can_ask_for(need: &str, todo: &[impl AsRef<str>], screen: &Screen) -> Result<(), Failure> {
-    let Some(why) = nobody_to_ask(screen) else { return Ok(()) };
+    let Some(why) = why_cannot_prompt(screen) else { return Ok(()) };
     Err(Failure::Ruled {
         rule: CommandRule::Approved,
         message: format!("{need}: {why}"),
@@ -68,21 +68,21 @@ pub fn can_ask_for(need: &str, todo: &[impl AsRef<str>], screen: &Screen) -> Res
     })
 }
 
-pub fn nobody_to_ask(screen: &Screen) -> Option<&'static str> {
+pub fn why_cannot_prompt(screen: &Screen) -> Option<&'static str> {
     Some(if !screen.input {
         "-input=false disables prompts"
     } else if screen.format == Format::Json {
         "-json disables prompts"
     } else if !std::io::stdin().is_terminal() {
         "standard input is not a terminal"
-    } else if question_goes_to(screen).is_none() {
+    } else if prompt_output(screen).is_none() {
         "neither standard output nor standard error is a terminal"
     } else {
         return None;
     })
 }
 
-pub fn question_goes_to(screen: &Screen) -> Option<&Output> {
+pub fn prompt_output(screen: &Screen) -> Option<&Output> {
     if std::io::stdout().is_terminal() {
         Some(&screen.out)
     } else if std::io::stderr().is_terminal() || screen.err_terminal.kind == TerminalKind::Live {
@@ -101,11 +101,11 @@ pub async fn ask(
 ) -> Result<(), Failure> {
     let command = request.command;
     let what = format!("Quorate will perform the actions described above on cluster \"{}\".", plan.cluster);
-    let _until_then = end_at_interrupt(command, &context.screen);
-    let asked = ask_whether("Do you want to perform these actions?", &what, command, &context.screen);
+    let _interrupt_guard = exit_on_interrupt(command, &context.screen);
+    let asked = confirm("Do you want to perform these actions?", &what, command, &context.screen);
     asked.map_err(|failure| match failure {
         Failure::Ruled { rule, message, todo } if todo.is_empty() => {
-            Failure::Ruled { rule, message, todo: request.without_a_question(context, session) }
+            Failure::Ruled { rule, message, todo: request.non_interactive_hints(context, session) }
         }
         failure => failure,
     })?;
@@ -125,7 +125,7 @@ pub async fn ask(
 
 /// Makes Ctrl-C at the prompt exit with a message, until the returned guard is dropped. If the handler cannot be
 /// installed, Ctrl-C exits silently.
-fn end_at_interrupt(command: &str, screen: &Screen) -> Option<Watching> {
+fn exit_on_interrupt(command: &str, screen: &Screen) -> Option<InterruptGuard> {
     let mut interrupts = signal(SignalKind::interrupt()).ok()?;
     let (message, screen) = (format!("{command} was interrupted before anything was changed"), screen.clone());
     let watch = async move {
@@ -135,20 +135,20 @@ fn end_at_interrupt(command: &str, screen: &Screen) -> Option<Watching> {
             std::process::exit(128 + SignalKind::interrupt().as_raw_value());
         }
     };
-    Some(Watching(tokio::spawn(watch)))
+    Some(InterruptGuard(tokio::spawn(watch)))
 }
 
-struct Watching(JoinHandle<()>);
+struct InterruptGuard(JoinHandle<()>);
 
-impl Drop for Watching {
+impl Drop for InterruptGuard {
     fn drop(&mut self) {
         self.0.abort();
     }
 }
 
 /// Asks a question, and accepts only 'yes'.
-pub fn ask_whether(question: &str, what: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
-    let out = question_goes_to(screen).unwrap_or(&screen.err);
+pub fn confirm(question: &str, what: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
+    let out = prompt_output(screen).unwrap_or(&screen.err);
     out.write(&crate::view::question_text(question, what, screen.style()));
     if !is_answered_in_time() {
         out.write("\n");
@@ -156,14 +156,14 @@ pub fn ask_whether(question: &str, what: &str, command: &str, screen: &Screen) -
             rule: CommandRule::Approved,
             message: format!(
                 "no answer within {} minutes: nothing was changed, and the cluster is unlocked again",
-                PATIENCE.as_secs() / 60
+                ANSWER_TIMEOUT.as_secs() / 60
             ),
             todo: Vec::new(),
         });
     }
     let mut answer = String::new();
     // Input that is not valid UTF-8 is not 'yes'.
-    let read = std::io::stdin().lock().take(LONGEST_ANSWER).read_line(&mut answer);
+    let read = std::io::stdin().lock().take(MAX_ANSWER_BYTES).read_line(&mut answer);
     out.write("\n");
     if read.is_ok() && is_yes(&answer) {
         return Ok(());
@@ -179,7 +179,7 @@ pub fn ask_whether(question: &str, what: &str, command: &str, screen: &Screen) -
 /// anyway.
 fn is_answered_in_time() -> bool {
     let stdin = std::io::stdin();
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + ANSWER_TIMEOUT;
     loop {
         let left = end.saturating_duration_since(Instant::now());
         let Ok(left) = Timespec::try_from(left) else { return true };

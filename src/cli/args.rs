@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use super::argv::said_of_switch;
+use super::argv::parse_bool_flag;
 use super::context::VariableInput;
 use super::examples;
 use super::exit;
@@ -30,7 +30,7 @@ Options take one dash or two. Run `quorate COMMAND -h` for help on a command.";
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version)]
 #[command(arg_required_else_help = true)]
-struct Line {
+struct CommandLine {
     #[command(flatten)]
     global: Global,
     #[command(subcommand)]
@@ -97,7 +97,7 @@ pub enum Command {
 
 /// Options of the commands that read the spec.
 #[derive(Debug, Args)]
-pub struct Declared {
+pub struct SpecOptions {
     /// Set a value for a variable. Can be repeated. The last -var or -var-file takes precedence.
     #[arg(long, value_name = "NAME=VALUE")]
     pub var: Vec<String>,
@@ -125,20 +125,20 @@ pub struct PlanArgs {
     #[arg(long)]
     pub detailed_exitcode: bool,
     /// Stop at this minor version, such as 3.4, instead of the declared version.
-    #[arg(long, value_name = "MINOR", value_parser = minor_line)]
+    #[arg(long, value_name = "MINOR", value_parser = parse_minor)]
     pub until: Option<Minor>,
     /// Plan a rollback, as `rollback` would perform it.
     #[arg(long)]
     pub rollback: bool,
     #[command(flatten)]
-    pub back: BackTo,
+    pub back: RollbackOptions,
     /// Also show gates, timeouts, digests, sources and passed checks.
     #[arg(long)]
     pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -150,7 +150,7 @@ pub struct ApplyArgs {
     #[arg(long)]
     pub auto_approve: bool,
     /// Stop at this minor version, such as 3.4, instead of the declared version.
-    #[arg(long, value_name = "MINOR", value_parser = minor_line, conflicts_with = "plan_file")]
+    #[arg(long, value_name = "MINOR", value_parser = parse_minor, conflicts_with = "plan_file")]
     pub until: Option<Minor>,
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
@@ -158,35 +158,35 @@ pub struct ApplyArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 /// Parses the interval between drift checks. The minimum keeps the checks from overloading a host.
-fn schedule(text: &str) -> Result<Span, String> {
-    const SHORTEST: Span = Span::from_secs(1);
-    let span: Span = text.parse().map_err(|error: SpanError| error.to_string())?;
-    if span < SHORTEST { Err(format!("must be at least {SHORTEST}")) } else { Ok(span) }
+fn parse_interval(text: &str) -> Result<Span, String> {
+    const MIN_INTERVAL: Span = Span::from_secs(1);
+    let interval: Span = text.parse().map_err(|error: SpanError| error.to_string())?;
+    if interval < MIN_INTERVAL { Err(format!("must be at least {MIN_INTERVAL}")) } else { Ok(interval) }
 }
 
-fn socket(text: &str) -> Result<SocketAddr, String> {
+fn parse_listen_address(text: &str) -> Result<SocketAddr, String> {
     // As in Prometheus exporters, a bare port means all addresses. The IPv6 wildcard also accepts IPv4.
-    let whole = match text.strip_prefix("localhost:") {
+    let address = match text.strip_prefix("localhost:") {
         Some(port) => format!("127.0.0.1:{port}"),
         None if text.starts_with(':') => format!("[::]{text}"),
         None => text.to_owned(),
     };
-    whole.parse().map_err(|_| "expected an address and a port, such as 127.0.0.1:9799 or :9799".to_owned())
+    address.parse().map_err(|_| "expected an address and a port, such as 127.0.0.1:9799 or :9799".to_owned())
 }
 
 /// Accepts `3.4` but not `3.4.23`, because the plan chooses the patch version.
-fn minor_line(text: &str) -> Result<Minor, String> {
+fn parse_minor(text: &str) -> Result<Minor, String> {
     let minor = text.parse::<Minor>().ok().filter(|minor| minor.to_string() == text);
     minor.ok_or_else(|| "expected a minor version, such as 3.4".to_owned())
 }
 
 /// Options that select the kind of rollback.
 #[derive(Debug, Args)]
-pub struct BackTo {
+pub struct RollbackOptions {
     /// The version to roll back to, if it cannot be determined automatically.
     #[arg(long, value_name = "VERSION")]
     pub to: Option<Version>,
@@ -206,7 +206,7 @@ pub struct StatusArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -215,10 +215,10 @@ pub struct DriftArgs {
     #[arg(long, conflicts_with = "json")]
     pub markdown: bool,
     /// Repeat the check at this interval, such as 15m, until SIGTERM.
-    #[arg(long, value_name = "DURATION", value_parser = schedule, conflicts_with_all = ["markdown", "junit"])]
+    #[arg(long, value_name = "DURATION", value_parser = parse_interval, conflicts_with_all = ["markdown", "junit"])]
     pub every: Option<Span>,
     /// Serve /metrics, /healthz and a status page on this address, such as 127.0.0.1:9799.
-    #[arg(long, value_name = "ADDRESS:PORT", value_parser = socket, requires = "every")]
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_listen_address, requires = "every")]
     pub listen: Option<SocketAddr>,
     /// Also write a JUnit report to this file, for CI.
     #[arg(long, value_name = "FILE")]
@@ -229,7 +229,7 @@ pub struct DriftArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -298,7 +298,7 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP))]
     pub bump_revision: Option<u64>,
     /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
-    #[arg(long)]
+    #[arg(long = "from-scratch", alias = "anew")]
     pub anew: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
@@ -309,13 +309,13 @@ pub struct RestoreArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
 pub struct RollbackArgs {
     #[command(flatten)]
-    pub back: BackTo,
+    pub back: RollbackOptions,
     /// Do not ask for confirmation.
     #[arg(long)]
     pub auto_approve: bool,
@@ -325,7 +325,7 @@ pub struct RollbackArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -352,7 +352,7 @@ pub struct GraphArgs {
     #[arg(long)]
     pub dot: bool,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -360,7 +360,7 @@ pub struct ValidateArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -395,7 +395,7 @@ pub struct BackupArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -414,7 +414,7 @@ pub struct RecordsArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -425,7 +425,7 @@ pub struct BackupVerifyArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -436,7 +436,7 @@ pub struct BackupPruneArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -447,7 +447,7 @@ pub struct RunsArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -464,7 +464,7 @@ pub struct RunsShowArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -478,7 +478,7 @@ pub struct ReportArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -495,7 +495,7 @@ pub struct CleanArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -506,7 +506,7 @@ pub struct UnlockArgs {
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
-    pub declared: Declared,
+    pub declared: SpecOptions,
 }
 
 #[derive(Debug, Args)]
@@ -608,7 +608,7 @@ impl Parsed {
 /// Returns the clap definition, with examples at the end of each command's help.
 #[must_use]
 pub fn command() -> clap::Command {
-    with_examples(Line::command(), "")
+    with_examples(CommandLine::command(), "")
 }
 
 fn with_examples(command: clap::Command, path: &str) -> clap::Command {
@@ -642,10 +642,10 @@ const ON_BY_DEFAULT: [&str; 3] = ["input", "write", "list"];
 
 /// Normalizes Terraform-style boolean flags: `-auto-approve=true` becomes the plain flag, and `-auto-approve=false` is
 /// dropped.
-fn with_plain_switches(argv: &[OsString], command: &clap::Command) -> Vec<OsString> {
+fn normalize_bool_flags(argv: &[OsString], command: &clap::Command) -> Vec<OsString> {
     let rest = argv.iter().position(|arg| arg == "--").unwrap_or(argv.len());
     let plain = argv[..rest].iter().filter_map(|arg| {
-        let Some((name, is_on)) = said_of_switch(arg.as_bytes()) else { return Some(arg.clone()) };
+        let Some((name, is_on)) = parse_bool_flag(arg.as_bytes()) else { return Some(arg.clone()) };
         match action_of(name, command) {
             Some(clap::ArgAction::SetTrue) => is_on.then(|| format!("--{name}").into()),
             Some(clap::ArgAction::Set) if ON_BY_DEFAULT.contains(&name) => Some(format!("--{name}={is_on}").into()),
@@ -657,15 +657,17 @@ fn with_plain_switches(argv: &[OsString], command: &clap::Command) -> Vec<OsStri
 
 /// Finds the action of the named option in a command or its subcommands.
 fn action_of<'c>(name: &str, command: &'c clap::Command) -> Option<&'c clap::ArgAction> {
-    let own = command.get_arguments().find(|arg| arg.get_long() == Some(name)).map(clap::Arg::get_action);
+    let is_named =
+        |arg: &&clap::Arg| arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name));
+    let own = command.get_arguments().find(is_named).map(clap::Arg::get_action);
     own.or_else(|| command.get_subcommands().find_map(|inner| action_of(name, inner)))
 }
 
 pub fn parse(argv: &[OsString]) -> Result<Parsed, clap::Error> {
     let command = command();
-    let argv = with_plain_switches(argv, &command);
+    let argv = normalize_bool_flags(argv, &command);
     let matches = command.try_get_matches_from(argv)?;
-    let line = Line::from_arg_matches(&matches)?;
+    let line = CommandLine::from_arg_matches(&matches)?;
     let mut innermost = &matches;
     while let Some((_, inner)) = innermost.subcommand() {
         innermost = inner;
@@ -714,7 +716,7 @@ mod tests {
     }
 
     #[test]
-    fn the_definition_holds_together() {
+    fn the_definition_is_valid() {
         command().debug_assert();
     }
 
@@ -727,7 +729,7 @@ mod tests {
     }
 
     #[test]
-    fn global_options_stand_before_and_after_the_command() {
+    fn global_options_work_before_and_after_the_command() {
         for line in ["quorate -chdir=prod -no-color plan", "quorate plan -no-color -chdir prod"] {
             let parsed = parsed(line).unwrap();
             assert_eq!(parsed.global.chdir, Some("prod".into()));
@@ -736,7 +738,7 @@ mod tests {
     }
 
     #[test]
-    fn questions_can_be_turned_off() {
+    fn prompts_can_be_disabled() {
         assert!(parsed("quorate apply").unwrap().global.input);
         assert!(parsed("quorate plan -input").unwrap().global.input);
         assert!(!parsed("quorate plan -input=false").unwrap().global.input);
@@ -745,7 +747,7 @@ mod tests {
     }
 
     #[test]
-    fn switches_may_have_a_value() {
+    fn boolean_flags_accept_a_value() {
         assert!(parsed("quorate plan -json=true").unwrap().wants_json());
         assert!(!parsed("quorate plan -json=False").unwrap().wants_json());
         assert!(error("quorate plan -json=yes").contains("json"));
@@ -753,20 +755,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_unknown_gets_a_hint() {
+    fn a_misspelled_name_gets_a_suggestion() {
         assert!(error("quorate aply").contains("apply"));
         assert!(error("quorate plan -detailed-exit-code").contains("--detailed-exitcode"));
         assert!(error("quorate apply -auto-aprove").contains("--auto-approve"));
     }
 
     #[test]
-    fn a_saved_plan_has_its_cluster_already() {
+    fn a_saved_plan_conflicts_with_cluster() {
         assert!(error("quorate apply plan.q -cluster=prod").contains("cannot be used with"));
         assert!(parsed("quorate apply plan.q -auto-approve").is_ok());
     }
 
     #[test]
-    fn commands_of_commands_take_variables_as_well() {
+    fn subcommands_accept_variables() {
         let line = parsed("quorate backup prune -dry-run -var a=1 -json").unwrap();
         assert_eq!(line.inputs, [VariableInput::Value("a=1".to_owned())]);
         assert!(line.wants_json());
@@ -776,8 +778,8 @@ mod tests {
     }
 
     #[test]
-    fn every_command_says_what_it_does() {
-        let top = Line::command();
+    fn every_command_and_argument_has_help() {
+        let top = CommandLine::command();
         let inner = top.get_subcommands().flat_map(clap::Command::get_subcommands);
         for command in top.get_subcommands().chain(inner) {
             assert!(command.get_about().is_some(), "{}", command.get_name());

@@ -24,7 +24,7 @@ pub fn with_double_dashes(argv: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// Parses a boolean flag with a value, as Go's flag package does: `-json=true`, `-auto-approve=0`.
-pub fn said_of_switch(arg: &[u8]) -> Option<(&str, bool)> {
+pub fn parse_bool_flag(arg: &[u8]) -> Option<(&str, bool)> {
     let (name, value) = std::str::from_utf8(arg).ok()?.strip_prefix("--")?.split_once('=')?;
     match value {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Some((name, true)),
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn one_dash_is_as_good_as_two() {
+    fn long_options_get_a_second_dash() {
         assert_eq!(
             changed(&["-chdir=prod", "plan", "-out", "p", "--json", "-var", "a=-b", "-var=c=d"]),
             ["--chdir=prod", "plan", "--out", "p", "--json", "--var", "a=-b", "--var=c=d"]
@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rest_stays_as_it_is() {
+    fn other_arguments_are_unchanged() {
         for same in ["-h", "-", "-5", "-12", "--", "-=x", "-h=1", "", "plan", "--x-y", "-_x"] {
             assert_eq!(changed(&[same]), [same]);
         }
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_that_are_not_text_pass_through() {
+    fn non_utf8_arguments_pass_through() {
         let odd = OsString::from_vec(vec![b'-', b'v', b'a', b'r', b'=', 0xff]);
         let result = with_double_dashes(vec!["quorate".into(), odd]);
         assert_eq!(result[1].as_bytes(), b"--var=\xff");

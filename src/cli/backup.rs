@@ -9,7 +9,7 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Signals, failure_of};
 use super::{again, report};
-use crate::backup::{Kept, open_path, verify_stored};
+use crate::backup::{StoredBackup, open_path, verify_stored};
 use crate::execute::event::Event;
 use crate::journal::Ending;
 use crate::session::{BrokenBackup, CommandRule};
@@ -36,7 +36,7 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
     let (result, signal) = super::runtime()?.block_on(async {
         let signals = Signals::listen()?;
         let result = session::take_backup(&session, signals.stop(), &watch).await;
-        Ok::<_, Failure>((result, signals.asked()))
+        Ok::<_, Failure>((result, signals.requested()))
     })?;
     reporter.close();
     let backup = match (result, signal) {
@@ -48,8 +48,8 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
         }
     };
     let unexpected = unexpected.into_inner().unwrap_or_default();
-    report::keep_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
-    report::keep_logs(session.state(), &backup.id, &unexpected);
+    report::record_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
+    report::record_logs(session.state(), &backup.id, &unexpected);
     screen.out.write(&match screen.format {
         Format::Json => json_line(&backup_json(&backup)),
         Format::Human => {
@@ -63,12 +63,12 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
 pub fn list(context: &Context) -> Result<Exit, Failure> {
     let mut listed = Vec::new();
     let mut broken = Vec::new();
-    for of_cluster in session::open_records(context)?.backups().map_err(failure_of)? {
-        listed.extend(of_cluster.complete.iter().map(|kept| KeptBackup {
+    for cluster_backups in session::open_records(context)?.backups().map_err(failure_of)? {
+        listed.extend(cluster_backups.complete.iter().map(|kept| KeptBackup {
             backup: summary(kept),
-            needed: of_cluster.needed.get(&kept.manifest.id).cloned(),
+            needed: cluster_backups.needed.get(&kept.manifest.id).cloned(),
         }));
-        broken.extend(of_cluster.broken);
+        broken.extend(cluster_backups.broken);
     }
     broken.sort();
     broken.dedup();
@@ -83,7 +83,7 @@ pub fn list(context: &Context) -> Result<Exit, Failure> {
 
 pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failure> {
     let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).exists());
-    let verified = if is_path { vec![verify_path(&args.id)?] } else { verify_kept(args, context)? };
+    let verified = if is_path { vec![verify_path(&args.id)?] } else { verify_stored_backups(args, context)? };
     let screen = &context.screen;
     screen.out.write(&match screen.format {
         Format::Json => json_line(&verified_json(&verified)),
@@ -101,13 +101,13 @@ fn verify_path(path: &str) -> Result<Verified, Failure> {
     Ok(Verified { id: path.to_owned(), size, problem })
 }
 
-fn verify_kept(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
+fn verify_stored_backups(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
     let mut chosen = Vec::new();
     let mut broken = Vec::new();
-    for of_cluster in session::open_records(context)?.backups().map_err(failure_of)? {
-        let is_asked = |id: &str| args.id == ALL || id == args.id;
-        chosen.extend(of_cluster.complete.into_iter().filter(|kept| is_asked(&kept.manifest.id)));
-        broken.extend(of_cluster.broken.into_iter().filter(|one| is_asked(&one.id)));
+    for cluster_backups in session::open_records(context)?.backups().map_err(failure_of)? {
+        let is_selected = |id: &str| args.id == ALL || id == args.id;
+        chosen.extend(cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id)));
+        broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
     }
     broken.sort();
     broken.dedup();
@@ -127,8 +127,8 @@ fn verify_kept(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verifie
         verified
     });
     // A backup whose manifest cannot be read also fails verification.
-    let as_bad = |one: BrokenBackup| Verified { id: one.id, size: crate::units::Bytes(0), problem: Some(one.why) };
-    verified.extend(broken.into_iter().map(as_bad));
+    let to_failed = |one: BrokenBackup| Verified { id: one.id, size: crate::units::Bytes(0), problem: Some(one.why) };
+    verified.extend(broken.into_iter().map(to_failed));
     Ok(verified)
 }
 
@@ -155,7 +155,7 @@ pub fn prune(args: &BackupPruneArgs, context: &Context) -> Result<Exit, Failure>
     Ok(Exit::Success)
 }
 
-pub(super) fn summary(kept: &Kept) -> BackupSummary {
+pub(super) fn summary(kept: &StoredBackup) -> BackupSummary {
     let manifest = &kept.manifest;
     BackupSummary {
         id: manifest.id.clone(),

@@ -36,14 +36,14 @@ async fn clean(args: &CleanArgs, context: &Context, session: &Session, cleaning:
     if screen.format == Format::Human {
         screen.out.write(&clean_text(&report, screen.style()));
     }
-    let nothing_to_do = cleaning.to_go().next().is_none();
+    let nothing_to_do = cleaning.removable().next().is_none();
     if !args.dry_run && !nothing_to_do {
         if !args.auto_approve {
             let what = "Quorate will remove the items marked \"remove\" above.";
-            approve::ask_whether("Do you want to remove them?", what, "clean", screen)?;
+            approve::confirm("Do you want to remove them?", what, "clean", screen)?;
         }
         let cleaned = session.clean(cleaning).await.map_err(failure_of)?;
-        report.removed = cleaned.gone.iter().map(|(place, path)| format!("{}: {path}", named(place))).collect();
+        report.removed = cleaned.gone.iter().map(|(place, path)| format!("{}: {path}", place_label(place))).collect();
         report.freed = cleaned.size;
         report.failed = cleaned.left;
         if screen.format == Format::Human {
@@ -58,7 +58,7 @@ async fn clean(args: &CleanArgs, context: &Context, session: &Session, cleaning:
 
 fn report(args: &CleanArgs, cleaning: &Cleaning) -> CleanReport {
     let left = cleaning.found.iter().map(|found| Left {
-        place: named(&found.place),
+        place: place_label(&found.place),
         path: found.path.clone(),
         size: found.size,
         kind: found.kind.to_owned(),
@@ -74,7 +74,7 @@ fn report(args: &CleanArgs, cleaning: &Cleaning) -> CleanReport {
     }
 }
 
-fn named(place: &Place) -> String {
+fn place_label(place: &Place) -> String {
     match place {
         Place::Controller => "this machine".to_owned(),
         Place::Host { member, host } => format!("{member} on {host}"),

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use super::args::{Declared, Parsed};
+use super::args::{Parsed, SpecOptions};
 use super::failure::Failure;
 use crate::plan::model::Plan;
 use crate::session::CommandRule;
@@ -65,7 +65,7 @@ pub struct Context {
 }
 
 impl Context {
-    pub fn new(declared: &Declared, parsed: &Parsed, screen: Screen) -> Result<Self, Failure> {
+    pub fn new(declared: &SpecOptions, parsed: &Parsed, screen: Screen) -> Result<Self, Failure> {
         let dir = std::env::current_dir().map_err(|error| {
             Failure::ruled(CommandRule::FileUsable, format!("cannot read the current directory: {error}"))
         })?;
@@ -128,8 +128,9 @@ impl Screen {
     /// Builds a screen from the `--no-color` and `--json` of a command line that cannot be parsed. `argv` must already
     /// have double dashes.
     pub fn of_line(argv: &[OsString]) -> Self {
-        let says = |option: &str| argv.iter().skip(1).take_while(|word| *word != "--").any(|word| *word == option);
-        Self::new(says("--no-color"), says("--json"))
+        let has_option =
+            |option: &str| argv.iter().skip(1).take_while(|word| *word != "--").any(|word| *word == option);
+        Self::new(has_option("--no-color"), has_option("--json"))
     }
 
     fn new(no_color: bool, json: bool) -> Self {

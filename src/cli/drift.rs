@@ -16,20 +16,20 @@ use crate::session::CommandRule;
 use crate::spec::cluster_names;
 use crate::units::{Hinted, Span};
 use crate::view::{
-    Looked, Terminal, TerminalKind, drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_metrics,
-    drift_text, error_json, json_line, look_text, ruled_error_text, watch_metrics,
+    Looked, Terminal, TerminalKind, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown,
+    drift_metrics, drift_text, error_json, json_line, ruled_error_text, watch_metrics,
 };
-use crate::watch::{self, Last, Look, Trouble};
+use crate::watch::{self, CheckResult, Last, Trouble};
 
 pub fn run(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
     match args.every {
-        Some(every) => go_on(args, every, context),
-        None => once(args, context),
+        Some(every) => run_on_schedule(args, every, context),
+        None => run_once(args, context),
     }
 }
 
-fn once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
-    let began = Instant::now();
+fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
+    let started = Instant::now();
     // Write the files for an invalid spec or a failed check too. Otherwise the previous files would still report a
     // healthy cluster.
     let session = session::open(context).or_else(|failure| {
@@ -37,21 +37,22 @@ fn once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
         let declared = cluster_names(&context.dir);
         let only = Some(declared.as_slice()).filter(|names| names.len() == 1).and_then(|names| names.first());
         let cluster = context.cluster.as_ref().or(only).map_or("", String::as_str);
-        write_failed(args, cluster, began, &failure)?;
+        write_failed(args, cluster, started, &failure)?;
         Err(failure)
     })?;
     let reporter = context.screen.reporter(None);
-    let look = session::patiently(&context.screen, &reporter, session.patience(), session::drift(&session));
-    let looked = super::runtime()?.block_on(look);
+    let check =
+        session::with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), session::drift(&session));
+    let checked = super::runtime()?.block_on(check);
     reporter.close();
     let name = session.cluster.name.as_str();
-    let mut drift = looked.or_else(|failure| {
-        write_failed(args, name, began, &failure)?;
+    let mut drift = checked.or_else(|failure| {
+        write_failed(args, name, started, &failure)?;
         Err(failure)
     })?;
     again::in_findings(context, &mut drift.findings, &session.sensitive);
     if let Some(path) = &args.prometheus {
-        write(path, &drift_metrics(name, Looked::Seen(&drift), began.elapsed(), OffsetDateTime::now_utc()))?;
+        write(path, &drift_metrics(name, Looked::Seen(&drift), started.elapsed(), OffsetDateTime::now_utc()))?;
     }
     if let Some(path) = &args.junit {
         write(path, &drift_junit(&drift))?;
@@ -66,53 +67,53 @@ fn once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 /// Writes the metrics and JUnit files for a failed check.
-fn write_failed(args: &DriftArgs, cluster: &str, began: Instant, failure: &Failure) -> Result<(), Failure> {
+fn write_failed(args: &DriftArgs, cluster: &str, started: Instant, failure: &Failure) -> Result<(), Failure> {
     let now = OffsetDateTime::now_utc();
     if let Some(path) = &args.prometheus {
-        write(path, &drift_metrics(cluster, Looked::Failed, began.elapsed(), now))?;
+        write(path, &drift_metrics(cluster, Looked::Failed, started.elapsed(), now))?;
     }
     if let Some(path) = &args.junit {
-        write(path, &drift_junit_failed(cluster, &failure.in_brief().seen, now))?;
+        write(path, &drift_junit_failed(cluster, &failure.summarize().seen, now))?;
     }
     Ok(())
 }
 
 /// Checks on a schedule until a signal arrives. An invalid spec is an error at startup, and a failed check after that.
-fn go_on(args: &DriftArgs, every: Span, context: &Context) -> Result<Exit, Failure> {
+fn run_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result<Exit, Failure> {
     session::open(context)?;
     let options = watch::Options { every, listen: args.listen };
     super::runtime()?.block_on(async {
         let signals = Signals::listen()?;
-        let said = |last: &Last, problems: &[Trouble]| tell(args, context, last, problems);
-        let ran = watch::run(options, async || look(context).await, said, signals.stop()).await;
+        let on_check = |last: &Last, problems: &[Trouble]| print_check(args, context, last, problems);
+        let ran = watch::run(options, async || check_drift(context).await, on_check, signals.stop()).await;
         ran.map_err(|error| Failure::advised(CommandRule::MachineFit, error.advised()))
     })?;
     Ok(Exit::Success)
 }
 
 /// Runs one check. The spec is reloaded each time, because it may have changed.
-async fn look(context: &Context) -> Look {
+async fn check_drift(context: &Context) -> CheckResult {
     let session = match session::open(context) {
         Ok(session) => session,
-        Err(failure) => return Look { cluster: None, policy: None, drift: Err(failure.in_brief()) },
+        Err(failure) => return CheckResult { cluster: None, policy: None, drift: Err(failure.summarize()) },
     };
-    let mut drift = session::drift(&session).await.map_err(|failure| failure.in_brief());
+    let mut drift = session::drift(&session).await.map_err(|failure| failure.summarize());
     if let Ok(drift) = &mut drift {
         again::in_findings(context, &mut drift.findings, &session.sensitive);
     }
-    Look { cluster: Some(session.cluster.name.clone()), policy: Some(session.drift.clone()), drift }
+    CheckResult { cluster: Some(session.cluster.name.clone()), policy: Some(session.drift.clone()), drift }
 }
 
-fn tell(args: &DriftArgs, context: &Context, last: &Last, problems: &[Trouble]) {
+fn print_check(args: &DriftArgs, context: &Context, last: &Last, problems: &[Trouble]) {
     let screen = &context.screen;
     let style = |terminal: &Terminal| match terminal.kind {
         TerminalKind::Live => terminal.style,
-        TerminalKind::Lines => terminal.style.in_whole_lines(),
+        TerminalKind::Lines => terminal.style.unwrapped(),
     };
     screen.out.write(&match (screen.format, &last.drift) {
         (Format::Json, Ok(drift)) => json_line(&drift_json(drift)),
         (Format::Json, Err(Trouble { rule, seen, todo })) => json_line(&error_json(seen, todo, Some(rule))),
-        (Format::Human, _) => look_text(last, style(&screen.terminal)),
+        (Format::Human, _) => check_log_text(last, style(&screen.terminal)),
     });
     for Trouble { rule, seen, todo } in problems {
         match screen.format {

@@ -228,8 +228,8 @@ mod tests {
     }
 
     #[test]
-    fn every_command_has_examples_that_it_understands() {
-        fn check(command: &clap::Command, path: &str, seen: &mut usize) {
+    fn every_command_has_examples_that_parse() {
+        fn check(command: &clap::Command, path: &str, visited: &mut usize) {
             assert!(!of(path).is_empty(), "quorate {path}: no examples");
             for example in of(path) {
                 let words = words(example.line);
@@ -237,14 +237,14 @@ mod tests {
                 let expected = format!("quorate {path}").trim_end().to_owned();
                 assert!(path.is_empty() || path == "validate" || example.line.contains(&expected), "{}", example.line);
             }
-            *seen += 1;
+            *visited += 1;
             for inner in command.get_subcommands() {
-                check(inner, format!("{path} {}", inner.get_name()).trim_start(), seen);
+                check(inner, format!("{path} {}", inner.get_name()).trim_start(), visited);
             }
         }
-        let mut seen = 0;
-        check(&command(), "", &mut seen);
-        assert_eq!(seen, EXAMPLES.len(), "there are examples for an unknown command");
+        let mut visited = 0;
+        check(&command(), "", &mut visited);
+        assert_eq!(visited, EXAMPLES.len(), "there are examples for an unknown command");
     }
 
     #[test]

@@ -95,15 +95,15 @@ mod tests {
     #[test]
     fn every_code_has_one_meaning() {
         let signals = [Signal::Hangup, Signal::Interrupt, Signal::Terminate].map(Exit::Interrupted);
-        let ends = [Exit::Success, Exit::Error, Exit::Changes, Exit::Found, Exit::Unformatted];
-        let mut codes: Vec<u8> = ends.into_iter().chain(signals).map(Exit::code).collect();
+        let exits = [Exit::Success, Exit::Error, Exit::Changes, Exit::Found, Exit::Unformatted];
+        let mut codes: Vec<u8> = exits.into_iter().chain(signals).map(Exit::code).collect();
         codes.dedup();
-        let told: Vec<u8> = MEANINGS.iter().flat_map(|row| row.codes).copied().collect();
-        assert_eq!(told, codes);
+        let documented: Vec<u8> = MEANINGS.iter().flat_map(|row| row.codes).copied().collect();
+        assert_eq!(documented, codes);
     }
 
     #[test]
-    fn a_run_ends_with_the_code_of_its_ending() {
+    fn a_run_outcome_maps_to_an_exit_code() {
         let interrupted = |signal: &str| Exit::of(&Ending::Interrupted { signal: signal.to_owned() }).code();
         assert_eq!(Exit::of(&Ending::Succeeded).code(), 0);
         assert_eq!(interrupted("SIGINT"), 130);

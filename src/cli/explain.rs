@@ -15,7 +15,7 @@ use crate::units::{Minor, Version};
 use crate::view::{Explained, all_rules, explain_json, explain_text, json_line, names_json, names_text};
 
 /// The maximum number of suggestions for an unknown name.
-const MOST_NAMES: usize = 12;
+const MAX_SUGGESTIONS: usize = 12;
 
 pub fn run(args: &ExplainArgs, screen: &Screen) -> Result<Exit, Failure> {
     let modules = args.modules.clone().or_else(modules_of_spec);
@@ -42,8 +42,8 @@ pub fn run(args: &ExplainArgs, screen: &Screen) -> Result<Exit, Failure> {
     if written.is_empty() {
         return Err(unknown(name, &knowledge));
     }
-    let between = if screen.format == Format::Human { "\n" } else { "" };
-    screen.out.write(&written.join(between));
+    let separator = if screen.format == Format::Human { "\n" } else { "" };
+    screen.out.write(&written.join(separator));
     Ok(Exit::Success)
 }
 
@@ -62,8 +62,8 @@ fn rungs_of<'a>(name: &str, knowledge: &'a Knowledge) -> Vec<&'a str> {
     let one = || rungs.iter().find(|rung| Some(rung.to) == minor(name)).map(|rung| (rung.from, rung.to));
     let Some((one, other)) = two().or_else(one) else { return Vec::new() };
     let (low, high) = (one.min(other), one.max(other));
-    let between = rungs.iter().filter(|rung| rung.from >= low && rung.to <= high);
-    between.map(|rung| rung.fact.name.as_str()).collect()
+    let in_range = rungs.iter().filter(|rung| rung.from >= low && rung.to <= high);
+    in_range.map(|rung| rung.fact.name.as_str()).collect()
 }
 
 /// Renders everything with this name. A rule may share its name with the option that it checks.
@@ -87,16 +87,16 @@ pub(super) fn names(modules: Option<&Path>) -> Result<Vec<String>, Failure> {
 
 fn unknown(name: &str, knowledge: &Knowledge) -> Failure {
     let names = || all_rules().map(|rule| rule.name).chain(knowledge.names());
-    let holding: BTreeSet<&str> =
-        names().filter(|other| name.len() > 2 && other.contains(name)).take(MOST_NAMES).collect();
-    let near = did_you_mean(name, names()).map(|near| format!("did you mean {near}?"));
-    let near = near.or_else(|| {
-        (!holding.is_empty()).then(|| format!("names that contain it: {}", listed(holding.iter().copied())))
+    let containing: BTreeSet<&str> =
+        names().filter(|other| name.len() > 2 && other.contains(name)).take(MAX_SUGGESTIONS).collect();
+    let suggestion = did_you_mean(name, names()).map(|suggestion| format!("did you mean {suggestion}?"));
+    let suggestion = suggestion.or_else(|| {
+        (!containing.is_empty()).then(|| format!("names that contain it: {}", listed(containing.iter().copied())))
     });
     Failure::Ruled {
         rule: CommandRule::CommandLine,
         message: format!("unknown name \"{name}\""),
-        todo: near.into_iter().chain(["run `quorate explain` to list all names".to_owned()]).collect(),
+        todo: suggestion.into_iter().chain(["run `quorate explain` to list all names".to_owned()]).collect(),
     }
 }
 
@@ -121,7 +121,7 @@ mod tests {
 
     /// Users paste an option as it appears in their member's configuration.
     #[test]
-    fn an_option_is_found_as_members_have_it() {
+    fn an_option_is_found_in_any_spelling() {
         let knowledge = Knowledge::embedded().unwrap();
         for (written, name) in [
             ("--enable-v2", "enable-v2"),
@@ -159,15 +159,15 @@ mod tests {
     /// Every rule that an error names can be passed to `explain`.
     #[test]
     fn every_rule_of_a_spec_and_of_a_command_is_explained() {
-        let of_specs = SpecRule::ALL.iter().map(|rule| rule.name());
-        let of_service = WatchRule::ALL.iter().map(|rule| rule.name());
-        for name in of_specs.chain(CommandRule::ALL.iter().map(|rule| rule.name())).chain(of_service) {
+        let spec_rules = SpecRule::ALL.iter().map(|rule| rule.name());
+        let watch_rules = WatchRule::ALL.iter().map(|rule| rule.name());
+        for name in spec_rules.chain(CommandRule::ALL.iter().map(|rule| rule.name())).chain(watch_rules) {
             assert!(all_rules().any(|rule| rule.name == name), "{name} is not explained");
         }
     }
 
     #[test]
-    fn a_rule_has_one_name_and_a_name_one_rule() {
+    fn rule_names_are_unique() {
         let mut names = BTreeSet::new();
         for rule in all_rules() {
             assert!(names.insert(rule.name), "{} is defined twice", rule.name);

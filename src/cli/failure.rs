@@ -40,11 +40,11 @@ impl Failure {
     }
 
     /// Adds the current command's options to the suggested commands.
-    pub fn told_with(mut self, again: &Again) -> Self {
-        let change = |advice: &mut String| *advice = again.told_in(advice);
+    pub fn with_options(mut self, again: &Again) -> Self {
+        let change = |advice: &mut String| *advice = again.complete_hint(advice);
         match &mut self {
             Self::Ruled { rule, todo, .. } => {
-                *todo = advice(*rule, todo).iter().map(|one| again.told_in(one)).collect()
+                *todo = advice(*rule, todo).iter().map(|one| again.complete_hint(one)).collect()
             }
             Self::Refused { refusals, .. } => refusals.iter_mut().map(|refusal| &mut refusal.fix).for_each(change),
             Self::Stale { anew, .. } => change(anew),
@@ -53,9 +53,15 @@ impl Failure {
         self
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `with_options`"]
+    pub fn told_with(self, again: &Again) -> Self {
+        self.with_options(again)
+    }
+
     /// Summarizes the failure for the drift service, which keeps running. For an invalid spec, only the first error is
     /// kept.
-    pub fn in_brief(&self) -> Trouble {
+    pub fn summarize(&self) -> Trouble {
         let (rule, seen, todo) = match self {
             Self::Spec(reports) => {
                 let first = reports.first();
@@ -73,6 +79,12 @@ impl Failure {
             Self::Ruled { rule, message, todo } => (*rule, message.clone(), advice(*rule, todo)),
         };
         Trouble { rule: rule.name().to_owned(), seen, todo }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `summarize`"]
+    pub fn in_brief(&self) -> Trouble {
+        self.summarize()
     }
 
     /// Prints the failure: as JSON on standard output if `-json` is set, and otherwise as text on standard error.

@@ -15,11 +15,11 @@ use crate::units::{Bytes, has_extension};
 use crate::view::{changed_file_text, diff_text};
 
 /// Far larger than any real spec.
-const LARGEST_FILE: Bytes = Bytes::mebi(16);
+const MAX_FILE_SIZE: Bytes = Bytes::mebi(16);
 /// The maximum directory depth for `-recursive`.
-const DEEPEST: usize = 32;
+const MAX_DEPTH: usize = 32;
 /// The extensions of the files to format in a directory.
-const ENDINGS: [&str; 2] = ["hcl", "hclvars"];
+const EXTENSIONS: [&str; 2] = ["hcl", "hclvars"];
 
 pub fn run(args: &FmtArgs, screen: &Screen) -> Result<Exit, Failure> {
     if args.paths.iter().any(|path| path.as_os_str() == "-") {
@@ -91,7 +91,7 @@ fn format_file(path: &Path, args: &FmtArgs, screen: &Screen) -> Result<Formatted
     if args.list {
         screen.out.write(&changed_file_text(&name));
     }
-    if args.diff && !specs::holds_values(&name) {
+    if args.diff && !specs::is_variable_file(&name) {
         screen.out.write(&diff_text(&name, &text, &formatted, screen.style()));
     }
     Ok(Formatted::Changed)
@@ -99,13 +99,13 @@ fn format_file(path: &Path, args: &FmtArgs, screen: &Screen) -> Result<Formatted
 
 fn read(source: impl std::io::Read, name: &str) -> Result<String, Failure> {
     let mut bytes = Vec::new();
-    let wrong = |what: String| Failure::ruled(CommandRule::FileUsable, format!("{name}: {what}"));
+    let to_failure = |what: String| Failure::ruled(CommandRule::FileUsable, format!("{name}: {what}"));
     source
-        .take(LARGEST_FILE.0 + 1)
+        .take(MAX_FILE_SIZE.0 + 1)
         .read_to_end(&mut bytes)
-        .map_err(|error| wrong(format!("cannot be read: {error}")))?;
-    if bytes.len() as u64 > LARGEST_FILE.0 {
-        return Err(wrong(format!("too large for a spec (the limit is {LARGEST_FILE})")));
+        .map_err(|error| to_failure(format!("cannot be read: {error}")))?;
+    if bytes.len() as u64 > MAX_FILE_SIZE.0 {
+        return Err(to_failure(format!("too large for a spec (the limit is {MAX_FILE_SIZE})")));
     }
     specs::text_of(name, bytes)
 }
@@ -113,28 +113,28 @@ fn read(source: impl std::io::Read, name: &str) -> Result<String, Failure> {
 /// Collects the files to format. A named file is always included. In a directory, only non-hidden files with a spec
 /// extension are.
 fn find(path: &Path, args: &FmtArgs, depth: usize, files: &mut BTreeSet<PathBuf>) -> Result<(), Failure> {
-    let wrong = |error: std::io::Error| {
+    let to_failure = |error: std::io::Error| {
         Failure::ruled(CommandRule::FileUsable, format!("cannot read {}: {error}", path.display()))
     };
-    if !path.metadata().map_err(wrong)?.is_dir() {
+    if !path.metadata().map_err(to_failure)?.is_dir() {
         files.insert(path.to_owned());
         return Ok(());
     }
-    for entry in path.read_dir().map_err(wrong)? {
-        let entry = entry.map_err(wrong)?;
+    for entry in path.read_dir().map_err(to_failure)? {
+        let entry = entry.map_err(to_failure)?;
         let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
         // `file_type` does not follow symbolic links, so the walk cannot loop.
-        let kind = entry.file_type().map_err(wrong)?;
-        let below = entry.path();
+        let kind = entry.file_type().map_err(to_failure)?;
+        let entry_path = entry.path();
         if is_hidden {
             continue;
         }
         if kind.is_dir() {
-            if args.recursive && depth < DEEPEST {
-                find(&below, args, depth + 1, files)?;
+            if args.recursive && depth < MAX_DEPTH {
+                find(&entry_path, args, depth + 1, files)?;
             }
-        } else if ENDINGS.iter().any(|ending| has_extension(&below, ending)) && below.is_file() {
-            files.insert(below);
+        } else if EXTENSIONS.iter().any(|extension| has_extension(&entry_path, extension)) && entry_path.is_file() {
+            files.insert(entry_path);
         }
     }
     Ok(())

@@ -22,10 +22,10 @@ fn report(info: &PanicHookInfo<'_>) -> String {
         .unwrap_or_else(|| "no message".to_owned());
     let place = info.location().map(|at| format!("{}:{}", at.file(), at.line())).unwrap_or_default();
     let terminal = Terminal::of_stderr(None);
-    format!("{}{}", terminal.without_live_lines(), told(&what, &place, terminal.style))
+    format!("{}{}", terminal.without_live_lines(), bug_text(&what, &place, terminal.style))
 }
 
-fn told(what: &str, place: &str, style: Style) -> String {
+fn bug_text(what: &str, place: &str, style: Style) -> String {
     let message = format!("this is a bug in quorate {}: {what} ({place})", env!("CARGO_PKG_VERSION"));
     let todo = [
         "run `quorate plan` to check the cluster and see the remaining work".to_owned(),
@@ -42,8 +42,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bug_is_told_as_every_error_is() {
-        let text = told("index out of \u{1b}[2J", "src/x.rs:1", Style::plain(100));
+    fn a_bug_is_formatted_like_any_other_error() {
+        let text = bug_text("index out of \u{1b}[2J", "src/x.rs:1", Style::plain(100));
         assert!(text.starts_with("Error: this is a bug in quorate"), "{text}");
         assert!(text.contains("  Fix: run `quorate plan`") && text.contains("quorate explain no-bug\n"), "{text}");
         assert!(!text.contains('\u{1b}'), "{text}");

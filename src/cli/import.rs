@@ -9,7 +9,7 @@ use super::context::{Format, Screen};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::failure_of;
-use crate::import::{Asked, BecomeSudo, PASSWORD, Reach, RunBy, Target};
+use crate::import::{BecomeSudo, ImportRequest, PASSWORD, Reach, RunBy, Target};
 use crate::session::{CommandRule, import};
 use crate::spec::{Inputs, Severity, cluster_names, default_state_dir};
 use crate::state::State;
@@ -21,53 +21,57 @@ pub fn run(
     screen: &Screen,
     environment: &[(String, String)],
 ) -> Result<Exit, Failure> {
-    let asked = asked(args)?;
-    password_is_there(args, environment)?;
+    let asked = request(args)?;
+    require_password(args, environment)?;
     // Check this before contacting any host, which takes time.
-    let is_for_output = args.out.as_os_str() == "-";
-    if !is_for_output && args.out.symlink_metadata().is_ok() {
-        return Err(there_already(&args.out));
+    let to_stdout = args.out.as_os_str() == "-";
+    if !to_stdout && args.out.symlink_metadata().is_ok() {
+        return Err(already_exists(&args.out));
     }
     let inputs = Inputs { env: environment.to_vec(), ..Inputs::default() };
     let imported = super::runtime()?.block_on(import(&asked, &inputs)).map_err(failure_of)?;
-    if is_for_output {
+    if to_stdout {
         screen.out.write(&imported.text);
         return Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found });
     }
-    if cluster_names(folder_of(&args.out)).iter().any(|name| name == asked.cluster.as_str()) {
-        return Err(declared_already(&args.out, &asked));
+    if cluster_names(parent_dir(&args.out)).iter().any(|name| name == asked.cluster.as_str()) {
+        return Err(already_declared(&args.out, &asked));
     }
-    let held = crate::spec::check(folder_of(&args.out), &inputs).is_ok();
+    let was_valid = crate::spec::check(parent_dir(&args.out), &inputs).is_ok();
     write_new(&args.out, &imported.text)?;
-    if let Some(why) = does_not_fit_in(folder_of(&args.out), &inputs).filter(|_| held) {
+    if let Some(why) = first_spec_error(parent_dir(&args.out), &inputs).filter(|_| was_valid) {
         // Safe to remove: this command just created it.
         let _ = std::fs::remove_file(&args.out);
-        return Err(fits_not(&args.out, &why));
+        return Err(conflicts_with_spec(&args.out, &why));
     }
     if let Some(Ok(as_left)) = imported.as_left.as_ref().map(serde_json::to_vec) {
-        State::at(&default_state_dir(folder_of(&args.out))).keep_as_left(&asked.cluster, &as_left);
+        State::at(&default_state_dir(parent_dir(&args.out))).save_baseline(&asked.cluster, &as_left);
     }
     screen.out.write(&match screen.format {
         Format::Json => json_line(&import_json(&args.out, asked.cluster.as_str(), &imported)),
-        Format::Human => {
-            import_text(&args.out, asked.cluster.as_str(), &imported, &plan_of(args, chdir, &asked), screen.style())
-        }
+        Format::Human => import_text(
+            &args.out,
+            asked.cluster.as_str(),
+            &imported,
+            &plan_command(args, chdir, &asked),
+            screen.style(),
+        ),
     });
     Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found })
 }
 
-fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+fn parent_dir(file: &Path) -> &Path {
+    file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// All files in a directory form one spec, and two clusters with the same name would make it invalid.
-fn declared_already(out: &Path, asked: &Asked) -> Failure {
+fn already_declared(out: &Path, request: &ImportRequest) -> Failure {
     Failure::Ruled {
         rule: CommandRule::FileUsable,
         message: format!(
             "{}: the spec in this directory already declares a cluster \"{}\"",
             out.display(),
-            asked.cluster
+            request.cluster
         ),
         todo: vec![
             "if this is a different cluster, choose another name with -name=NAME, or another directory with \
@@ -78,13 +82,13 @@ fn declared_already(out: &Path, asked: &Asked) -> Failure {
 }
 
 /// Returns the first error in the directory's spec, now that it includes the new file.
-fn does_not_fit_in(folder: &Path, inputs: &Inputs) -> Option<String> {
-    let wrong = crate::spec::check(folder, inputs).err()?;
-    let first = wrong.0.into_iter().find(|one| one.severity == Severity::Error)?;
+fn first_spec_error(dir: &Path, inputs: &Inputs) -> Option<String> {
+    let errors = crate::spec::check(dir, inputs).err()?;
+    let first = errors.0.into_iter().find(|one| one.severity == Severity::Error)?;
     Some(format!("{}: {}", first.summary, first.detail))
 }
 
-fn fits_not(out: &Path, why: &str) -> Failure {
+fn conflicts_with_spec(out: &Path, why: &str) -> Failure {
     Failure::Ruled {
         rule: CommandRule::FileUsable,
         message: format!(
@@ -100,20 +104,20 @@ fn fits_not(out: &Path, why: &str) -> Failure {
 }
 
 /// Returns the command that plans the imported cluster. It names the cluster if the directory has other spec files.
-fn plan_of(args: &ImportArgs, chdir: Option<&Path>, asked: &Asked) -> String {
-    let folder = folder_of(&args.out);
-    let is_of_spec = |entry: &std::fs::DirEntry| crate::units::has_extension(&entry.path(), "hcl");
-    let files = std::fs::read_dir(folder).map_or(0, |entries| entries.flatten().filter(is_of_spec).count());
+fn plan_command(args: &ImportArgs, chdir: Option<&Path>, request: &ImportRequest) -> String {
+    let spec_dir = parent_dir(&args.out);
+    let is_spec_file = |entry: &std::fs::DirEntry| crate::units::has_extension(&entry.path(), "hcl");
+    let files = std::fs::read_dir(spec_dir).map_or(0, |entries| entries.flatten().filter(is_spec_file).count());
     let from_here: PathBuf = chdir.into_iter().chain(args.out.parent()).collect();
     let mut plan =
         super::again::program(Some(from_here.components().as_path()).filter(|dir| !dir.as_os_str().is_empty()));
     plan.words.push("plan".to_owned());
-    plan.words.extend((files > 1).then(|| format!("-cluster={}", asked.cluster)));
+    plan.words.extend((files > 1).then(|| format!("-cluster={}", request.cluster)));
     plan.command()
 }
 
 /// Checks that the password is set in the variable that the generated spec will also read.
-fn password_is_there(args: &ImportArgs, environment: &[(String, String)]) -> Result<(), Failure> {
+fn require_password(args: &ImportArgs, environment: &[(String, String)]) -> Result<(), Failure> {
     let variable = format!("QUORATE_VAR_{PASSWORD}");
     if args.etcd_user.is_none() || environment.iter().any(|(name, _)| *name == variable) {
         return Ok(());
@@ -121,23 +125,23 @@ fn password_is_there(args: &ImportArgs, environment: &[(String, String)]) -> Res
     Err(Failure::Usage(format!("-etcd-user requires the user's password in the environment variable {variable}")))
 }
 
-fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
-    let is_for_ssh = args.user.is_some() || args.sudo || args.ssh_config.is_some() || args.identity.is_some();
+fn request(args: &ImportArgs) -> Result<ImportRequest, Failure> {
+    let has_ssh_options = args.user.is_some() || args.sudo || args.ssh_config.is_some() || args.identity.is_some();
     // A local endpoint identifies the etcd to import, and needs no SSH.
-    let is_endpoint_here = |target: &Target| target.is_plainly_here() && target.client_port.is_some();
-    let is_here = args.local
-        || !is_for_ssh
+    let is_local_endpoint = |target: &Target| target.is_local() && target.client_port.is_some();
+    let is_local = args.local
+        || !has_ssh_options
             && (args.process.is_some() && args.hosts.is_empty()
-                || !args.hosts.is_empty() && args.hosts.iter().all(is_endpoint_here));
+                || !args.hosts.is_empty() && args.hosts.iter().all(is_local_endpoint));
     let run_by = match &args.process {
-        Some(dir) if is_here || dir.is_absolute() => RunBy::Folder(absolute(dir)?),
+        Some(dir) if is_local || dir.is_absolute() => RunBy::Folder(absolute(dir)?),
         Some(dir) => {
             let message = format!("-process={}: a directory on a remote host must be an absolute path", dir.display());
             return Err(Failure::Usage(message));
         }
         None => RunBy::Unit(args.unit.clone()),
     };
-    let reach = if is_here {
+    let reach = if is_local {
         Reach::Local
     } else {
         Reach::Ssh {
@@ -152,7 +156,7 @@ fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
         (Reach::Ssh { .. }, _, []) => {
             return Err(Failure::Usage("no host given: use quorate import m1=10.0.0.11 …, or -local".to_owned()));
         }
-        (Reach::Ssh { .. }, _, hosts) if !is_for_ssh && hosts.iter().any(Target::is_plainly_here) => {
+        (Reach::Ssh { .. }, _, hosts) if !has_ssh_options && hosts.iter().any(Target::is_local) => {
             let message = "this machine does not need SSH: use quorate import -local, or -process=DIR if quorate runs the \
                  members as plain processes (to use SSH anyway, pass -user)";
             return Err(Failure::Usage(message.to_owned()));
@@ -162,7 +166,7 @@ fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
         }
         (Reach::Ssh { .. }, _, hosts) => hosts.to_vec(),
     };
-    Ok(Asked {
+    Ok(ImportRequest {
         cluster: args.name.clone(),
         reach,
         run_by,
@@ -185,7 +189,7 @@ fn absolute(path: &Path) -> Result<String, Failure> {
     })
 }
 
-fn there_already(path: &Path) -> Failure {
+fn already_exists(path: &Path) -> Failure {
     Failure::Ruled {
         rule: CommandRule::FileUsable,
         message: format!("{} already exists, and import never overwrites a file", path.display()),
@@ -195,14 +199,14 @@ fn there_already(path: &Path) -> Failure {
 
 /// Creates the file, and its directory if needed, since each spec has its own directory.
 fn write_new(path: &PathBuf, text: &str) -> Result<(), Failure> {
-    let opened = std::fs::create_dir_all(folder_of(path))
+    let opened = std::fs::create_dir_all(parent_dir(path))
         .and_then(|()| OpenOptions::new().write(true).create_new(true).open(path));
     let written = opened.and_then(|mut file| {
         file.write_all(text.as_bytes())?;
         file.sync_all()
     });
     written.map_err(|error| match error.kind() {
-        ErrorKind::AlreadyExists => there_already(path),
+        ErrorKind::AlreadyExists => already_exists(path),
         _ => Failure::Ruled {
             rule: CommandRule::FileUsable,
             message: format!("cannot write {}: {error}", path.display()),

@@ -9,15 +9,15 @@ pub const VARIABLE: &str = "QUORATE_LOG";
 
 pub fn start() -> Result<(), Failure> {
     let Some(wanted) = std::env::var_os(VARIABLE).filter(|value| !value.is_empty()) else { return Ok(()) };
-    let wrong = |reason: String| Failure::Usage(format!("{VARIABLE}: {reason}; use a level, such as \"debug\""));
-    let wanted = wanted.into_string().map_err(|_| wrong("not valid UTF-8".to_owned()))?;
-    let filter = EnvFilter::try_new(directives(&wanted)).map_err(|error| wrong(error.to_string()))?;
+    let to_failure = |reason: String| Failure::Usage(format!("{VARIABLE}: {reason}; use a level, such as \"debug\""));
+    let wanted = wanted.into_string().map_err(|_| to_failure("not valid UTF-8".to_owned()))?;
+    let filter = EnvFilter::try_new(directives(&wanted)).map_err(|error| to_failure(error.to_string()))?;
     tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
         .with_ansi(false)
         .try_init()
-        .map_err(|error| wrong(error.to_string()))
+        .map_err(|error| to_failure(error.to_string()))
 }
 
 /// A bare level applies only to quorate, because libraries would log the data that passes through them.

@@ -19,9 +19,9 @@ use crate::view::changed_file_text;
 pub fn run(args: &ManArgs, screen: &Screen) -> Result<Exit, Failure> {
     let pages = pages()
         .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("cannot generate manual pages: {error}")))?;
-    if let Some(folder) = &args.out {
-        write_all(&pages, folder)
-            .map_err(|why| Failure::ruled(CommandRule::FileUsable, format!("-out={}: {why}", folder.display())))?;
+    if let Some(dir) = &args.out {
+        write_all(&pages, dir)
+            .map_err(|why| Failure::ruled(CommandRule::FileUsable, format!("-out={}: {why}", dir.display())))?;
         for page in &pages {
             screen.out.write(&changed_file_text(&page.file_name()));
         }
@@ -33,14 +33,14 @@ pub fn run(args: &ManArgs, screen: &Screen) -> Result<Exit, Failure> {
         let names: Vec<&str> = pages.iter().map(|page| page.path.as_str()).filter(|path| !path.is_empty()).collect();
         typed::no_command(&wanted, &names)
     })?;
-    if !(std::io::stdout().is_terminal() && read_by_man(&page.text)) {
+    if !(std::io::stdout().is_terminal() && show_with_man(&page.text)) {
         screen.out.write(&page.text);
     }
     Ok(Exit::Success)
 }
 
 /// Displays a page with `man`. Returns false if `man` is not available.
-fn read_by_man(page: &str) -> bool {
+fn show_with_man(page: &str) -> bool {
     let man = std::process::Command::new("man").args(["-l", "-"]).stdin(std::process::Stdio::piped()).spawn();
     let Ok(mut man) = man else { return false };
     // Ignore write errors: the user may quit the pager early.
@@ -48,11 +48,11 @@ fn read_by_man(page: &str) -> bool {
     man.wait().is_ok_and(|status| status.success())
 }
 
-fn write_all(pages: &[Page], folder: &Path) -> Result<(), String> {
-    std::fs::create_dir_all(folder).map_err(|error| error.to_string())?;
+fn write_all(pages: &[Page], dir: &Path) -> Result<(), String> {
+    std::fs::create_dir_all(dir).map_err(|error| error.to_string())?;
     for page in pages {
         let name = page.file_name();
-        atomic_file::write(&folder.join(&name), page.text.as_bytes(), Kind::Public)
+        atomic_file::write(&dir.join(&name), page.text.as_bytes(), Kind::Public)
             .map_err(|error| format!("{name}: {error}"))?;
     }
     Ok(())
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn text_of_a_line_is_no_request() {
+    fn escaped_text_is_not_a_roff_request() {
         assert_eq!(escaped(".so /etc/passwd"), "\\&.so /etc/passwd");
         assert_eq!(escaped("a \"b\" -c \\d"), "a \\(dqb\\(dq \\-c \\ed");
     }

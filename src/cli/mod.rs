@@ -62,8 +62,8 @@ pub fn main() -> ExitCode {
 
 /// Runs one command line. `argv` starts with the program name.
 fn run(argv: Vec<OsString>) -> Exit {
-    if let Some(line) = completion::asked(&argv) {
-        return completion::answer(line);
+    if let Some(line) = completion::requested_line(&argv) {
+        return completion::print_candidates(line);
     }
     let argv = argv::with_double_dashes(argv);
     if let Err(failure) = var_flag::check(&argv) {
@@ -77,20 +77,20 @@ fn run(argv: Vec<OsString>) -> Exit {
     let does_work =
         matches!(parsed.command, Command::Apply(_) | Command::Backup(_) | Command::Rollback(_) | Command::Restore(_));
     let chdir = parsed.global.chdir.clone();
-    let result = logging::start().and_then(|()| enter(&parsed)).and_then(|()| dispatch(parsed, &screen));
-    let exit = result.unwrap_or_else(|failure| failure.told_with(&again::program(chdir.as_deref())).show(&screen));
-    written(&screen, exit, does_work)
+    let result = logging::start().and_then(|()| change_directory(&parsed)).and_then(|()| dispatch(parsed, &screen));
+    let exit = result.unwrap_or_else(|failure| failure.with_options(&again::program(chdir.as_deref())).show(&screen));
+    check_output_written(&screen, exit, does_work)
 }
 
 /// Fails the command if its output could not be written. A command that works on a cluster keeps its exit code, because
 /// the work was done either way.
-fn written(screen: &Screen, exit: Exit, does_work: bool) -> Exit {
+fn check_output_written(screen: &Screen, exit: Exit, does_work: bool) -> Exit {
     let Some(why) = screen.out.failure() else { return exit };
-    no_output(screen, &why);
+    report_output_error(screen, &why);
     if does_work { exit } else { Exit::Error }
 }
 
-fn no_output(screen: &Screen, why: &str) {
+fn report_output_error(screen: &Screen, why: &str) {
     let rule = CommandRule::FileUsable;
     let message = format!("cannot write to standard output: {why}");
     let text = crate::view::ruled_error_text(&message, &[rule.advice()], rule.name(), screen.err_terminal.style);
@@ -98,49 +98,51 @@ fn no_output(screen: &Screen, why: &str) {
 }
 
 /// Applies `-chdir`, as if quorate had been started in that directory.
-fn enter(parsed: &Parsed) -> Result<(), Failure> {
+fn change_directory(parsed: &Parsed) -> Result<(), Failure> {
     let Some(dir) = &parsed.global.chdir else { return Ok(()) };
-    std::env::set_current_dir(specs::at_home(dir)).map_err(|error| {
+    std::env::set_current_dir(specs::expand_home(dir)).map_err(|error| {
         Failure::ruled(CommandRule::FileUsable, format!("-chdir={}: cannot change directory: {error}", dir.display()))
     })
 }
 
 fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
-    let context = |declared: &args::Declared| Context::new(declared, &parsed, screen.clone());
-    let with_values = |declared: &args::Declared| values::asked_for(context(declared)?);
-    let for_runs = |declared: &args::Declared| values::asked_for_runs(context(declared)?);
+    let context = |declared: &args::SpecOptions| Context::new(declared, &parsed, screen.clone());
+    let with_values = |declared: &args::SpecOptions| values::prompt_for_unset(context(declared)?);
+    let for_runs = |declared: &args::SpecOptions| values::prompt_for_unset_unless_state_exists(context(declared)?);
     match &parsed.command {
-        Command::Plan(args) => on(with_values(&args.declared)?, |context| plan::run(args, context)),
+        Command::Plan(args) => run_on_spec(with_values(&args.declared)?, |context| plan::run(args, context)),
         // A saved plan contains its variable values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),
-        Command::Apply(args) => on(with_values(&args.declared)?, |context| apply::run(args, context)),
-        Command::Status(args) => on(with_values(&args.declared)?, status::run),
-        Command::Drift(args) => on(with_values(&args.declared)?, |context| drift::run(args, context)),
+        Command::Apply(args) => run_on_spec(with_values(&args.declared)?, |context| apply::run(args, context)),
+        Command::Status(args) => run_on_spec(with_values(&args.declared)?, status::run),
+        Command::Drift(args) => run_on_spec(with_values(&args.declared)?, |context| drift::run(args, context)),
         Command::Import(args) => import::run(args, parsed.global.chdir.as_deref(), screen, &context::environment()),
-        Command::Restore(args) => on(with_values(&args.declared)?, |context| restore::run(args, context)),
-        Command::Rollback(args) => on(with_values(&args.declared)?, |context| rollback::run(args, context)),
+        Command::Restore(args) => run_on_spec(with_values(&args.declared)?, |context| restore::run(args, context)),
+        Command::Rollback(args) => run_on_spec(with_values(&args.declared)?, |context| rollback::run(args, context)),
         Command::Show(args) => show::run(args, screen),
         Command::Graph(args) if args.file.is_some() => graph::run(args, &context(&args.declared)?),
-        Command::Graph(args) => on(with_values(&args.declared)?, |context| graph::run(args, context)),
+        Command::Graph(args) => run_on_spec(with_values(&args.declared)?, |context| graph::run(args, context)),
         Command::Validate(args) => validate::run(&context(&args.declared)?),
         Command::Fmt(args) => fmt::run(args, screen),
         Command::Backup(args) => match &args.what {
-            None => on(with_values(&args.declared)?, backup::run),
-            Some(args::BackupCommand::List(args)) => on(with_values(&args.declared)?, backup::list),
+            None => run_on_spec(with_values(&args.declared)?, backup::run),
+            Some(args::BackupCommand::List(args)) => run_on_spec(with_values(&args.declared)?, backup::list),
             Some(args::BackupCommand::Verify(args)) => {
-                on(with_values(&args.declared)?, |context| backup::verify(args, context))
+                run_on_spec(with_values(&args.declared)?, |context| backup::verify(args, context))
             }
             Some(args::BackupCommand::Prune(args)) => {
-                on(with_values(&args.declared)?, |context| backup::prune(args, context))
+                run_on_spec(with_values(&args.declared)?, |context| backup::prune(args, context))
             }
         },
         Command::Runs(args) => match &args.what {
-            None => on(for_runs(&args.declared)?, runs::list),
-            Some(args::RunsCommand::Show(args)) => on(for_runs(&args.declared)?, |context| runs::show(args, context)),
+            None => run_on_spec(for_runs(&args.declared)?, runs::list),
+            Some(args::RunsCommand::Show(args)) => {
+                run_on_spec(for_runs(&args.declared)?, |context| runs::show(args, context))
+            }
         },
-        Command::Report(args) => on(for_runs(&args.declared)?, |context| report::run(args, context)),
-        Command::Clean(args) => on(with_values(&args.declared)?, |context| clean::run(args, context)),
-        Command::Unlock(args) => on(with_values(&args.declared)?, |context| unlock::run(args, context)),
+        Command::Report(args) => run_on_spec(for_runs(&args.declared)?, |context| report::run(args, context)),
+        Command::Clean(args) => run_on_spec(with_values(&args.declared)?, |context| clean::run(args, context)),
+        Command::Unlock(args) => run_on_spec(with_values(&args.declared)?, |context| unlock::run(args, context)),
         Command::Explain(args) => explain::run(args, screen),
         Command::Completion(args) => Ok(completion::run(args, screen)),
         Command::Man(args) => man::run(args, screen),
@@ -149,7 +151,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
 }
 
 /// Runs a command on a spec, and adds this command's options to the commands that a failure suggests.
-fn on(context: Context, command: impl FnOnce(&Context) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
+fn run_on_spec(context: Context, command: impl FnOnce(&Context) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
     command(&context).map_err(|failure| again::in_failure(&context, failure))
 }
 
@@ -157,10 +159,10 @@ fn on(context: Context, command: impl FnOnce(&Context) -> Result<Exit, Failure>)
 /// keeps connections alive. More would only cost memory.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
     /// Limits the threads for file I/O, each of which has its own stack.
-    const MOST_BLOCKING_THREADS: usize = 8;
+    const MAX_BLOCKING_THREADS: usize = 8;
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
-        .max_blocking_threads(MOST_BLOCKING_THREADS)
+        .max_blocking_threads(MAX_BLOCKING_THREADS)
         .enable_all()
         .build()
         .map_err(|error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}")))

@@ -5,13 +5,13 @@ use super::args::PlanArgs;
 use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
-use super::rollback::{self, Made};
+use super::rollback::{self, RollbackPlanning};
 use super::session::{self, Planned};
 use crate::plan::file;
 use crate::plan::model::Plan;
 use crate::session::{Session, run_under_way};
 use crate::units::Minor;
-use crate::view::{saved_text, under_way_text};
+use crate::view::{active_run_text, saved_text};
 
 pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.rollback && (args.back.points || args.back.to.is_some()) {
@@ -24,7 +24,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         file::check_place(path)?;
     }
     let mut session = session::open(context)?;
-    session.go_until(args.until);
+    session.stop_at_minor(args.until);
     let again = |plan: &Plan| match &args.out {
         Some(path) => again::apply_saved(context, path, plan.declared.has_sealed(), &session.sensitive),
         None => again::perform(context, plan, &session.sensitive),
@@ -32,13 +32,13 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     let screen = &context.screen;
     // Print this first, because the active run may cause a refusal.
     if let (Format::Human, Ok(Some(run))) = (screen.format, run_under_way(session.state())) {
-        screen.err.write(&under_way_text(&run, screen.err_terminal.style));
+        screen.err.write(&active_run_text(&run, screen.err_terminal.style));
     }
     let made = super::runtime()?.block_on(async {
         let Planned { plan, live } = if args.rollback {
             match rollback::make(&args.back, context, &session).await? {
-                Made::Plan(planned) => *planned,
-                Made::Told(exit) => return Ok(Err(exit)),
+                RollbackPlanning::Plan(planned) => *planned,
+                RollbackPlanning::Reported(exit) => return Ok(Err(exit)),
             }
         } else {
             let mut planned = make(context, &session).await?;
@@ -55,8 +55,8 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     };
     // Save before printing, so that the file exists once the output says so.
     if let Some(path) = &args.out {
-        let given = again::given(context, &session.sensitive);
-        (plan.given, plan.untold) = (given.words, given.untold);
+        let spec_options = again::given(context, &session.sensitive);
+        (plan.given, plan.untold) = (spec_options.words, spec_options.untold);
         plan.spec_dir = Some(context.dir.clone());
         file::save(&plan, path)?;
     }
@@ -84,8 +84,13 @@ pub(super) fn stop_at(plan: &mut Plan, until: Option<Minor>) -> Result<(), Failu
 pub(super) async fn make(context: &Context, session: &Session) -> Result<Planned, Failure> {
     let reporter = context.screen.reporter(None);
     let events = |event| reporter.event(&event);
-    let planned =
-        session::patiently(&context.screen, &reporter, session.patience(), session::make_plan(session, &events)).await;
+    let planned = session::with_wait_notice(
+        &context.screen,
+        &reporter,
+        session.describe_timeouts(),
+        session::make_plan(session, &events),
+    )
+    .await;
     reporter.close();
     planned
 }

@@ -16,17 +16,17 @@ use crate::session::{
 use crate::state::State;
 use crate::units::{Advised, Hinted};
 use crate::view::{
-    Again, ReportOf, ReportedBackup, Reporter, RunRecord, RunSummary, json_line, report_failed_text, report_html,
+    Again, ReportInput, ReportedBackup, Reporter, RunRecord, RunSummary, json_line, report_failed_text, report_html,
     report_json, report_text,
 };
 
 pub fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
     let records = session::open_runs(context)?;
-    let recorded = runs::one_of(&records, args.id.as_deref())?;
+    let recorded = runs::find_run(&records, args.id.as_deref())?;
     let recorded = Recorded { run: Ok(recorded.run?), ..recorded };
     let id = recorded.id.clone();
     let unusable = |error| Failure::advised(CommandRule::StateUsable, error);
-    let again = again_of(context, &records, &id);
+    let again = resume_command(context, &records, &id);
     let html = html(&records.state, recorded, Some(again)).map_err(unusable)?;
     if args.out.as_deref() == Some(Path::new("-")) {
         context.screen.out.write(&html);
@@ -37,7 +37,7 @@ pub fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
             file::write(html.as_bytes(), path)?;
             path.clone()
         }
-        None => kept(&records.state, &id, &html).map_err(unusable)?,
+        None => save_report(&records.state, &id, &html).map_err(unusable)?,
     };
     let screen = &context.screen;
     screen.out.write(&match screen.format {
@@ -57,11 +57,11 @@ pub(super) fn finish(context: &Context, session: &Session, ran: &Ran, reporter: 
         }
     };
     reporter
-        .finish_with_report(&ran.ending, |summary| write_after(session, ran, summary, again).inspect_err(warn).ok());
+        .finish_with_report(&ran.ending, |summary| build_and_save(session, ran, summary, again).inspect_err(warn).ok());
 }
 
 /// Records the command at the start of a run, for later reports.
-pub(super) fn keep_command(state: &State, run: &str, again: &Again) {
+pub(super) fn record_command(state: &State, run: &str, again: &Again) {
     // Strings always serialize.
     let text = serde_json::to_vec(again).unwrap_or_default();
     if let Err(error) = state.keep_command(run, &text) {
@@ -70,20 +70,20 @@ pub(super) fn keep_command(state: &State, run: &str, again: &Again) {
 }
 
 /// Returns the command that resumes a run.
-pub(super) fn again_of(context: &Context, records: &Records, id: &str) -> Again {
-    match command_of(&records.state, id) {
+pub(super) fn resume_command(context: &Context, records: &Records, id: &str) -> Again {
+    match recorded_command(&records.state, id) {
         // Use the original options: without its variables, the spec may declare a different version.
         Some(again) => again::from_here(context, again),
         None => again::command(context, &["apply"], &records.sensitive),
     }
 }
 
-fn command_of(state: &State, run: &str) -> Option<Again> {
+fn recorded_command(state: &State, run: &str) -> Option<Again> {
     serde_json::from_slice(&state.command(run)?).ok()
 }
 
 /// Records unexpected log lines for `runs show` and the report. Both also work without them.
-pub(super) fn keep_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
+pub(super) fn record_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
     // Names, strings and numbers always serialize.
     let text = serde_json::to_vec(logs).unwrap_or_default();
     if let Err(error) = state.keep_logs(run, &text) {
@@ -91,32 +91,32 @@ pub(super) fn keep_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
     }
 }
 
-fn write_after(session: &Session, ran: &Ran, summary: &RunSummary, again: Again) -> Result<PathBuf, Advised> {
+fn build_and_save(session: &Session, ran: &Ran, summary: &RunSummary, again: Again) -> Result<PathBuf, Advised> {
     let (state, id) = (session.state(), &ran.run.id);
-    keep_logs(state, id, &summary.unexpected);
+    record_logs(state, id, &summary.unexpected);
     let recorded = Recorded { id: id.clone(), run: state.run(id), is_under_way: false };
     let html = html(state, recorded, Some(again))?;
-    kept(state, id, &html)
+    save_report(state, id, &html)
 }
 
-fn kept(state: &State, id: &str, html: &str) -> Result<PathBuf, Advised> {
+fn save_report(state: &State, id: &str, html: &str) -> Result<PathBuf, Advised> {
     state.keep_report(id, html).map_err(|error| error.advised())
 }
 
 fn html(state: &State, recorded: Recorded, again: Option<Again>) -> Result<String, Advised> {
     let record = RunRecord { again: again.clone(), ..runs::record(&recorded) };
     let run = recorded.run.map_err(|error| error.advised())?;
-    let kept = kept_backups(&run);
-    let backups: Vec<ReportedBackup> = kept
+    let stored = kept_backups(&run);
+    let backups: Vec<ReportedBackup> = stored
         .iter()
-        .map(|kept| ReportedBackup { kept: backup::summary(kept), restored_at: restored_at(&run, kept) })
+        .map(|stored| ReportedBackup { kept: backup::summary(stored), restored_at: restored_at(&run, stored) })
         .collect();
     let unexpected = unexpected_lines(state, &run.id);
     let before: Vec<RunRecord> = rungs_before(state, &run)
         .iter()
         .map(|earlier| RunRecord::new(&earlier.id, earlier.plan.as_ref().ok(), &earlier.journal.lines, false))
         .collect();
-    let of = ReportOf {
+    let input = ReportInput {
         record: &record,
         plan: run.plan.as_ref().ok(),
         lines: &run.journal.lines,
@@ -126,5 +126,5 @@ fn html(state: &State, recorded: Recorded, again: Option<Again>) -> Result<Strin
         again,
         rungs_before: &before,
     };
-    report_html(&of).map_err(|seen| Advised { seen, advice: Vec::new() })
+    report_html(&input).map_err(|seen| Advised { seen, advice: Vec::new() })
 }

@@ -11,7 +11,8 @@ use crate::plan::restore::Begin;
 
 pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
-    let options = args.anew.then(|| "-anew".to_owned()).into_iter().chain(bump).chain([args.backup.clone()]).collect();
+    let options =
+        args.anew.then(|| "-from-scratch".to_owned()).into_iter().chain(bump).chain([args.backup.clone()]).collect();
     // A restore plan depends on a test restore of the backup, so it cannot be saved.
     let request = Request { command: "restore", planned_by: None, options };
     if !args.auto_approve {

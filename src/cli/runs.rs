@@ -4,7 +4,7 @@ use super::args::RunsShowArgs;
 use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
-use super::report::again_of;
+use super::report::resume_command;
 use super::session::{self, failure_of};
 use crate::session::{CommandRule, Recorded, Records};
 use crate::view::{RunRecord, history_json, history_text, json_line, runs_json, runs_text};
@@ -12,8 +12,9 @@ use crate::view::{RunRecord, history_json, history_text, json_line, runs_json, r
 pub fn list(context: &Context) -> Result<Exit, Failure> {
     let records = session::open_runs(context)?;
     let recorded = records.runs().map_err(failure_of)?;
-    let of = |run: &Recorded| RunRecord { again: Some(again_of(context, &records, &run.id)), ..record(run) };
-    let runs: Vec<RunRecord> = recorded.iter().map(of).collect();
+    let to_record =
+        |run: &Recorded| RunRecord { again: Some(resume_command(context, &records, &run.id)), ..record(run) };
+    let runs: Vec<RunRecord> = recorded.iter().map(to_record).collect();
     let screen = &context.screen;
     screen.out.write(&match screen.format {
         Format::Json => json_line(&runs_json(&runs)),
@@ -24,8 +25,8 @@ pub fn list(context: &Context) -> Result<Exit, Failure> {
 
 pub fn show(args: &RunsShowArgs, context: &Context) -> Result<Exit, Failure> {
     let records = session::open_runs(context)?;
-    let recorded = one_of(&records, args.id.as_deref())?;
-    let record = RunRecord { again: Some(again_of(context, &records, &recorded.id)), ..record(&recorded) };
+    let recorded = find_run(&records, args.id.as_deref())?;
+    let record = RunRecord { again: Some(resume_command(context, &records, &recorded.id)), ..record(&recorded) };
     let run = recorded.run?;
     let unexpected = records.unexpected_lines(&run.id);
     let (plan, journal) = (run.plan.as_ref().ok(), &run.journal);
@@ -40,7 +41,7 @@ pub fn show(args: &RunsShowArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 /// Returns the run with the given ID, or the latest run.
-pub(super) fn one_of(records: &Records, id: Option<&str>) -> Result<Recorded, Failure> {
+pub(super) fn find_run(records: &Records, id: Option<&str>) -> Result<Recorded, Failure> {
     match id {
         Some(id) => records.run(id).map_err(failure_of),
         None => records.runs().map_err(failure_of)?.pop().ok_or_else(|| Failure::Ruled {

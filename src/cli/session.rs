@@ -18,12 +18,12 @@ use crate::execute::event::Event;
 use crate::journal::Entry;
 use crate::plan::model::{Plan, StepId};
 use crate::plan::restore::Begin;
-use crate::plan::rollback::Asked;
+use crate::plan::rollback::RollbackRequest;
 use crate::session::{CommandRule, Records, Session, SessionError};
 use crate::spec::{Diagnostic, Inputs};
 use crate::state::timestamp;
 use crate::view::{
-    Again, BackupSummary, LastWords, Output, Reporter, Terminal, TerminalKind, diagnostics_text, left_by_text,
+    Again, BackupSummary, LastWords, Output, Reporter, Terminal, TerminalKind, diagnostics_text, stale_lock_text,
 };
 
 pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
@@ -71,21 +71,21 @@ fn records(
 /// Takes the lock, and reports if the previous holder never released it.
 pub fn lock_for_run(context: &Context, session: &mut Session, command: &str) -> Result<(), Failure> {
     session.lock_for_run(command).map_err(failure_of)?;
-    tell_left_by(context, session);
+    report_stale_lock(context, session);
     Ok(())
 }
 
 pub fn lock_for_task(context: &Context, session: &mut Session, command: &str) -> Result<(), Failure> {
     session.lock_for_task(command).map_err(failure_of)?;
-    tell_left_by(context, session);
+    report_stale_lock(context, session);
     Ok(())
 }
 
-fn tell_left_by(context: &Context, session: &Session) {
+fn report_stale_lock(context: &Context, session: &Session) {
     if let Some(holder) = session.left_by()
         && context.screen.format == Format::Human
     {
-        context.screen.err.write(&left_by_text(holder, context.screen.err_terminal.style));
+        context.screen.err.write(&stale_lock_text(holder, context.screen.err_terminal.style));
     }
 }
 
@@ -100,7 +100,7 @@ fn warn(context: &Context, warnings: &[Diagnostic]) {
 
 /// Observes the cluster, resolves the releases, and plans.
 pub async fn make_plan(session: &Session, events: Events<'_>) -> Result<Planned, Failure> {
-    session.plan(events).await.map_err(|error| named(error, session))
+    session.plan(events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Opens and test-restores the backup, observes the cluster, and plans.
@@ -111,7 +111,10 @@ pub async fn make_restore(
     bump_revision: Option<u64>,
     events: Events<'_>,
 ) -> Result<Planned, Failure> {
-    session.plan_restore_with_bump(backup, begin, bump_revision, events).await.map_err(|error| named(error, session))
+    session
+        .plan_restore_with_bump(backup, begin, bump_revision, events)
+        .await
+        .map_err(|error| session_failure(error, session))
 }
 
 /// Executes a restore plan.
@@ -122,35 +125,44 @@ pub async fn execute_restore(
     events: Events<'_>,
 ) -> Result<Ran, Failure> {
     let signals = Signals::listen()?;
-    let (stop, events) = signals.of_run(session, (plan, again), events);
-    session.execute_restore(plan, live, stop, &events).await.map_err(|error| named(error, session))
+    let (stop, events) = signals.for_run(session, (plan, again), events);
+    session.execute_restore(plan, live, stop, &events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Observes the cluster, and plans a rollback.
-pub async fn make_rollback(session: &Session, asked: &Asked, events: Events<'_>) -> Result<RollbackPlanned, Failure> {
-    session.plan_rollback(asked, events).await.map_err(|error| named(error, session))
+pub async fn make_rollback(
+    session: &Session,
+    request: &RollbackRequest,
+    events: Events<'_>,
+) -> Result<RollbackPlanned, Failure> {
+    session.plan_rollback(request, events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
-pub async fn patiently<T>(screen: &Screen, reporter: &Reporter, patience: String, look: impl Future<Output = T>) -> T {
-    const MOMENT: Duration = Duration::from_millis(500);
+pub async fn with_wait_notice<T>(
+    screen: &Screen,
+    reporter: &Reporter,
+    timeout_text: String,
+    observation: impl Future<Output = T>,
+) -> T {
+    const LIVE_NOTICE_DELAY: Duration = Duration::from_millis(500);
     /// The further delay before printing a line to a pipe or a CI log.
-    const WORTH_A_LINE: Duration = Duration::from_secs(2);
-    let mut look = std::pin::pin!(look);
+    const LINE_NOTICE_DELAY: Duration = Duration::from_secs(2);
+    let mut observation = std::pin::pin!(observation);
     tokio::select! {
         biased;
-        done = &mut look => return done,
-        () = tokio::time::sleep(MOMENT) => {}
+        done = &mut observation => return done,
+        () = tokio::time::sleep(LIVE_NOTICE_DELAY) => {}
     }
-    let what = format!("checking the members; waiting {patience}");
+    let what = format!("checking the members; waiting {timeout_text}");
     if screen.format == Format::Human && screen.terminal.kind == TerminalKind::Live {
         // Install the handler before drawing a line that Ctrl-C could leave behind.
-        let interrupts = interrupts_before_all();
-        reporter.event(&Event::takes_time(StepId(0), what, None));
+        let interrupts = interrupts_before_run();
+        reporter.event(&Event::slow_operation(StepId(0), what, None));
         tokio::select! {
             biased;
-            done = &mut look => return done,
-            () = first_of(interrupts) => {
+            done = &mut observation => return done,
+            () = next_signal(interrupts) => {
                 // Otherwise the shell prompt would appear on the live line.
                 reporter.close();
                 std::process::exit(128 + SignalKind::interrupt().as_raw_value());
@@ -160,24 +172,24 @@ pub async fn patiently<T>(screen: &Screen, reporter: &Reporter, patience: String
     // Use standard error, because a program may be parsing standard output.
     tokio::select! {
         biased;
-        done = &mut look => done,
-        () = tokio::time::sleep(WORTH_A_LINE) => {
+        done = &mut observation => done,
+        () = tokio::time::sleep(LINE_NOTICE_DELAY) => {
             screen.err.write(&format!("{} {what}\n", timestamp()));
-            look.await
+            observation.await
         }
     }
 }
 
 /// Whether signal handlers are already installed. If so, a run is active or about to start, and handles its own
 /// shutdown.
-static SIGNALS_ARE_HEARD: AtomicBool = AtomicBool::new(false);
+static HANDLERS_INSTALLED: AtomicBool = AtomicBool::new(false);
 
 /// Listens for Ctrl-C, unless a run already handles signals.
-fn interrupts_before_all() -> Option<Signal> {
-    if SIGNALS_ARE_HEARD.load(Ordering::Relaxed) { None } else { signal(SignalKind::interrupt()).ok() }
+fn interrupts_before_run() -> Option<Signal> {
+    if HANDLERS_INSTALLED.load(Ordering::Relaxed) { None } else { signal(SignalKind::interrupt()).ok() }
 }
 
-async fn first_of(signals: Option<Signal>) {
+async fn next_signal(signals: Option<Signal>) {
     if let Some(mut signals) = signals
         && signals.recv().await.is_some()
     {
@@ -188,12 +200,12 @@ async fn first_of(signals: Option<Signal>) {
 
 /// Observes the status of each member once.
 pub async fn status(session: &Session) -> Result<Status, Failure> {
-    session.status().await.map_err(|error| named(error, session))
+    session.status().await.map_err(|error| session_failure(error, session))
 }
 
 /// Checks for drift once.
 pub async fn drift(session: &Session) -> Result<Drift, Failure> {
-    session.drift().await.map_err(|error| named(error, session))
+    session.drift().await.map_err(|error| session_failure(error, session))
 }
 
 /// Opens a session for a saved plan. A plan does not contain certificates that the spec read from files. In that case
@@ -210,7 +222,7 @@ pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure
 
 /// Observes the cluster again. Refuses a stale plan, and lists the differences.
 pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> Result<Live, Failure> {
-    session.reopen(plan, events).await.map_err(|error| match named(error, session) {
+    session.reopen(plan, events).await.map_err(|error| match session_failure(error, session) {
         Failure::Stale { differences, .. } => {
             Failure::Stale { differences, anew: format!("`quorate {} -out=FILE`", plan.made_by_words()) }
         }
@@ -226,8 +238,8 @@ pub async fn execute(
     signals: &Signals,
     events: Events<'_>,
 ) -> Result<Ran, Failure> {
-    let (stop, events) = signals.of_run(session, (plan, again), events);
-    session.execute(plan, live, stop, &events).await.map_err(|error| named(error, session))
+    let (stop, events) = signals.for_run(session, (plan, again), events);
+    session.execute(plan, live, stop, &events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Handles signals across all runs of a command. The first signal stops the current step at a safe point. The second
@@ -235,14 +247,14 @@ pub async fn execute(
 pub struct Signals {
     stop: StopSignal,
     /// The summary of the active run, printed on a forced exit.
-    words: Arc<Mutex<Option<LastWords>>>,
+    exit_summary: Arc<Mutex<Option<LastWords>>>,
 }
 
 impl Signals {
     pub fn listen() -> Result<Self, Failure> {
-        SIGNALS_ARE_HEARD.store(true, Ordering::Relaxed);
-        let words = Arc::default();
-        Ok(Self { stop: stop_on_signals(&words)?, words })
+        HANDLERS_INSTALLED.store(true, Ordering::Relaxed);
+        let exit_summary = Arc::default();
+        Ok(Self { stop: stop_on_signals(&exit_summary)?, exit_summary })
     }
 
     /// Returns a channel that holds the signal's name once a stop is requested.
@@ -251,61 +263,79 @@ impl Signals {
     }
 
     /// Returns the signal that requested a stop, if any.
-    pub fn asked(&self) -> Option<String> {
+    pub fn requested(&self) -> Option<String> {
         self.stop.borrow().clone()
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `requested`"]
+    pub fn asked(&self) -> Option<String> {
+        self.requested()
+    }
+
     /// Sleeps for the given duration. Returns early with the signal's name if a stop is requested.
-    pub async fn rest(&self, span: Duration) -> Option<String> {
+    pub async fn sleep(&self, duration: Duration) -> Option<String> {
         let mut stop = self.stop.clone();
         tokio::select! {
-            () = tokio::time::sleep(span) => self.asked(),
+            () = tokio::time::sleep(duration) => self.requested(),
             signal = stop.wait_for(Option::is_some) => signal.ok().and_then(|signal| signal.clone()),
         }
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `sleep`"]
+    pub async fn rest(&self, duration: Duration) -> Option<String> {
+        self.sleep(duration).await
+    }
+
     /// Returns a run's stop signal, and an event handler that also records what to report after a second signal.
-    fn of_run<'a>(
+    fn for_run<'a>(
         &'a self,
         session: &'a Session,
         (plan, again): (&Plan, &'a Again),
         events: Events<'a>,
     ) -> (StopSignal, impl Fn(crate::execute::event::Event) + Send + Sync + 'a) {
-        *self.words() = Some(LastWords::new(plan, again.clone()));
-        let remembered = move |event| {
+        *self.exit_summary() = Some(LastWords::new(plan, again.clone()));
+        let recording = move |event| {
             if let Event::Journal(line) = &event
                 && let Entry::RunStarted { run, .. } = &line.entry
             {
-                report::keep_command(session.state(), run, again);
+                report::record_command(session.state(), run, again);
             }
-            if let Some(words) = self.words().as_mut() {
-                words.add(&event);
+            if let Some(summary) = self.exit_summary().as_mut() {
+                summary.add(&event);
             }
             events(event);
         };
-        (self.stop.clone(), remembered)
+        (self.stop.clone(), recording)
     }
 
     /// Marks the run as finished, so that a later signal prints nothing about it.
-    pub fn run_is_over(&self) {
-        *self.words() = None;
+    pub fn end_run(&self) {
+        *self.exit_summary() = None;
     }
 
-    fn words(&self) -> std::sync::MutexGuard<'_, Option<LastWords>> {
-        self.words.lock().unwrap_or_else(PoisonError::into_inner)
+    #[doc(hidden)]
+    #[deprecated = "renamed to `end_run`"]
+    pub fn run_is_over(&self) {
+        self.end_run()
+    }
+
+    fn exit_summary(&self) -> std::sync::MutexGuard<'_, Option<LastWords>> {
+        self.exit_summary.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Takes a backup and verifies it.
 pub async fn take_backup(session: &Session, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, Failure> {
-    session.backup(stop, events).await.map_err(|error| named(error, session))
+    session.backup(stop, events).await.map_err(|error| session_failure(error, session))
 }
 
 /// A repeat of the same signal within this window counts as one request, because `timeout` signals both its command and
 /// the process group.
-const ONE_REQUEST: Duration = Duration::from_millis(500);
+const DEBOUNCE: Duration = Duration::from_millis(500);
 
-fn stop_on_signals(words: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, Failure> {
+fn stop_on_signals(exit_summary: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, Failure> {
     let (sender, receiver) = watch::channel(None);
     let kinds =
         [(SignalKind::interrupt(), "SIGINT"), (SignalKind::terminate(), "SIGTERM"), (SignalKind::hangup(), "SIGHUP")];
@@ -313,33 +343,35 @@ fn stop_on_signals(words: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, 
         let mut signals = signal(kind).map_err(|error| {
             Failure::ruled(CommandRule::MachineFit, format!("cannot install a handler for {name}: {error}"))
         })?;
-        let (sender, words) = (sender.clone(), words.clone());
+        let (sender, exit_summary) = (sender.clone(), exit_summary.clone());
         tokio::spawn(async move {
-            let mut came: Option<Instant> = None;
+            let mut last_received: Option<Instant> = None;
             while signals.recv().await.is_some() {
-                if came.is_some_and(|came| came.elapsed() < ONE_REQUEST) {
+                if last_received.is_some_and(|last_received| last_received.elapsed() < DEBOUNCE) {
                     continue;
                 }
-                came = Some(Instant::now());
+                last_received = Some(Instant::now());
                 let second = sender.borrow().is_some();
                 if second && name != "SIGHUP" {
                     // Hold the lock until exit, so that the run cannot print anything after this summary.
-                    let words = words.lock().unwrap_or_else(PoisonError::into_inner);
-                    if let Some(words) = words.as_ref() {
+                    let exit_summary = exit_summary.lock().unwrap_or_else(PoisonError::into_inner);
+                    if let Some(exit_summary) = exit_summary.as_ref() {
                         let terminal = Terminal::of_stderr(None);
-                        let text = words.text(name, terminal.style);
+                        let text = exit_summary.text(name, terminal.style);
                         Output::stderr().write(&format!("{}\n{text}", terminal.without_live_lines()));
                     }
                     std::process::exit(128 + kind.as_raw_value());
                 }
-                sender.send_if_modified(|asked| asked.is_none().then(|| *asked = Some(name.to_owned())).is_some());
+                sender.send_if_modified(|requested| {
+                    requested.is_none().then(|| *requested = Some(name.to_owned())).is_some()
+                });
             }
         });
     }
     Ok(receiver)
 }
 
-fn named(error: SessionError, session: &Session) -> Failure {
+fn session_failure(error: SessionError, session: &Session) -> Failure {
     match error {
         SessionError::Refused(refusals) => Failure::Refused { cluster: session.cluster.name.to_string(), refusals },
         error => failure_of(error),
@@ -361,10 +393,14 @@ pub fn failure_of(error: SessionError) -> Failure {
         SessionError::Stale(differences) => Failure::Stale { differences, anew: "`quorate plan -out=FILE`".to_owned() },
         SessionError::Refused(refusals) => Failure::Refused { cluster: String::new(), refusals },
         error => {
-            let told = error.told();
+            let explained = error.explain();
             // Errors that carry their own rule were handled above.
             let rule = error.rule().unwrap_or(CommandRule::StepDone);
-            Failure::Ruled { rule, message: told.seen, todo: told.todo }
+            Failure::Ruled { rule, message: explained.seen, todo: explained.todo }
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::with_wait_notice as patiently;

@@ -10,31 +10,31 @@ use super::var_flag;
 use crate::drift::Check;
 use crate::knowledge::{Knowledge, option_types};
 use crate::plan::checks::obsolete::is_obsolete;
-use crate::plan::{Slip, slips_of_settings};
-use crate::spec::{self, Diagnostic, Diagnostics, GivenOnLine, Inputs, Names, OptionName, Takes, UnfitSetting};
+use crate::plan::{InvalidSetting, slips_of_settings};
+use crate::spec::{self, Diagnostic, Diagnostics, Inputs, Names, OptionName, Takes, UnfitSetting, VarArgument};
 use crate::units::{Minor, Version, has_extension};
 
 /// Validates the spec without contacting any host, and returns its warnings.
 pub fn check(context: &Context) -> Result<Vec<Diagnostic>, Failure> {
     let mut inputs = inputs(context)?;
-    inputs.names.unfit = Some(unfit);
+    inputs.names.unfit = Some(invalid_settings);
     spec::check(&context.dir, &inputs).map_err(|Diagnostics(found)| failure(found))
 }
 
 /// The built-in knowledge of etcd, parsed on first use.
-static KNOWN: LazyLock<Option<Knowledge>> = LazyLock::new(|| Knowledge::embedded().ok());
+static KNOWLEDGE: LazyLock<Option<Knowledge>> = LazyLock::new(|| Knowledge::embedded().ok());
 
 fn latest(minor: Minor) -> Option<Version> {
-    KNOWN.as_ref()?.latest(minor).cloned()
+    KNOWLEDGE.as_ref()?.latest(minor).cloned()
 }
 
 /// Returns the settings that would prevent this version from starting.
-fn unfit(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSetting> {
-    let Some(known) = KNOWN.as_ref().filter(|_| !settings.is_empty()) else { return Vec::new() };
+fn invalid_settings(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSetting> {
+    let Some(known) = KNOWLEDGE.as_ref().filter(|_| !settings.is_empty()) else { return Vec::new() };
     let slips = slips_of_settings(settings, version, known).into_iter();
     // An option that no known version has may belong to a custom build. The planner checks whether the members have it.
     let slips = slips.filter(|slip| known.flag(&slip.option).is_some());
-    let as_unfit = |Slip { option, must, fix, .. }: Slip| {
+    let as_unfit = |InvalidSetting { option, must, fix, .. }: InvalidSetting| {
         let is_value = known.has_flag(&option, version);
         let detail = if is_value { format!("{must} {fix}") } else { format!("{must}. Instead, {fix}.") };
         let is_obsolete = settings.get(&option).is_some_and(|value| is_obsolete(&option, value, version, known));
@@ -49,7 +49,7 @@ pub fn failure(found: Vec<Diagnostic>) -> Failure {
 }
 
 /// Expands a leading `~/`, which the shell does not do after an "=".
-pub fn at_home(path: &Path) -> PathBuf {
+pub fn expand_home(path: &Path) -> PathBuf {
     let home = std::env::var_os("HOME").filter(|home| Path::new(home).is_absolute());
     match (path.strip_prefix("~"), home) {
         (Ok(rest), Some(home)) if !path.exists() => Path::new(&home).join(rest),
@@ -59,35 +59,35 @@ pub fn at_home(path: &Path) -> PathBuf {
 
 /// Formats the text of one file. `name` is used in messages.
 pub fn format(name: &str, text: &str) -> Result<String, Failure> {
-    spec::format(text).map_err(|mut wrong| {
-        if holds_values(name) {
-            for one in &mut wrong {
+    spec::format(text).map_err(|mut diagnostics| {
+        if is_variable_file(name) {
+            for one in &mut diagnostics {
                 one.summary = spec::without_values(&one.summary, text);
                 one.detail = spec::without_values(&one.detail, text);
             }
         }
-        failure_in(name, wrong)
+        failure_in(name, diagnostics)
     })
 }
 
 /// Decodes a file's content as text.
 pub fn text_of(name: &str, bytes: Vec<u8>) -> Result<String, Failure> {
-    spec::text_of(bytes).map_err(|wrong| failure_in(name, wrong))
+    spec::text_of(bytes).map_err(|diagnostics| failure_in(name, diagnostics))
 }
 
 /// Returns whether this is a variable file. Its lines are never shown, because the values may be sensitive.
-pub fn holds_values(name: &str) -> bool {
+pub fn is_variable_file(name: &str) -> bool {
     ["hclvars", "tfvars"].iter().any(|extension| has_extension(Path::new(name), extension))
 }
 
-fn failure_in(name: &str, mut wrong: Vec<Diagnostic>) -> Failure {
-    for place in wrong.iter_mut().filter_map(|one| one.place.as_mut()) {
-        if holds_values(name) {
+fn failure_in(name: &str, mut diagnostics: Vec<Diagnostic>) -> Failure {
+    for place in diagnostics.iter_mut().filter_map(|one| one.place.as_mut()) {
+        if is_variable_file(name) {
             place.hide();
         }
         name.clone_into(&mut place.file);
     }
-    failure(wrong)
+    failure(diagnostics)
 }
 
 /// Converts diagnostics for the view, with paths relative to the current directory.
@@ -122,17 +122,17 @@ fn options() -> Vec<OptionName> {
 /// Builds the spec's inputs from command-line options and an environment.
 pub fn inputs_of(given: &[VariableInput], env: Vec<(String, String)>) -> Result<Inputs, Failure> {
     let names =
-        Names { options: options(), checks: Check::that_may_be_ignored().collect(), unfit: None, latest: Some(latest) };
+        Names { options: options(), checks: Check::ignorable_names().collect(), unfit: None, latest: Some(latest) };
     let mut inputs = Inputs { env, names, ..Inputs::default() };
     let mut values = 0;
     for input in given {
         inputs.given.push(match input {
-            VariableInput::File(path) => GivenOnLine::File(at_home(path)),
-            VariableInput::Piped(path, text) => GivenOnLine::Piped(path.clone(), text.clone()),
+            VariableInput::File(path) => VarArgument::File(expand_home(path)),
+            VariableInput::Piped(path, text) => VarArgument::Piped(path.clone(), text.clone()),
             VariableInput::Value(text) => {
                 values += 1;
                 let (name, value) = var_flag::split(text, values)?;
-                GivenOnLine::Value { name: name.to_owned(), value: value.to_owned() }
+                VarArgument::Value { name: name.to_owned(), value: value.to_owned() }
             }
         });
     }

@@ -13,7 +13,7 @@ use crate::session::CommandRule;
 use crate::spec::{did_you_mean, listed, quoted};
 
 /// Options that users know from Terraform, each with a hint about quorate's equivalent.
-const ELSEWHERE: [(&str, &str); 10] = [
+const FOREIGN_OPTIONS: [(&str, &str); 10] = [
     (
         "target",
         "a cluster is always upgraded as a whole; to stop partway, use -until=MINOR, or hold_before in the `rollout` \
@@ -31,7 +31,7 @@ const ELSEWHERE: [(&str, &str); 10] = [
 ];
 
 /// Commands that users know from other tools, each with a hint about quorate's equivalent.
-const COMMANDS_ELSEWHERE: [(&str, &str); 10] = [
+const FOREIGN_COMMANDS: [(&str, &str); 10] = [
     ("start", "run `quorate apply` to start members that are down"),
     (
         "restart",
@@ -62,25 +62,25 @@ const COMMANDS_ELSEWHERE: [(&str, &str); 10] = [
 
 /// `argv` is the command line that clap rejected, including the program name.
 pub fn failure(error: &clap::Error, argv: &[OsString]) -> Failure {
-    let typed = Typed::of(argv);
-    let (message, mut todo) = typed.told(error);
+    let typed = Typed::new(argv);
+    let (message, mut todo) = typed.describe(error);
     todo.push(format!("run `{} -help` for usage", typed.name));
-    Failure::Ruled { rule: CommandRule::CommandLine, message, todo }.told_with(&super::again::program(typed.chdir()))
+    Failure::Ruled { rule: CommandRule::CommandLine, message, todo }.with_options(&super::again::program(typed.chdir()))
 }
 
 /// The error for an unknown command. `names` are the candidates to suggest.
 pub fn no_command(typed: &str, names: &[&str]) -> Failure {
-    let mut todo = meant(typed, names.iter().copied());
+    let mut todo = suggestions(typed, names.iter().copied());
     todo.push("run `quorate help` to list all commands".to_owned());
     Failure::Ruled { rule: CommandRule::CommandLine, message: format!("unknown command {}", quoted(typed)), todo }
 }
 
-fn meant<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+fn suggestions<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     did_you_mean(typed, names).map(suggest).into_iter().collect()
 }
 
-fn suggest(near: &str) -> String {
-    format!("did you mean {near}?")
+fn suggest(hints: &str) -> String {
+    format!("did you mean {hints}?")
 }
 
 /// The command that a line refers to, as far as it could be recognized.
@@ -93,7 +93,7 @@ struct Typed {
 }
 
 impl Typed {
-    fn of(argv: &[OsString]) -> Self {
+    fn new(argv: &[OsString]) -> Self {
         let all = args::command();
         let line: Vec<String> = argv.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
         let mut typed = Self { name: "quorate".to_owned(), command: all.clone(), line };
@@ -126,7 +126,7 @@ impl Typed {
         let option = word.strip_prefix("--").and_then(|option| option.split([' ', '=', '[']).next());
         let is_global = |option| args::command().get_arguments().any(|known| known.get_long() == Some(option));
         self.name.split(' ').any(|command| command == word)
-            || option.is_some_and(|option| is_global(option) || !self.instead(option).is_empty())
+            || option.is_some_and(|option| is_global(option) || !self.alternatives(option).is_empty())
     }
 
     /// Returns the value of `-chdir`.
@@ -136,7 +136,7 @@ impl Typed {
     }
 
     /// Returns the error message and its hints.
-    fn told(&self, error: &clap::Error) -> (String, Vec<String>) {
+    fn describe(&self, error: &clap::Error) -> (String, Vec<String>) {
         let text = |kind| texts(error, kind).into_iter().next().unwrap_or_default();
         let (argument, name) = (text(ContextKind::InvalidArg), &self.name);
         let rejected = if argument.is_empty() { text(ContextKind::InvalidSubcommand) } else { argument.clone() };
@@ -144,18 +144,18 @@ impl Typed {
             ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument | ErrorKind::ArgumentConflict
                 if !self.knows(&rejected) && var_flag::may_hold_value(&self.line, &rejected) =>
             {
-                let seen = format!(
+                let redacted = format!(
                     "{name} got an unexpected argument, which is not shown because it may be a sensitive value"
                 );
-                (seen, vec![var_flag::HINT.to_owned()])
+                (redacted, vec![var_flag::HINT.to_owned()])
             }
             ErrorKind::InvalidSubcommand => {
                 let word = text(ContextKind::InvalidSubcommand);
-                let near = match COMMANDS_ELSEWHERE.iter().find(|(name, _)| *name == word && self.name == "quorate") {
-                    Some((_, instead)) => vec![(*instead).to_owned()],
-                    None => meant(&word, self.command.get_subcommands().map(Command::get_name)),
+                let hints = match FOREIGN_COMMANDS.iter().find(|(name, _)| *name == word && self.name == "quorate") {
+                    Some((_, alternatives)) => vec![(*alternatives).to_owned()],
+                    None => suggestions(&word, self.command.get_subcommands().map(Command::get_name)),
                 };
-                (format!("{name} has no command {}", quoted(&word)), near)
+                (format!("{name} has no command {}", quoted(&word)), hints)
             }
             ErrorKind::UnknownArgument => match argument.strip_prefix("--") {
                 Some(option) if self.command.get_arguments().any(|known| known.get_long() == Some(option)) => {
@@ -170,7 +170,7 @@ impl Typed {
                     (format!("{option} must come after the command"), vec![format!("run `{name} {typed}`")])
                 }
                 Some(option) => {
-                    (format!("{name} has no option {}", quoted(&with_one_dash(&argument))), self.instead(option))
+                    (format!("{name} has no option {}", quoted(&with_one_dash(&argument))), self.alternatives(option))
                 }
                 None => (format!("{name} does not accept the argument {}", quoted(&argument)), vec![]),
             },
@@ -214,12 +214,12 @@ impl Typed {
     }
 
     /// Returns the hint for another tool's option, or otherwise suggests a similar option.
-    fn instead(&self, option: &str) -> Vec<String> {
-        match ELSEWHERE.iter().find(|(name, _)| *name == option) {
-            Some((_, instead)) => vec![(*instead).to_owned()],
+    fn alternatives(&self, option: &str) -> Vec<String> {
+        match FOREIGN_OPTIONS.iter().find(|(name, _)| *name == option) {
+            Some((_, alternatives)) => vec![(*alternatives).to_owned()],
             None => {
                 let names = self.command.get_arguments().filter_map(|argument| argument.get_long());
-                did_you_mean(option, names).map(|near| suggest(&format!("-{near}"))).into_iter().collect()
+                did_you_mean(option, names).map(|hints| suggest(&format!("-{hints}"))).into_iter().collect()
             }
         }
     }
@@ -265,17 +265,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_option_before_the_command_is_told_where_it_belongs() {
+    fn an_option_before_the_command_gets_a_hint() {
         let argv: Vec<OsString> = ["quorate", "--cluster=x", "status"].map(OsString::from).into();
         let error = args::command().try_get_matches_from(&argv).unwrap_err();
-        let (seen, todo) = Typed::of(&argv).told(&error);
-        assert_eq!(seen, "-cluster must come after the command");
+        let (message, todo) = Typed::new(&argv).describe(&error);
+        assert_eq!(message, "-cluster must come after the command");
         assert_eq!(todo, ["run `quorate status -cluster=x`"]);
     }
 
     #[test]
-    fn what_is_advised_keeps_the_folder_and_the_value_but_no_secret() {
-        for (line, advised) in [
+    fn hints_keep_chdir_and_values_but_not_secrets() {
+        for (line, suggested) in [
             ("quorate --chdir=p --cluster prod status", "`quorate -chdir=p status -cluster=prod`"),
             ("quorate --chdir p --var pw=hunter2 plan", "`quorate -chdir=p plan -var NAME=VALUE`"),
             ("quorate --chdir=p upgrade", "`quorate -chdir=p apply`"),
@@ -283,12 +283,12 @@ mod tests {
             let argv: Vec<OsString> = line.split(' ').map(OsString::from).collect();
             let error = args::command().try_get_matches_from(&argv).unwrap_err();
             let Failure::Ruled { todo, .. } = failure(&error, &argv) else { panic!("{line}") };
-            assert!(todo[0].ends_with(advised), "{line}: {todo:?}");
+            assert!(todo[0].ends_with(suggested), "{line}: {todo:?}");
         }
     }
 
     #[test]
-    fn options_are_called_as_they_are_documented() {
+    fn options_are_shown_with_one_dash() {
         assert_eq!(with_one_dash("tip: '--detailed-exitcode' exists"), "tip: '-detailed-exitcode' exists");
         assert_eq!(with_one_dash("a--b --- -- '--x' <--y>"), "a--b --- -- '-x' <-y>");
     }

@@ -14,17 +14,17 @@ use crate::view::{json_line, unlock_json, unlock_text};
 
 pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
     let records = session::open_records(context)?;
-    let seen = records.state.look_at_lock()?;
+    let lock = records.state.lock_status()?;
     let screen = &context.screen;
     if screen.format == Format::Human {
-        screen.out.write(&unlock_text(&seen, OffsetDateTime::now_utc(), screen.style()));
+        screen.out.write(&unlock_text(&lock, OffsetDateTime::now_utc(), screen.style()));
     }
     let mut unlocked = false;
-    match &seen {
+    match &lock {
         LockSeen::Free => {}
-        LockSeen::Held(_) => return Err(lives()),
+        LockSeen::Held(_) => return Err(holder_running()),
         // The file system's locks do not work.
-        LockSeen::Left(holder) if is_here(holder) && holder.lives() => return Err(lives()),
+        LockSeen::Left(holder) if is_here(holder) && holder.is_running() => return Err(holder_running()),
         LockSeen::Left(holder) => {
             if !args.force && !is_here(holder) {
                 ask(context, holder)?;
@@ -39,7 +39,7 @@ pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
         }
     }
     match screen.format {
-        Format::Json => screen.out.write(&json_line(&unlock_json(&seen, unlocked))),
+        Format::Json => screen.out.write(&json_line(&unlock_json(&lock, unlocked))),
         Format::Human if unlocked => screen.out.write("Unlocked.\n"),
         Format::Human => {}
     }
@@ -54,10 +54,10 @@ fn ask(context: &Context, holder: &Holder) -> Result<(), Failure> {
          at the same time.",
         holder.pid, holder.controller
     );
-    approve::ask_whether("Do you really want to unlock?", &what, "unlock", &context.screen)
+    approve::confirm("Do you really want to unlock?", &what, "unlock", &context.screen)
 }
 
-fn lives() -> Failure {
+fn holder_running() -> Failure {
     Failure::Ruled {
         rule: CommandRule::StateLock,
         message: "the lock holder is still running, so the lock was not removed".to_owned(),

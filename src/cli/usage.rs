@@ -20,7 +20,7 @@ pub fn show(error: &clap::Error, argv: &[OsString]) -> Exit {
             match out.failure() {
                 None => Exit::Success,
                 Some(why) => {
-                    super::no_output(&Screen::of_line(argv), &why);
+                    super::report_output_error(&Screen::of_line(argv), &why);
                     Exit::Error
                 }
             }
@@ -39,12 +39,12 @@ fn aligned(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for line in text.split_inclusive('\n') {
         let short = with_one_dash(line);
-        let begins = short.len() - short.trim_start().len();
+        let indent = short.len() - short.trim_start().len();
         let column =
-            short[begins..].find("  ").filter(|_| short[begins..].starts_with('-') && short.len() < line.len());
+            short[indent..].find("  ").filter(|_| short[indent..].starts_with('-') && short.len() < line.len());
         match column {
             Some(at) => {
-                let (option, what) = short.split_at(begins + at);
+                let (option, what) = short.split_at(indent + at);
                 out.extend([option, " ", what]);
             }
             None => out.push_str(&short),
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_an_option_does_stays_in_its_column() {
+    fn option_descriptions_stay_aligned() {
         let columns =
             "      --out <FILE>  Save the plan,\n                    and go on\n  -h, --help        Print help\n";
         let expected =

@@ -23,7 +23,7 @@ impl Key {
 
 /// What a receiver was last notified of: the findings, and whether the check failed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Heard {
+pub struct Notified {
     pub findings: BTreeMap<Key, Finding>,
     /// The error, if the last check failed.
     pub failed: Option<String>,
@@ -31,10 +31,10 @@ pub struct Heard {
 
 /// What each receiver has been notified of. A notification that was not delivered is sent again after the next check.
 #[derive(Debug, Clone, Default)]
-pub struct Told {
+pub struct NotificationState {
     pub cluster: Option<ClusterName>,
-    pub webhook: Heard,
-    pub alertmanager: Heard,
+    pub webhook: Notified,
+    pub alertmanager: Notified,
     /// When each current finding was first observed, in RFC 3339 format.
     pub since: BTreeMap<Key, String>,
 }
@@ -66,23 +66,26 @@ impl Change {
 /// progress, returns the findings from before it: whatever the run changes is reported after it ends, if it still
 /// applies.
 #[must_use]
-pub fn known(before: &Heard, drift: &Drift) -> BTreeMap<Key, Finding> {
+pub fn known(before: &Notified, drift: &Drift) -> BTreeMap<Key, Finding> {
     if drift.under_way.is_some() {
         return before.findings.clone();
     }
-    let is_open = |key: &Key| {
+    let is_unchecked = |key: &Key| {
         let same = drift.checks.iter().find(|made| made.check == key.check && made.member == key.member);
         same.is_some_and(|made| matches!(made.outcome, Outcome::NotMade { .. }))
     };
-    let open =
-        before.findings.iter().filter(|(key, _)| is_open(key)).map(|(key, finding)| (key.clone(), finding.clone()));
+    let open = before
+        .findings
+        .iter()
+        .filter(|(key, _)| is_unchecked(key))
+        .map(|(key, finding)| (key.clone(), finding.clone()));
     open.chain(drift.findings.iter().map(|finding| (Key::of(finding), finding.clone()))).collect()
 }
 
 /// Compares the last notification with the latest check. A failed check leaves the findings as they were.
 #[must_use]
-pub fn change(heard: &Heard, looked: Result<&Drift, &str>) -> Change {
-    let drift = match (looked, &heard.failed) {
+pub fn change(heard: &Notified, check_result: Result<&Drift, &str>) -> Change {
+    let drift = match (check_result, &heard.failed) {
         (Err(_), Some(_)) => return Change { appeared: Vec::new(), gone: Vec::new(), sight: Sight::AsBefore },
         (Err(why), None) => {
             return Change { appeared: Vec::new(), gone: Vec::new(), sight: Sight::Lost { why: why.to_owned() } };
@@ -108,41 +111,45 @@ pub fn change(heard: &Heard, looked: Result<&Drift, &str>) -> Change {
 
 /// Returns a receiver's state after it has been notified of this check.
 #[must_use]
-pub fn heard(before: &Heard, looked: Result<&Drift, &str>) -> Heard {
-    match looked {
-        Err(why) => Heard { failed: Some(why.to_owned()), ..before.clone() },
-        Ok(drift) => Heard { findings: known(before, drift), failed: None },
+pub fn heard(before: &Notified, check_result: Result<&Drift, &str>) -> Notified {
+    match check_result {
+        Err(why) => Notified { failed: Some(why.to_owned()), ..before.clone() },
+        Ok(drift) => Notified { findings: known(before, drift), failed: None },
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{NotificationState as Told, Notified as Heard};
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::drift::tests::told;
+    use crate::drift::tests::scenario;
     use crate::plan::tests::builders::{Situation, healthy};
 
     fn drift(situation: Situation) -> Drift {
-        told(situation).drift()
+        scenario(situation).drift()
     }
 
     #[test]
-    fn only_what_is_new_or_gone_is_told() {
-        let (well, down) = (drift(healthy("3.5.33")), drift(healthy("3.5.33").down("m3")));
-        let nobody = Heard::default();
-        assert!(change(&nobody, Ok(&well)).is_none());
-        let first = change(&nobody, Ok(&down));
+    fn only_new_and_resolved_findings_are_reported() {
+        let (up, down) = (drift(healthy("3.5.33")), drift(healthy("3.5.33").down("m3")));
+        let empty = Notified::default();
+        assert!(change(&empty, Ok(&up)).is_none());
+        let first = change(&empty, Ok(&down));
         assert_eq!((first.appeared.len(), first.gone.len()), (1, 0));
-        let heard_of_it = heard(&nobody, Ok(&down));
-        assert!(change(&heard_of_it, Ok(&down)).is_none());
-        let back = change(&heard_of_it, Ok(&well));
+        let notified = heard(&empty, Ok(&down));
+        assert!(change(&notified, Ok(&down)).is_none());
+        let back = change(&notified, Ok(&up));
         assert_eq!((back.appeared.len(), back.gone.len()), (0, 1));
         assert_eq!(back.gone[0].check, Check::MemberRunning);
     }
 
     #[test]
-    fn other_words_for_the_same_thing_are_no_change() {
+    fn rewording_a_finding_is_not_a_change() {
         let mut later = drift(healthy("3.5.33").down("m3"));
-        let before = heard(&Heard::default(), Ok(&later));
+        let before = heard(&Notified::default(), Ok(&later));
         later.findings[0].found = "in other words".to_owned();
         assert!(change(&before, Ok(&later)).is_none());
         later.findings[0].subject = "another".to_owned();
@@ -152,42 +159,42 @@ mod tests {
 
     /// A member that is briefly down does not report its version, so its version finding is not resolved.
     #[test]
-    fn what_cannot_be_checked_stays_as_it_was() {
-        let there = healthy("3.4.23").to("3.5.33");
-        let of_m3 = |finding: &Finding| finding.member.as_ref().is_some_and(|name| name.as_str() == "m3");
-        let (before, down) = (drift(there.clone()), drift(there.down("m3")));
-        let of_version = before.findings.iter().filter(|finding| of_m3(finding)).count();
-        assert!(of_version > 0, "{before:?}");
-        let heard_of_it = heard(&Heard::default(), Ok(&before));
-        let stopped = change(&heard_of_it, Ok(&down));
+    fn a_finding_stays_while_its_check_cannot_run() {
+        let outdated = healthy("3.4.23").to("3.5.33");
+        let is_about_m3 = |finding: &Finding| finding.member.as_ref().is_some_and(|name| name.as_str() == "m3");
+        let (before, down) = (drift(outdated.clone()), drift(outdated.down("m3")));
+        let version_findings = before.findings.iter().filter(|finding| is_about_m3(finding)).count();
+        assert!(version_findings > 0, "{before:?}");
+        let notified = heard(&Notified::default(), Ok(&before));
+        let stopped = change(&notified, Ok(&down));
         assert!(stopped.gone.is_empty(), "{:?}", stopped.gone);
         assert_eq!(stopped.appeared.iter().map(|finding| finding.check).collect::<Vec<_>>(), [Check::MemberRunning]);
-        let heard_of_that = heard(&heard_of_it, Ok(&down));
-        let back = change(&heard_of_that, Ok(&before));
+        let notified_again = heard(&notified, Ok(&down));
+        let back = change(&notified_again, Ok(&before));
         assert!(back.appeared.is_empty(), "{:?}", back.appeared);
         assert_eq!(back.gone.iter().map(|finding| finding.check).collect::<Vec<_>>(), [Check::MemberRunning]);
     }
 
     #[test]
-    fn what_a_run_changes_is_told_when_it_has_ended() {
+    fn changes_during_a_run_are_reported_after_it_ends() {
         let mut during = drift(healthy("3.5.33").down("m3"));
         during.under_way = Some("20260102T030000Z-aaaaaaaa".to_owned());
-        assert!(change(&Heard::default(), Ok(&during)).is_none());
-        let heard_of_it = heard(&Heard::default(), Ok(&during));
+        assert!(change(&Notified::default(), Ok(&during)).is_none());
+        let notified = heard(&Notified::default(), Ok(&during));
         during.under_way = None;
-        assert_eq!(change(&heard_of_it, Ok(&during)).appeared.len(), 1);
+        assert_eq!(change(&notified, Ok(&during)).appeared.len(), 1);
     }
 
     #[test]
-    fn a_look_that_failed_is_told_once_and_makes_no_finding_go() {
+    fn a_failed_check_is_reported_once_and_resolves_no_finding() {
         let down = drift(healthy("3.5.33").down("m3"));
-        let before = heard(&Heard::default(), Ok(&down));
+        let before = heard(&Notified::default(), Ok(&down));
         let lost = change(&before, Err("no route"));
         assert_eq!(lost.sight, Sight::Lost { why: "no route".to_owned() });
         assert!(lost.gone.is_empty());
-        let blind = heard(&before, Err("no route"));
-        assert!(change(&blind, Err("no route, still")).is_none());
-        let back = change(&blind, Ok(&down));
+        let after_failure = heard(&before, Err("no route"));
+        assert!(change(&after_failure, Err("no route, still")).is_none());
+        let back = change(&after_failure, Ok(&down));
         assert_eq!((back.sight.clone(), back.appeared.len(), back.gone.len()), (Sight::Back, 0, 0));
         assert!(!back.is_none());
     }

@@ -148,7 +148,7 @@ impl Check {
         MemberRestartable,
     ];
 
-    const fn about(self) -> (&'static str, Severity, Nature) {
+    const fn metadata(self) -> (&'static str, Severity, Nature) {
         match self {
             ClusterCreated => ("cluster-created", Critical, Unwell),
             OneCluster => ("one-cluster", Critical, Unwell),
@@ -204,29 +204,41 @@ impl Check {
 
     #[must_use]
     pub const fn name(self) -> &'static str {
-        self.about().0
+        self.metadata().0
     }
 
     #[must_use]
     pub const fn severity(self) -> Severity {
-        self.about().1
+        self.metadata().1
     }
 
     #[must_use]
     pub const fn nature(self) -> Nature {
-        self.about().2
+        self.metadata().2
     }
 
     /// Returns the names of the checks that a spec may ignore. Critical findings are always reported.
-    pub fn that_may_be_ignored() -> impl Iterator<Item = &'static str> {
+    pub fn ignorable_names() -> impl Iterator<Item = &'static str> {
         Self::ALL.iter().filter(|check| check.severity() == Severity::Warning).map(|check| check.name())
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `ignorable_names`"]
+    pub fn that_may_be_ignored() -> impl Iterator<Item = &'static str> {
+        Self::ignorable_names()
     }
 
     /// Returns whether a healthy cluster may fail this check briefly, such as during a leader election or while a
     /// member exits.
     #[must_use]
-    pub const fn may_pass(self) -> bool {
+    pub const fn may_be_transient(self) -> bool {
         matches!(self, OneLeader | MembersHealthy | MemberAnswers)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `may_be_transient`"]
+    pub const fn may_pass(self) -> bool {
+        self.may_be_transient()
     }
 
     /// Returns the rule that `explain` shows for this check.
@@ -350,7 +362,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_check_has_a_name_of_its_own_and_is_explained() {
+    fn every_check_has_a_unique_name_and_is_explained() {
         let names: BTreeSet<&str> = Check::ALL.iter().map(|check| check.name()).collect();
         assert_eq!(names.len(), Check::ALL.len());
         for check in Check::ALL {
@@ -361,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn every_rule_of_drift_is_one_of_its_checks_and_none_is_the_planners() {
+    fn every_drift_rule_has_a_check_and_no_planner_rule() {
         for rule in RULES {
             assert!(Check::ALL.iter().any(|check| check.name() == rule.name), "{}", rule.name);
             assert!(rules::find(rule.name).is_none(), "{} is defined twice", rule.name);

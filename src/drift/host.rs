@@ -4,56 +4,60 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::drift::cluster::{agreed_list, is_without_data};
-use crate::drift::judge::{Judge, Judged, Words, one};
-use crate::drift::memory::shown;
+use crate::drift::judge::{FindingText, Judge, Judged, one};
+use crate::drift::memory::format_duration;
 use crate::drift::status::quota;
-use crate::drift::{CertificateEnd, Check, Input, RunOutcome, as_left, runtimes};
+use crate::drift::{CertificateEnd, Check, Input, RunOutcome, baseline, runtimes};
 use crate::observe::inventory::{
     CertificateFacts, EtcdFacts, EtcdProcess, FailureKind, HostFacts, MemberFacts, UNKNOWN_FILE_SYSTEM,
 };
-use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, cure_of_not_asked};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, query_failure_hint};
 use crate::settings::{is_as_declared, live};
 use crate::spec::model::SettingsPolicy;
 use crate::units::{Sha256, Version};
 
-pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>, judge: &mut Judge) {
-    let mut take = |check, judged| judge.take(check, Some(member.view), judged);
-    take(Check::HostReachable, host_reachable(member));
-    let of_cluster = |judged| if is_without_data(survey) { Err("no member has any data".to_owned()) } else { judged };
-    take(Check::MemberFound, of_cluster(found(member)));
-    take(Check::MemberHasData, of_cluster(has_data(member)));
-    take(Check::MemberRunning, of_cluster(running(member)));
-    take(Check::MemberAnswers, answers(member));
-    take(Check::MemberAsked, asked(member));
-    take(Check::LetIn, let_in(member));
-    take(Check::MembersHealthy, healthy(member));
-    take(Check::MemberNamed, named(survey, member));
-    take(Check::MemberListed, listed(survey, member));
-    take(Check::PeerUrlsUnchanged, after_runs(input).and_then(|()| as_left::at_peer_urls(input, member)));
-    take(Check::QuotaRoom, quota_room(input, member));
-    take(Check::DiskData, disk_data(member));
-    take(Check::VersionAsDeclared, version(input, member));
-    take(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
-    take(Check::BinaryOfRelease, binary_of_release(input, survey, member));
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
+    let mut record = |check, judged| judge.record(check, Some(member.view), judged);
+    record(Check::HostReachable, host_reachable(member));
+    let unless_empty_cluster =
+        |judged| if is_without_data(survey) { Err("no member has any data".to_owned()) } else { judged };
+    record(Check::MemberFound, unless_empty_cluster(found(member)));
+    record(Check::MemberHasData, unless_empty_cluster(has_data(member)));
+    record(Check::MemberRunning, unless_empty_cluster(running(member)));
+    record(Check::MemberAnswers, responds(member));
+    record(Check::MemberAsked, queried(member));
+    record(Check::LetIn, authorized(member));
+    record(Check::MembersHealthy, healthy(member));
+    record(Check::MemberNamed, named(survey, member));
+    record(Check::MemberListed, listed(survey, member));
+    record(
+        Check::PeerUrlsUnchanged,
+        require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member)),
+    );
+    record(Check::QuotaRoom, quota_headroom(input, member));
+    record(Check::DiskData, disk_data(member));
+    record(Check::VersionAsDeclared, version(input, member));
+    record(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
+    record(Check::BinaryOfRelease, binary_of_release(input, survey, member));
     for (check, judged) in runtimes::checks(input, member) {
-        take(check, judged);
+        record(check, judged);
     }
-    take(Check::SettingsAsDeclared, settings(input, member));
-    let options = after_runs(input).and_then(|()| as_left::options(input, member, facts(member)?));
-    take(Check::OptionsUnchanged, options);
-    take(Check::DataDirAsDeclared, data_dir(input, member));
-    take(Check::NextStart, next_start(member));
-    take(Check::CertificateReadable, certificates(member, readable));
-    take(Check::CertificateValid, certificates(member, valid));
-    take(Check::CertificateLasts, certificates(member, |certificate| lasts(input, certificate)));
+    record(Check::SettingsAsDeclared, settings(input, member));
+    let options = require_usable_baseline(input).and_then(|()| baseline::options(input, member, facts(member)?));
+    record(Check::OptionsUnchanged, options);
+    record(Check::DataDirAsDeclared, data_dir(input, member));
+    record(Check::NextStart, next_start(member));
+    record(Check::CertificateReadable, certificates(member, readable));
+    record(Check::CertificateValid, certificates(member, valid));
+    record(Check::CertificateLasts, certificates(member, |certificate| expires_soon(input, certificate)));
 }
 
 /// Returns the expiry times of all members' certificates.
-pub fn certificate_ends(survey: &Survey<'_>) -> Vec<CertificateEnd> {
-    let of = |member: &Surveyed<'_>| {
-        let of_quorate = member.host().and_then(|host| host.client_certificate.as_ref());
-        let known = member.facts().into_iter().flat_map(|facts| &facts.certificates).chain(of_quorate);
+pub fn certificate_expiries(survey: &Survey<'_>) -> Vec<CertificateEnd> {
+    let expiries_of = |member: &SurveyedMember<'_>| {
+        let quorate_certificate = member.host().and_then(|host| host.client_certificate.as_ref());
+        let known = member.facts().into_iter().flat_map(|facts| &facts.certificates).chain(quorate_certificate);
         let known = known.filter(|certificate| !certificate.not_after.is_empty());
         known
             .map(|certificate| CertificateEnd {
@@ -64,49 +68,49 @@ pub fn certificate_ends(survey: &Survey<'_>) -> Vec<CertificateEnd> {
             })
             .collect::<Vec<_>>()
     };
-    survey.members.iter().flat_map(of).collect()
+    survey.members.iter().flat_map(expiries_of).collect()
 }
 
-pub(super) fn host<'a>(member: &Surveyed<'a>) -> Result<&'a HostFacts, String> {
+pub(super) fn host<'a>(member: &SurveyedMember<'a>) -> Result<&'a HostFacts, String> {
     member.host().ok_or_else(|| "its host is unreachable".to_owned())
 }
 
-pub(super) fn facts<'a>(member: &Surveyed<'a>) -> Result<&'a MemberFacts, String> {
+pub(super) fn facts<'a>(member: &SurveyedMember<'a>) -> Result<&'a MemberFacts, String> {
     host(member)?;
     member.facts().ok_or_else(|| "the member was not found on its host".to_owned())
 }
 
-fn etcd<'a>(member: &Surveyed<'a>) -> Result<&'a EtcdFacts, String> {
+fn etcd<'a>(member: &SurveyedMember<'a>) -> Result<&'a EtcdFacts, String> {
     facts(member)?;
-    member.etcd().ok_or_else(|| silent(member))
+    member.etcd().ok_or_else(|| no_response_reason(member))
 }
 
 /// Returns why there is no response from a member.
-pub fn silent(member: &Surveyed<'_>) -> String {
+pub fn no_response_reason(member: &SurveyedMember<'_>) -> String {
     let text = match member.standing {
-        Standing::Silent { kind, .. } if kind.is_not_asked() => "etcd was not queried",
-        Standing::Silent { kind: FailureKind::Denied { .. }, .. } => "etcd denied access",
+        MemberState::Silent { kind, .. } if kind.is_not_asked() => "etcd was not queried",
+        MemberState::Silent { kind: FailureKind::Denied { .. }, .. } => "etcd denied access",
         _ => "etcd does not respond",
     };
     text.to_owned()
 }
 
-fn process<'a>(member: &Surveyed<'a>) -> Option<&'a EtcdProcess> {
+fn process<'a>(member: &SurveyedMember<'a>) -> Option<&'a EtcdProcess> {
     member.host()?.processes.iter().find(|process| process.is_declared_member)
 }
 
-fn host_reachable(member: &Surveyed<'_>) -> Judged {
+fn host_reachable(member: &SurveyedMember<'_>) -> Judged {
     match member.standing {
-        Standing::HostUnknown { why } => {
-            one(Some(Words::new("its host is reachable", why).with_hints(&member.view.failure.hints)))
+        MemberState::HostUnknown { why } => {
+            one(Some(FindingText::new("its host is reachable", why).with_hints(&member.view.failure.hints)))
         }
         _ => Ok(Vec::new()),
     }
 }
 
-fn found(member: &Surveyed<'_>) -> Judged {
+fn found(member: &SurveyedMember<'_>) -> Judged {
     let host = host(member)?;
-    if !matches!(member.standing, Standing::Absent { .. }) {
+    if !matches!(member.standing, MemberState::Absent { .. }) {
         return Ok(Vec::new());
     }
     let others: Vec<String> = host
@@ -114,73 +118,76 @@ fn found(member: &Surveyed<'_>) -> Judged {
         .iter()
         .map(|process| format!("pid {} of {} runs {}", process.pid, process.owner(), process.exe))
         .collect();
-    let mut seen = vec!["no unit, process or directory of this member".to_owned()];
-    seen.extend(others);
-    seen.extend(host.notes.iter().cloned());
-    one(Some(Words::new("the member exists on its host", seen.join("; "))))
+    let mut details = vec!["no unit, process or directory of this member".to_owned()];
+    details.extend(others);
+    details.extend(host.notes.iter().cloned());
+    one(Some(FindingText::new("the member exists on its host", details.join("; "))))
 }
 
-fn has_data(member: &Surveyed<'_>) -> Judged {
+fn has_data(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
-    let Standing::NeverStarted { facts } = member.standing else { return Ok(Vec::new()) };
-    one(Some(Words::new(
+    let MemberState::NeverStarted { facts } = member.standing else { return Ok(Vec::new()) };
+    one(Some(FindingText::new(
         "the member has its data",
         format!("it is configured, but there is no member data in {}", facts.data_dir.path),
     )))
 }
 
-fn running(member: &Surveyed<'_>) -> Judged {
+fn running(member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
-    if !matches!(member.standing, Standing::Stopped { .. } | Standing::NeverStarted { .. }) {
+    if !matches!(member.standing, MemberState::Stopped { .. } | MemberState::NeverStarted { .. }) {
         return Ok(Vec::new());
     }
     let host = host(member)?;
     let state = host.service().map(|service| format!("; {}", service.describe_stopped())).unwrap_or_default();
     let ended = host.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
-    one(Some(Words::new("the member is running", format!("no {} process is running{ended}{state}", facts.binary.path))))
+    one(Some(FindingText::new(
+        "the member is running",
+        format!("no {} process is running{ended}{state}", facts.binary.path),
+    )))
 }
 
-fn answers(member: &Surveyed<'_>) -> Judged {
+fn responds(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
     match member.standing {
-        Standing::Silent { why, kind: FailureKind::NoAnswer | FailureKind::Tls, .. } => {
-            one(Some(Words::new("a running member responds", why).with_hints(&member.view.failure.hints)))
+        MemberState::Silent { why, kind: FailureKind::NoAnswer | FailureKind::Tls, .. } => {
+            one(Some(FindingText::new("a running member responds", why).with_hints(&member.view.failure.hints)))
         }
-        Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it is not running".to_owned()),
+        MemberState::Stopped { .. } | MemberState::NeverStarted { .. } => Err("it is not running".to_owned()),
         _ => Ok(Vec::new()),
     }
 }
 
-fn asked(member: &Surveyed<'_>) -> Judged {
+fn queried(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
     match member.standing {
-        Standing::Silent { why, kind, .. } if kind.is_not_asked() => {
-            one(Some(Words::new("a running member can be queried", why).todo(cure_of_not_asked(member))))
+        MemberState::Silent { why, kind, .. } if kind.is_not_asked() => {
+            one(Some(FindingText::new("a running member can be queried", why).todo(query_failure_hint(member))))
         }
-        Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it is not running".to_owned()),
+        MemberState::Stopped { .. } | MemberState::NeverStarted { .. } => Err("it is not running".to_owned()),
         _ => Ok(Vec::new()),
     }
 }
 
-fn let_in(member: &Surveyed<'_>) -> Judged {
+fn authorized(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
     match member.standing {
-        Standing::Silent { kind: FailureKind::Denied { .. }, .. } | Standing::Serving { .. } => {}
-        Standing::Silent { .. } => return Err(silent(member)),
+        MemberState::Silent { kind: FailureKind::Denied { .. }, .. } | MemberState::Serving { .. } => {}
+        MemberState::Silent { .. } => return Err(no_response_reason(member)),
         _ => return Err("it is not running".to_owned()),
     }
     one(member
         .denial()
-        .map(|(seen, hints)| Words::new("the member accepts quorate's requests", seen).with_hints(hints)))
+        .map(|(reason, hints)| FindingText::new("the member accepts quorate's requests", reason).with_hints(hints)))
 }
 
-fn healthy(member: &Surveyed<'_>) -> Judged {
+fn healthy(member: &SurveyedMember<'_>) -> Judged {
     // Members report themselves unhealthy while an alarm is active, and the alarm has its own finding.
-    let said = etcd(member)?.unhealthy.as_ref().filter(|_| etcd(member).is_ok_and(|etcd| etcd.alarms.is_empty()));
-    one(said.map(|said| Words::new("the member is healthy", format!("it reports {said}"))))
+    let reason = etcd(member)?.unhealthy.as_ref().filter(|_| etcd(member).is_ok_and(|etcd| etcd.alarms.is_empty()));
+    one(reason.map(|reason| FindingText::new("the member is healthy", format!("it reports {reason}"))))
 }
 
-fn named(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
+fn named(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
     let list = match member.etcd() {
         Some(etcd) => etcd.members.as_slice(),
@@ -188,27 +195,27 @@ fn named(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
     };
     let name = member.view.name.as_str();
     let other = member.entry_in(list).filter(|listed| !listed.name.is_empty() && listed.name != name);
-    one(other.map(|listed| Words::new(name, format!("etcd lists it as {} ({})", listed.name, listed.id))))
+    one(other.map(|listed| FindingText::new(name, format!("etcd lists it as {} ({})", listed.name, listed.id))))
 }
 
-fn listed(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
+fn listed(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
     let list = agreed_list(survey)?;
-    if member.etcd().is_some_and(|etcd| survey.is_stranger(etcd)) {
+    if member.etcd().is_some_and(|etcd| survey.is_in_other_cluster(etcd)) {
         return Err("it serves another cluster".to_owned());
     }
     let name = member.view.name.as_str();
     one(member
         .entry_in(list)
         .is_none()
-        .then(|| Words::new(format!("{name} is a member"), "it is not in the cluster's member list")))
+        .then(|| FindingText::new(format!("{name} is a member"), "it is not in the cluster's member list")))
 }
 
-fn quota_room(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
+fn quota_headroom(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let etcd = etcd(member)?;
     let (Some(size), Some(quota)) = (etcd.db_size, quota(member, input.knowledge)) else { return Ok(Vec::new()) };
     let percent = u128::from(size.0) * 100 / u128::from(quota.0.max(1));
     one((percent >= u128::from(QUOTA_SHARE_PERCENT)).then(|| {
-        Words::new(
+        FindingText::new(
             format!("a database below {QUOTA_SHARE_PERCENT} % of its quota of {quota}"),
             format!("{size}, {percent} %"),
         )
@@ -216,13 +223,13 @@ fn quota_room(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
 }
 
 /// Checks the free disk space. A member whose disk is full exits and does not start again.
-fn disk_data(member: &Surveyed<'_>) -> Judged {
+fn disk_data(member: &SurveyedMember<'_>) -> Judged {
     let data = &facts(member)?.data_dir;
     if data.file_system == UNKNOWN_FILE_SYSTEM {
         return Err("its free disk space is unknown".to_owned());
     }
     one((data.free < DISK_HEADROOM).then(|| {
-        Words::new(
+        FindingText::new(
             format!("at least {DISK_HEADROOM} free on the disk of {}", data.path),
             format!("{} free; a member whose disk is full exits and does not start again", data.free),
         )
@@ -230,21 +237,21 @@ fn disk_data(member: &Surveyed<'_>) -> Judged {
     }))
 }
 
-fn version(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
+fn version(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let (declared, runs) = (&input.cluster.version, &etcd(member)?.server_version);
-    one((runs != declared).then(|| Words::new(declared.to_string(), runs.to_string())))
+    one((runs != declared).then(|| FindingText::new(declared.to_string(), runs.to_string())))
 }
 
 /// Detects a member that is down and whose binary is too old to start in its cluster.
-fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<Judged> {
+fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Judged> {
     let cluster = crate::plan::steps::repair::too_old_for(member, survey, input.knowledge)?;
     let binary = &member.facts()?.binary;
     let found = format!("the file is {}, which cannot start in a {cluster} cluster", binary.version.as_ref()?);
-    Some(one(Some(Words::new(format!("{} is a {cluster} release", binary.path), found))))
+    Some(one(Some(FindingText::new(format!("{} is a {cluster} release", binary.path), found))))
 }
 
 /// Checks that a restart would start the same binary that is running.
-fn binary_on_disk(member: &Surveyed<'_>) -> Judged {
+fn binary_on_disk(member: &SurveyedMember<'_>) -> Judged {
     let binary = &facts(member)?.binary;
     let Some(process) = process(member) else { return Err("it is not running".to_owned()) };
     if binary.path.is_empty() {
@@ -267,23 +274,24 @@ fn binary_on_disk(member: &Surveyed<'_>) -> Judged {
              owner",
             process.pid, binary.path
         );
-        return one(Some(Words::new(declared, "the file does not exist").todo(copy)));
+        return one(Some(FindingText::new(declared, "the file does not exist").todo(copy)));
     }
     let (Some(file), Some(running)) = (binary.sha256, process.exe_sha256) else {
         return Err("cannot compute the digest of the file or of the running binary".to_owned());
     };
     let version = binary.version.as_ref().map_or_else(|| "of unknown version".to_owned(), Version::to_string);
-    one((file != running).then(|| Words::new(declared, format!("the file is {version}, sha256 {}", file.short()))))
+    one((file != running)
+        .then(|| FindingText::new(declared, format!("the file is {version}, sha256 {}", file.short()))))
 }
 
 /// Compares a binary with the release only if it reports the declared version. Another version has its own finding.
-fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
+fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
     let (host, facts, declared) = (host(member)?, facts(member)?, &input.cluster.version);
     let pin = input.releases.iter().find(|pin| pin.version == *declared && pin.arch == host.arch);
     let Some(release) = pin.and_then(|pin| pin.binaries.get("etcd")) else {
-        let known = after_runs(input).ok().and_then(|()| as_left::binary(input, member));
+        let known = require_usable_baseline(input).ok().and_then(|()| baseline::binary(input, member));
         let changed = known.clone().filter(|found| !found.is_empty());
-        return changed.or(binary_of_the_others(survey, member)?).or(known).ok_or_else(|| {
+        return changed.or(compare_binary_with_peers(survey, member)?).or(known).ok_or_else(|| {
             format!("etcd {declared} for linux-{} is not cached, and a drift check does not fetch releases", host.arch)
         });
     };
@@ -293,39 +301,42 @@ fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'
     if running.is_none() && file.is_none() {
         return Err(format!("neither the running binary nor the file on disk is {declared}"));
     }
-    let wrong = [("the process runs", running), ("the file has", file)];
-    let wrong: Vec<String> = wrong
+    let mismatches = [("the process runs", running), ("the file has", file)];
+    let mismatches: Vec<String> = mismatches
         .into_iter()
         .filter_map(|(what, digest)| Some((what, digest?)))
         .filter(|(_, digest)| *digest != release.sha256)
         .map(|(what, digest)| format!("{what} sha256 {}", digest.short()))
         .collect();
-    one((!wrong.is_empty()).then(|| {
-        Words::new(
+    one((!mismatches.is_empty()).then(|| {
+        FindingText::new(
             format!("etcd {declared}, sha256 {}", release.sha256.short()),
-            format!("{}: {}", facts.binary.path, wrong.join(", ")),
+            format!("{}: {}", facts.binary.path, mismatches.join(", ")),
         )
     }))
 }
 
 /// Compares a member's binary with those of the other members when the release is not cached. One version should have
 /// the same digest on all hosts of one architecture. Returns `None` if nothing differs, which proves nothing.
-fn binary_of_the_others(survey: &Survey<'_>, member: &Surveyed<'_>) -> Result<Option<Vec<Words>>, String> {
-    let runs = |one: &Surveyed<'_>| Some((host(one).ok()?.arch.clone(), one.etcd()?.server_version.clone()));
-    let digest = |one: &Surveyed<'_>| process(one)?.exe_sha256;
+fn compare_binary_with_peers(
+    survey: &Survey<'_>,
+    member: &SurveyedMember<'_>,
+) -> Result<Option<Vec<FindingText>>, String> {
+    let runs = |one: &SurveyedMember<'_>| Some((host(one).ok()?.arch.clone(), one.etcd()?.server_version.clone()));
+    let digest = |one: &SurveyedMember<'_>| process(one)?.exe_sha256;
     let (kind, Some(own)) = (runs(member), digest(member)) else { return Ok(None) };
-    let alike = survey.members.iter().filter(|one| runs(one) == kind);
-    let digests: Vec<Sha256> = alike.filter_map(digest).collect();
+    let same_kind = survey.members.iter().filter(|one| runs(one) == kind);
+    let digests: Vec<Sha256> = same_kind.filter_map(digest).collect();
     let count = |wanted: &Sha256| digests.iter().filter(|digest| *digest == wanted).count();
     // In a tie, the member that comes first in the spec wins.
-    let usual = digests.iter().rev().max_by_key(|digest| count(digest));
-    let Some(usual) = usual.filter(|usual| **usual != own) else { return Ok(None) };
+    let most_common = digests.iter().rev().max_by_key(|digest| count(digest));
+    let Some(most_common) = most_common.filter(|most_common| **most_common != own) else { return Ok(None) };
     let version = member.etcd().map(|etcd| etcd.server_version.to_string()).unwrap_or_default();
-    let declared = format!("etcd {version} as on the other members, sha256 {}", usual.short());
-    Ok(Some(vec![Words::new(declared, format!("the process runs sha256 {}", own.short()))]))
+    let declared = format!("etcd {version} as on the other members, sha256 {}", most_common.short());
+    Ok(Some(vec![FindingText::new(declared, format!("the process runs sha256 {}", own.short()))]))
 }
 
-fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
+fn settings(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
     let (guessed, known): (Vec<_>, Vec<_>) =
         input.cluster.settings.iter().partition(|(name, _)| facts.is_guessed(name));
@@ -339,10 +350,10 @@ fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
         let live = live(facts, name, input.knowledge);
         (!is_as_declared(name, live, declared)).then(|| {
             let found = live.map_or_else(|| format!("{name} is not set"), |value| format!("{name} = \"{value}\""));
-            Words::new(format!("{name} = \"{declared}\""), found).about(name).todo(todo)
+            FindingText::new(format!("{name} = \"{declared}\""), found).about(name).todo(todo)
         })
     });
-    let differing: Vec<Words> = differing.collect();
+    let differing: Vec<FindingText> = differing.collect();
     if differing.is_empty() && !guessed.is_empty() {
         return Err("quorate's account is not allowed to read the environment of the process".to_owned());
     }
@@ -350,19 +361,19 @@ fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
 }
 
 /// Checks that the baseline is usable. An unfinished run may have changed members without recording their final state.
-pub(super) fn after_runs(input: &Input<'_>) -> Result<(), String> {
+pub(super) fn require_usable_baseline(input: &Input<'_>) -> Result<(), String> {
     match &input.memory.last_run {
         Ok(Some(run)) if run.outcome == RunOutcome::UnderWay => {
             Err("a run is in progress and may change it".to_owned())
         }
-        Ok(Some(run)) if run.outcome != RunOutcome::Succeeded && !input.memory.is_settled(run) => {
+        Ok(Some(run)) if run.outcome != RunOutcome::Succeeded && !input.memory.is_baseline_newer_than(run) => {
             Err("the last run did not finish, and may have changed it".to_owned())
         }
         _ => Ok(()),
     }
 }
 
-fn data_dir(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
+fn data_dir(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
     let declared = input.cluster.members.iter().find(|declared| declared.name == member.view.name);
     if facts.is_guessed("data-dir") && facts.option("data-dir").is_none() {
@@ -370,57 +381,66 @@ fn data_dir(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     }
     let wanted =
         declared.and_then(|declared| declared.data_dir.as_ref()).filter(|wanted| **wanted != facts.data_dir.path);
-    one(wanted.map(|wanted| Words::new(wanted, facts.data_dir.path.as_str())))
+    one(wanted.map(|wanted| FindingText::new(wanted, facts.data_dir.path.as_str())))
 }
 
-fn next_start(member: &Surveyed<'_>) -> Judged {
+fn next_start(member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
     if facts.started_by_other {
         return Err("its unit does not start etcd directly, so the options of the next start are unknown".to_owned());
     }
     if let Some(open) = &facts.restart.open_elsewhere {
         let found = format!("it writes to {open}, but its config file sets data-dir to {}", facts.data_dir.path);
-        return one(Some(Words::new("a restart keeps the member's running configuration", found)));
+        return one(Some(FindingText::new("a restart keeps the member's running configuration", found)));
     }
-    let Some((brings, drops)) = facts.changes_at_next_start() else { return Ok(Vec::new()) };
-    let found = format!("its configuration differs from the running one: a restart adds {brings} and drops {drops}");
-    one(Some(Words::new("a restart keeps the member's running configuration", found)))
+    let Some((adds, drops)) = facts.changes_at_next_start() else { return Ok(Vec::new()) };
+    let found = format!("its configuration differs from the running one: a restart adds {adds} and drops {drops}");
+    one(Some(FindingText::new("a restart keeps the member's running configuration", found)))
 }
 
-fn certificates(member: &Surveyed<'_>, judge: impl Fn(&CertificateFacts) -> Option<Words>) -> Judged {
-    let of_quorate = host(member)?.client_certificate.iter();
-    let certificates = facts(member)?.certificates.iter().chain(of_quorate);
+fn certificates(member: &SurveyedMember<'_>, judge: impl Fn(&CertificateFacts) -> Option<FindingText>) -> Judged {
+    let quorate_certificate = host(member)?.client_certificate.iter();
+    let certificates = facts(member)?.certificates.iter().chain(quorate_certificate);
     Ok(certificates.filter_map(|one| Some(judge(one)?.about(&one.option))).collect())
 }
 
-fn of(certificate: &CertificateFacts) -> String {
+fn describe_certificate(certificate: &CertificateFacts) -> String {
     format!("{} ({})", certificate.path, certificate.option)
 }
 
-fn readable(certificate: &CertificateFacts) -> Option<Words> {
+fn readable(certificate: &CertificateFacts) -> Option<FindingText> {
     let problem = certificate.problem.as_ref()?;
-    Some(Words::new(
+    Some(FindingText::new(
         "the member can read its certificates and keys, and they match",
-        format!("{}: {problem}", of(certificate)),
+        format!("{}: {problem}", describe_certificate(certificate)),
     ))
 }
 
-fn valid(certificate: &CertificateFacts) -> Option<Words> {
+fn valid(certificate: &CertificateFacts) -> Option<FindingText> {
     (certificate.problem.is_none() && !certificate.valid_now).then(|| {
-        let found =
-            format!("{} is valid from {} to {}", of(certificate), certificate.not_before, certificate.not_after);
-        Words::new("certificates are currently valid", found)
+        let found = format!(
+            "{} is valid from {} to {}",
+            describe_certificate(certificate),
+            certificate.not_before,
+            certificate.not_after
+        );
+        FindingText::new("certificates are currently valid", found)
     })
 }
 
 /// Checks that a certificate does not expire soon. In a file with several CAs, the first may have expired while another
 /// is valid, which is not a finding.
-fn lasts(input: &Input<'_>, certificate: &CertificateFacts) -> Option<Words> {
-    let bound = input.policy.certificates;
+fn expires_soon(input: &Input<'_>, certificate: &CertificateFacts) -> Option<FindingText> {
+    let min_validity = input.policy.certificates;
     let end = OffsetDateTime::parse(&certificate.not_after, &Rfc3339).ok().filter(|_| certificate.valid_now)?;
     let left = std::time::Duration::try_from(end - input.now).ok()?;
-    (left <= bound.duration()).then(|| {
-        let found = format!("{} expires at {}, in {}", of(certificate), certificate.not_after, shown(left));
-        Words::new(format!("certificates are valid for more than {bound}"), found)
+    (left <= min_validity.duration()).then(|| {
+        let found = format!(
+            "{} expires at {}, in {}",
+            describe_certificate(certificate),
+            certificate.not_after,
+            format_duration(left)
+        );
+        FindingText::new(format!("certificates are valid for more than {min_validity}"), found)
     })
 }

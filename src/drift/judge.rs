@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::drift::{Check, Finding, Made, Outcome};
+use crate::drift::{Check, CheckResult, Finding, Outcome};
 use crate::observe::inventory::MemberView;
 use crate::units::{MemberName, one_line};
 
 /// The text of a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Words {
+pub struct FindingText {
     /// The option, file or other member that the finding is about, if the check can have several findings.
     pub subject: String,
     pub declared: String,
@@ -17,7 +17,7 @@ pub struct Words {
     pub todo: Option<String>,
 }
 
-impl Words {
+impl FindingText {
     pub fn new(declared: impl Into<String>, found: impl Into<String>) -> Self {
         Self { subject: String::new(), declared: declared.into(), found: found.into(), todo: None }
     }
@@ -37,17 +37,17 @@ impl Words {
 }
 
 /// The findings of a check, which may be empty, or why the check could not be run.
-pub type Judged = Result<Vec<Words>, String>;
+pub type Judged = Result<Vec<FindingText>, String>;
 
 /// Returns the result of a check that has at most one finding.
-pub fn one(words: Option<Words>) -> Judged {
-    Ok(words.into_iter().collect())
+pub fn one(text: Option<FindingText>) -> Judged {
+    Ok(text.into_iter().collect())
 }
 
 #[derive(Debug)]
 pub struct Judge<'a> {
     ignored: &'a BTreeSet<String>,
-    checks: Vec<Made>,
+    checks: Vec<CheckResult>,
     findings: Vec<Finding>,
 }
 
@@ -58,41 +58,43 @@ impl<'a> Judge<'a> {
     }
 
     /// Records the result of a check for the member `view`, or for the cluster if that is `None`.
-    pub fn take(&mut self, check: Check, view: Option<&MemberView>, judged: Judged) {
+    pub fn record(&mut self, check: Check, view: Option<&MemberView>, judged: Judged) {
         let outcome = match judged {
             _ if self.ignored.contains(check.name()) => Outcome::Ignored,
             Err(why) => Outcome::NotMade { why: one_line(&why) },
-            Ok(words) if words.is_empty() => Outcome::Holds,
-            Ok(words) => {
-                self.findings.extend(words.into_iter().map(|words| finding(check, view, words)));
+            Ok(text) if text.is_empty() => Outcome::Holds,
+            Ok(text) => {
+                self.findings.extend(text.into_iter().map(|text| finding(check, view, text)));
                 Outcome::Found
             }
         };
-        self.checks.push(Made { check, member: view.map(|view| view.name.clone()), outcome });
+        self.checks.push(CheckResult { check, member: view.map(|view| view.name.clone()), outcome });
     }
 
     /// Returns the recorded outcome of a check, for this member or for the cluster. Without a member, returns the first
     /// outcome in which the check does not pass, if there is one.
     pub fn outcome(&self, check: Check, member: Option<&MemberName>) -> Option<&Outcome> {
-        let is_about = |made: &&Made| member.is_none() || made.member.is_none() || made.member.as_ref() == member;
-        let outcomes = self.checks.iter().filter(|made| made.check == check).filter(is_about).map(|made| &made.outcome);
+        let is_about =
+            |result: &&CheckResult| member.is_none() || result.member.is_none() || result.member.as_ref() == member;
+        let outcomes =
+            self.checks.iter().filter(|result| result.check == check).filter(is_about).map(|result| &result.outcome);
         outcomes.min_by_key(|outcome| **outcome == Outcome::Holds)
     }
 
-    pub fn finish(self) -> (Vec<Made>, Vec<Finding>) {
+    pub fn finish(self) -> (Vec<CheckResult>, Vec<Finding>) {
         (self.checks, self.findings)
     }
 }
 
-fn finding(check: Check, view: Option<&MemberView>, words: Words) -> Finding {
+fn finding(check: Check, view: Option<&MemberView>, text: FindingText) -> Finding {
     Finding {
         check,
         severity: check.severity(),
         member: view.map(|view| view.name.clone()),
-        subject: words.subject,
+        subject: text.subject,
         host: view.map(|view| view.host_label.clone()),
-        declared: words.declared,
-        found: one_line(&words.found),
-        todo: words.todo.unwrap_or_else(|| check.rule().fix.to_owned()),
+        declared: text.declared,
+        found: one_line(&text.found),
+        todo: text.todo.unwrap_or_else(|| check.rule().fix.to_owned()),
     }
 }

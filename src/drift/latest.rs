@@ -9,7 +9,7 @@ use crate::drift::trouble::Trouble;
 use crate::units::ClusterName;
 
 /// The timeout of a whole drift check. Each wait within it also has its own timeout.
-pub(crate) const LONGEST_LOOK: Duration = Duration::from_secs(300);
+pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The latest check, and the counters since the service started.
 #[derive(Debug, Clone)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::judge::{Judge, Judged, Words, one};
+use crate::drift::judge::{FindingText, Judge, Judged, one};
 use crate::drift::{Check, Finding, Input, LastRun, RunOutcome};
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
@@ -14,50 +14,50 @@ use crate::plan::survey::Survey;
 use crate::units::{Advised, Age, Span};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
-    judge.take(Check::ReplacementUnderWay, None, replacement(input));
-    judge.take(Check::RunFinished, None, last_run(input, survey));
-    if let Some(bound) = input.policy.backup {
-        judge.take(Check::BackupRecent, None, newest_backup(input, bound));
+    judge.record(Check::ReplacementUnderWay, None, replacement(input));
+    judge.record(Check::RunFinished, None, last_run(input, survey));
+    if let Some(max_age) = input.policy.backup {
+        judge.record(Check::BackupRecent, None, newest_backup(input, max_age));
     }
 }
 
 fn replacement(input: &Input<'_>) -> Judged {
     match replacing::notes(input.inventory) {
         Notes::None => {
-            let unseen: Vec<&str> = input
+            let unreachable: Vec<&str> = input
                 .inventory
                 .members
                 .iter()
                 .filter(|view| view.host.known().is_none())
                 .map(|view| view.name.as_str())
                 .collect();
-            if unseen.is_empty() {
+            if unreachable.is_empty() {
                 Ok(Vec::new())
             } else {
-                Err(format!("the hosts of {} are unreachable", unseen.join(", ")))
+                Err(format!("the hosts of {} are unreachable", unreachable.join(", ")))
             }
         }
         // The planner reports which run started it, and which command finishes it.
         Notes::One(_) | Notes::Wrong(_) => {
-            let told = replacing::refusals(input.inventory).into_iter();
-            let words = |refusal: Refusal| {
-                Words::new("no replacement of the cluster's data is in progress", refusal.seen)
+            let refusals = replacing::refusals(input.inventory).into_iter();
+            let text = |refusal: Refusal| {
+                FindingText::new("no replacement of the cluster's data is in progress", refusal.seen)
                     .todo(format!("{}; until then, do not start any member manually", refusal.fix))
             };
-            Ok(told.map(words).collect())
+            Ok(refusals.map(text).collect())
         }
     }
 }
 
 /// Overrides the findings' hints while the data of all members is being replaced. Some members then have old data and
 /// some new, so a member that is started manually may serve data that is about to be discarded.
-pub fn holds_back(input: &Input<'_>, findings: &mut [Finding]) {
+pub fn override_hints_during_replacement(input: &Input<'_>, findings: &mut [Finding]) {
     if replacing::notes(input.inventory) == Notes::None {
         return;
     }
     // Keep these hints, because finishing the replacement requires access to every host and member.
-    let stays = [Check::ReplacementUnderWay, Check::HostReachable, Check::LetIn];
-    for finding in findings.iter_mut().filter(|finding| !stays.contains(&finding.check)) {
+    let exempt = [Check::ReplacementUnderWay, Check::HostReachable, Check::LetIn];
+    for finding in findings.iter_mut().filter(|finding| !exempt.contains(&finding.check)) {
         finding.todo = format!(
             "finish the operation in progress first ({}); do not start the member manually",
             Check::ReplacementUnderWay.name()
@@ -68,7 +68,9 @@ pub fn holds_back(input: &Input<'_>, findings: &mut [Finding]) {
 /// Reports an unsuccessful run until the cluster matches the spec and its state has been accepted as the baseline.
 fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     let LastRun { id, outcome } = match &input.memory.last_run {
-        Ok(Some(run)) if input.memory.is_settled(run) && is_as_declared(input, survey) => return Ok(Vec::new()),
+        Ok(Some(run)) if input.memory.is_baseline_newer_than(run) && is_as_declared(input, survey) => {
+            return Ok(Vec::new());
+        }
         Ok(Some(run)) => run,
         Ok(None) => return Ok(Vec::new()),
         Err(why) => return Err(why.clone()),
@@ -89,16 +91,16 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     if is_as_declared(input, survey) {
         // The run may have changed startup options. Until they are accepted, its changes cannot be distinguished from
         // manual ones.
-        let words = Words::new(
+        let text = FindingText::new(
             "the state that the last run left has been accepted",
             format!("run {id} {how}; all members now match the spec, but their startup options have not been accepted"),
         );
         return one(Some(
-            words.todo("run `quorate apply`, which accepts the members as they are if it has nothing to do"),
+            text.todo("run `quorate apply`, which accepts the members as they are if it has nothing to do"),
         ));
     }
-    let words = Words::new("the last run succeeded", format!("run {id} {how}"));
-    one(Some(words.todo(format!(
+    let text = FindingText::new("the last run succeeded", format!("run {id} {how}"));
+    one(Some(text.todo(format!(
         "run `quorate plan` to see the remaining steps, and `quorate runs show {id}` to see what was done"
     ))))
 }
@@ -117,36 +119,36 @@ fn is_as_declared(input: &Input<'_>, survey: &Survey<'_>) -> bool {
     })
 }
 
-fn newest_backup(input: &Input<'_>, bound: Age) -> Judged {
-    let declared = format!("a backup no older than {bound}");
+fn newest_backup(input: &Input<'_>, max_age: Age) -> Judged {
+    let declared = format!("a backup no older than {max_age}");
     let backup = match &input.memory.newest_backup {
         Ok(Some(backup)) => backup,
-        Ok(None) => return one(Some(Words::new(declared, "no backup of this cluster"))),
+        Ok(None) => return one(Some(FindingText::new(declared, "no backup of this cluster"))),
         Err(why) => {
             let Advised { seen, advice } = Advised::of(why);
-            return one(Some(Words::new(declared, seen).with_hints(&advice)));
+            return one(Some(FindingText::new(declared, seen).with_hints(&advice)));
         }
     };
     let Some(age) = age(&backup.taken_at, input.now) else {
         let found = format!("backup {} has no valid timestamp", backup.id);
-        return one(Some(Words::new(declared, found)));
+        return one(Some(FindingText::new(declared, found)));
     };
-    one((age > bound.duration()).then(|| {
-        Words::new(
+    one((age > max_age.duration()).then(|| {
+        FindingText::new(
             declared,
-            format!("the latest backup, {}, was taken at {}, {} ago", backup.id, backup.taken_at, shown(age)),
+            format!("the latest backup, {}, was taken at {}, {} ago", backup.id, backup.taken_at, format_duration(age)),
         )
     }))
 }
 
 /// Returns how long ago a timestamp was, or zero if it is in the future.
-pub fn age(moment: &str, now: OffsetDateTime) -> Option<Duration> {
-    let moment = OffsetDateTime::parse(moment, &Rfc3339).ok()?;
-    Some(Duration::try_from(now - moment).unwrap_or_default())
+pub fn age(timestamp: &str, now: OffsetDateTime) -> Option<Duration> {
+    let timestamp = OffsetDateTime::parse(timestamp, &Rfc3339).ok()?;
+    Some(Duration::try_from(now - timestamp).unwrap_or_default())
 }
 
 /// Formats a duration in days if it is two days or more, otherwise in hours and minutes.
-pub fn shown(time: Duration) -> String {
+pub fn format_duration(time: Duration) -> String {
     const DAY: u64 = 24 * 3600;
     match time.as_secs() {
         seconds if seconds >= 2 * DAY => format!("{} days", seconds / DAY),

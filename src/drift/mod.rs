@@ -6,7 +6,7 @@
 //! and no clock. Decisions about changing a cluster belong to [`crate::plan`]. A check that exists in both modules uses
 //! the planner's rule name.
 
-mod as_left;
+mod baseline;
 pub mod change;
 mod checks;
 mod cluster;
@@ -24,7 +24,7 @@ pub(crate) mod trouble;
 use serde::Serialize;
 use time::OffsetDateTime;
 
-pub use as_left::AsLeft;
+pub use baseline::Baseline;
 pub use checks::{Check, RULES, Severity};
 
 use crate::knowledge::Knowledge;
@@ -58,13 +58,13 @@ pub struct Memory {
     /// The latest backup of the cluster, or why the backups cannot be read.
     pub newest_backup: Result<Option<NewestBackup>, String>,
     /// The baseline of the members' startup options, if an earlier check recorded one.
-    pub as_left: Option<AsLeft>,
+    pub as_left: Option<Baseline>,
 }
 
 impl Memory {
     /// Returns whether the members' startup options have been accepted as the baseline since `run`.
-    fn is_settled(&self, run: &LastRun) -> bool {
-        self.as_left.as_ref().is_some_and(|as_left| as_left.knows_of(&run.id))
+    fn is_baseline_newer_than(&self, run: &LastRun) -> bool {
+        self.as_left.as_ref().is_some_and(|as_left| as_left.is_after_run(&run.id))
     }
 }
 
@@ -116,7 +116,7 @@ pub struct Drift {
     /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
     /// Every check and its outcome: the cluster's checks first, then each member's in the order of the spec.
-    pub checks: Vec<Made>,
+    pub checks: Vec<CheckResult>,
     pub findings: Vec<Finding>,
     /// The expiry times of the members' certificates.
     pub certificates: Vec<CertificateEnd>,
@@ -127,7 +127,7 @@ pub struct Drift {
 /// A check and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Made {
+pub struct CheckResult {
     pub check: Check,
     /// The member that was checked, or `None` for the whole cluster.
     pub member: Option<MemberName>,
@@ -191,18 +191,24 @@ impl Drift {
 
     /// Returns whether no host could be reached, in which case nothing is known.
     #[must_use]
-    pub fn is_blind(&self) -> bool {
+    pub fn no_host_reached(&self) -> bool {
         let reached = self.checks.iter().filter(|made| made.check == Check::HostReachable);
         reached.map(|made| &made.outcome).all(|outcome| *outcome != Outcome::Holds)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `no_host_reached`"]
+    pub fn is_blind(&self) -> bool {
+        self.no_host_reached()
     }
 }
 
 /// Compares the observed cluster with the spec and checks its health.
 #[must_use]
 pub fn find(input: &Input<'_>) -> Drift {
-    let (cluster, _) = obsolete::set_aside(input.cluster, input.inventory, input.knowledge);
+    let (cluster, _) = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
     let input = &Input { cluster: &cluster, ..*input };
-    let survey = Survey::of(input.inventory);
+    let survey = Survey::from_inventory(input.inventory);
     let blockers = RestartBlockers::find(input);
     let mut judge = Judge::new(&input.policy.ignore);
     cluster::check(input, &survey, &mut judge);
@@ -213,7 +219,7 @@ pub fn find(input: &Input<'_>) -> Drift {
     }
     let (checks, mut findings) = judge.finish();
     restart::order_advice(&mut findings);
-    memory::holds_back(input, &mut findings);
+    memory::override_hints_during_replacement(input, &mut findings);
     // Critical findings come first. Otherwise the order of the checks is kept.
     findings.sort_by_key(|finding| finding.severity != Severity::Critical);
     let last_run = input.memory.last_run.as_ref().ok().and_then(Option::as_ref);
@@ -225,7 +231,11 @@ pub fn find(input: &Input<'_>) -> Drift {
         under_way: last_run.filter(|run| run.outcome == RunOutcome::UnderWay).map(|run| run.id.clone()),
         checks,
         findings,
-        certificates: host::certificate_ends(&survey),
+        certificates: host::certificate_expiries(&survey),
         newest_backup: newest_backup.map(|backup| backup.taken_at.clone()),
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{Baseline as AsLeft, CheckResult as Made};

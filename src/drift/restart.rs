@@ -1,11 +1,11 @@
 //! Reports what would make the planner refuse to restart a member. The checks themselves are the planner's.
 
-use crate::drift::judge::{Judge, Judged, Words};
+use crate::drift::judge::{FindingText, Judge, Judged};
 use crate::drift::{Check, Finding, Input, Outcome};
 use crate::plan::model::Refusal;
 use crate::plan::restart_refusals;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 
 /// Planner rules that are drift checks under their own name, because the next restart would fail or lose data. Any
 /// other rule is reported as [`Check::MemberRestartable`].
@@ -27,8 +27,8 @@ impl RestartBlockers {
     }
 
     /// Call this after the member's other checks, so that no cause is reported twice.
-    pub fn report(&self, survey: &Survey<'_>, member: &Surveyed<'_>, judge: &mut Judge) {
-        let is_stopped = matches!(member.standing, Standing::Stopped { .. });
+    pub fn report(&self, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
+        let is_stopped = matches!(member.standing, MemberState::Stopped { .. });
         // A refusal that names no member is reported once, for the first stopped member or else the first member.
         let gets_unnamed = || {
             let first = survey.stopped().next().or(survey.members.first().copied());
@@ -41,13 +41,13 @@ impl RestartBlockers {
                 continue;
             }
             match CRITICAL.iter().position(|check| check.name() == refusal.rule) {
-                Some(place) => by_check[place].1.push(refusal),
+                Some(index) => by_check[index].1.push(refusal),
                 None if is_covered(refusal, is_stopped, judge) => {}
                 None => by_check[CRITICAL.len()].1.push(refusal),
             }
         }
         for (check, refusals) in by_check {
-            judge.take(check, Some(member.view), judged(check, member, refusals));
+            judge.record(check, Some(member.view), judged(check, member, refusals));
         }
     }
 }
@@ -67,7 +67,7 @@ fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
     }
 }
 
-fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judged {
+fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) -> Judged {
     let host = member.host().ok_or("its host is unreachable")?;
     let facts = member.facts().ok_or("the member was not found on its host")?;
     let (unchecked, failed): (Vec<_>, Vec<_>) =
@@ -90,11 +90,11 @@ fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judge
             return Err("the check needs root on the host".to_owned());
         }
     }
-    let words = |refusal: &Refusal| {
-        let words = Words::new(&refusal.must, &refusal.seen).todo(&refusal.fix);
-        if check == Check::MemberRestartable { words.about(&refusal.rule) } else { words }
+    let text = |refusal: &Refusal| {
+        let text = FindingText::new(&refusal.must, &refusal.seen).todo(&refusal.fix);
+        if check == Check::MemberRestartable { text.about(&refusal.rule) } else { text }
     };
-    Ok(failed.into_iter().map(words).collect())
+    Ok(failed.into_iter().map(text).collect())
 }
 
 /// These findings make every `plan` and `apply` refuse, so advice to run one of them must name them first.

@@ -7,7 +7,7 @@ use crate::drift::checks::Nature;
 use crate::drift::{self, Check, Finding, Memory};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, Inventory};
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
 
@@ -119,28 +119,40 @@ pub struct MemberStatus {
 impl Status {
     /// Returns whether there are no findings.
     #[must_use]
-    pub fn is_well(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         self.wrong.is_empty()
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `is_healthy`"]
+    pub fn is_well(&self) -> bool {
+        self.is_healthy()
     }
 
     /// Returns whether no host could be reached, in which case nothing is known.
     #[must_use]
-    pub fn is_blind(&self) -> bool {
+    pub fn no_host_reached(&self) -> bool {
         self.members.iter().all(|member| member.role == Role::Unseen)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `no_host_reached`"]
+    pub fn is_blind(&self) -> bool {
+        self.no_host_reached()
     }
 }
 
 /// Builds the status from one observation.
 #[must_use]
-pub fn of(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
-    let survey = Survey::of(inventory);
+pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
+    let survey = Survey::from_inventory(inventory);
     let (policy, memory) =
         (DriftPolicy::default(), Memory { last_run: Ok(None), newest_backup: Ok(None), as_left: None });
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
     let mut wrong = drift::find(&input).findings;
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
-    let is_of_now = |check: Check| check.nature() == Nature::Unwell || check == Check::MemberDeclared;
-    wrong.retain(|finding| is_of_now(finding.check));
+    let affects_health = |check: Check| check.nature() == Nature::Unwell || check == Check::MemberDeclared;
+    wrong.retain(|finding| affects_health(finding.check));
     Status {
         cluster: cluster.name.clone(),
         declared: cluster.version.clone(),
@@ -151,7 +163,7 @@ pub fn of(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: 
         storage_version: survey.agreed(|etcd| etcd.storage_version.clone()).flatten(),
         leader: leader(&survey),
         quorum: quorum(&survey),
-        revision: survey.serving_together().filter_map(|(_, etcd)| etcd.revision).max(),
+        revision: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max(),
         members: survey.members.iter().map(|each| member(cluster, &survey, each, knowledge)).collect(),
         wrong,
     }
@@ -160,11 +172,11 @@ pub fn of(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: 
 /// Returns the leader that the responding members report, even if it is undeclared or its host is unreachable.
 fn leader(survey: &Survey<'_>) -> Option<MemberName> {
     let named = || survey.listed_name(survey.agreed(|etcd| etcd.leader)??)?.parse().ok();
-    survey.leader().cloned().or_else(|| named().filter(|_| survey.holds_quorum() == Some(true)))
+    survey.leader().cloned().or_else(|| named().filter(|_| survey.infer_quorum() == Some(true)))
 }
 
 fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
-    if survey.anybody_serves() && survey.cluster_id().is_none() {
+    if survey.any_serving() && survey.cluster_id().is_none() {
         return None;
     }
     let (voters, needed, serving) = (survey.voters(), survey.quorum(), survey.serving_voters().count());
@@ -173,47 +185,47 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
         needed,
         serving,
         may_fail: serving.checked_sub(needed),
-        out_of_sight: survey.voters_out_of_sight(),
-        held: survey.holds_quorum(),
+        out_of_sight: survey.unobserved_voters(),
+        held: survey.infer_quorum(),
     })
 }
 
 /// Returns the database size at which a member stops accepting writes, or `None` if there is no limit or it is unknown.
 /// Versions before 3.0 have no database and no such option.
-pub fn quota(member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<Bytes> {
+pub fn quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
     let flag = knowledge.flag("quota-backend-bytes")?;
     let set = member.facts()?.option(&flag.name).map(|option| option.value.as_str());
     // A negative value disables the quota.
     flag.effective(set, &member.etcd()?.server_version)?.trim().parse().ok().map(Bytes)
 }
 
-fn role(survey: &Survey<'_>, member: &Surveyed<'_>) -> Role {
+fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
     match member.standing {
-        Standing::HostUnknown { .. } => Role::Unseen,
-        Standing::Absent { .. } => Role::NotFound,
-        Standing::NeverStarted { .. } | Standing::Stopped { .. } => Role::Down,
-        Standing::Silent { kind, .. } if kind.is_unresponsive() => Role::Silent,
-        Standing::Silent { .. } => Role::Unasked,
-        Standing::Serving { etcd, .. } if survey.is_stranger(etcd) => Role::Stranger,
-        Standing::Serving { etcd, .. } if etcd.is_learner => Role::Learner,
-        Standing::Serving { etcd, .. } if etcd.leader == Some(etcd.member_id) => Role::Leader,
-        Standing::Serving { .. } => Role::Follower,
+        MemberState::HostUnknown { .. } => Role::Unseen,
+        MemberState::Absent { .. } => Role::NotFound,
+        MemberState::NeverStarted { .. } | MemberState::Stopped { .. } => Role::Down,
+        MemberState::Silent { kind, .. } if kind.is_unresponsive() => Role::Silent,
+        MemberState::Silent { .. } => Role::Unasked,
+        MemberState::Serving { etcd, .. } if survey.is_in_other_cluster(etcd) => Role::Stranger,
+        MemberState::Serving { etcd, .. } if etcd.is_learner => Role::Learner,
+        MemberState::Serving { etcd, .. } if etcd.leader == Some(etcd.member_id) => Role::Leader,
+        MemberState::Serving { .. } => Role::Follower,
     }
 }
 
-fn unwell(survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<String> {
+fn health_problem(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<String> {
     match member.standing {
-        Standing::HostUnknown { why } => Some(why.to_owned()),
-        Standing::Absent { .. } => Some("the member was not found on its host".to_owned()),
-        Standing::NeverStarted { .. } => Some("it is not running, and its data directory has no data".to_owned()),
-        Standing::Stopped { .. } => {
+        MemberState::HostUnknown { why } => Some(why.to_owned()),
+        MemberState::Absent { .. } => Some("the member was not found on its host".to_owned()),
+        MemberState::NeverStarted { .. } => Some("it is not running, and its data directory has no data".to_owned()),
+        MemberState::Stopped { .. } => {
             let ended = member.host().and_then(|host| host.ended.as_ref());
             Some(["it is not running".to_owned()].into_iter().chain(ended.cloned()).collect::<Vec<_>>().join(": "))
         }
-        Standing::Silent { why, .. } => Some(why.to_owned()),
-        Standing::Serving { etcd, .. } => {
-            let said = etcd.unhealthy.as_ref().map(|said| format!("it reports {said}"));
-            let both: Vec<String> = elsewhere(survey, etcd).into_iter().chain(said).collect();
+        MemberState::Silent { why, .. } => Some(why.to_owned()),
+        MemberState::Serving { etcd, .. } => {
+            let reported = etcd.unhealthy.as_ref().map(|reported| format!("it reports {reported}"));
+            let both: Vec<String> = describe_other_cluster(survey, etcd).into_iter().chain(reported).collect();
             (!both.is_empty()).then(|| both.join("; "))
         }
     }
@@ -221,14 +233,14 @@ fn unwell(survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<String> {
 
 /// Describes a member that serves another cluster. If it is unclear which cluster is the declared one, says which one
 /// the member serves.
-fn elsewhere(survey: &Survey<'_>, etcd: &EtcdFacts) -> Option<String> {
+fn describe_other_cluster(survey: &Survey<'_>, etcd: &EtcdFacts) -> Option<String> {
     let own = etcd.cluster_id;
     match survey.cluster_id() {
         Some(id) if id == own => None,
         Some(id) => {
             Some(format!("its data belongs to another cluster: it serves {own}, but the declared cluster is {id}"))
         }
-        None if !survey.namesakes().is_empty() => {
+        None if !survey.duplicate_ids().is_empty() => {
             Some("it serves its own separate cluster, as do the others".to_owned())
         }
         None => {
@@ -240,10 +252,11 @@ fn elsewhere(survey: &Survey<'_>, etcd: &EtcdFacts) -> Option<String> {
     }
 }
 
-fn member(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>, knowledge: &Knowledge) -> MemberStatus {
+fn member(cluster: &Cluster, survey: &Survey<'_>, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> MemberStatus {
     let (facts, etcd) = (member.facts(), member.etcd());
     let declared = cluster.members.iter().find(|declared| declared.name == member.view.name);
-    let leader = survey.serving_together().find(|(_, etcd)| etcd.leader == Some(etcd.member_id)).map(|(_, etcd)| etcd);
+    let leader =
+        survey.serving_in_cluster().find(|(_, etcd)| etcd.leader == Some(etcd.member_id)).map(|(_, etcd)| etcd);
     // Indexes of different clusters' logs are not comparable.
     let leader = leader.filter(|leader| etcd.is_some_and(|etcd| etcd.cluster_id == leader.cluster_id));
     let entries = |ahead: Option<RaftIndex>, behind: Option<RaftIndex>| Some(ahead?.0.saturating_sub(behind?.0));
@@ -254,7 +267,7 @@ fn member(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>, knowled
         host: member.view.host_label.clone(),
         client_urls: etcd.map(client_urls).unwrap_or_default(),
         role: role(survey, member),
-        unwell: unwell(survey, member),
+        unwell: health_problem(survey, member),
         member_id: etcd.map(|etcd| etcd.member_id),
         version: etcd.map(|etcd| etcd.server_version.clone()),
         binary: facts.map(|facts| facts.binary.path.clone()),
@@ -282,12 +295,16 @@ fn client_urls(etcd: &EtcdFacts) -> Vec<String> {
 }
 
 /// Returns this member's alarms, as reported by any member of its cluster.
-fn alarms(survey: &Survey<'_>, member: &Surveyed<'_>) -> Vec<String> {
+fn alarms(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
     let Some(own) = member.etcd() else { return Vec::new() };
     let its_cluster = survey.serving().filter(|(_, etcd)| etcd.cluster_id == own.cluster_id);
-    let told = its_cluster.flat_map(|(_, etcd)| &etcd.alarms).filter(|alarm| alarm.member == own.member_id);
-    let mut kinds: Vec<String> = told.map(|alarm| alarm.kind.clone()).collect();
+    let raised = its_cluster.flat_map(|(_, etcd)| &etcd.alarms).filter(|alarm| alarm.member == own.member_id);
+    let mut kinds: Vec<String> = raised.map(|alarm| alarm.kind.clone()).collect();
     kinds.sort();
     kinds.dedup();
     kinds
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::from_inventory as of;

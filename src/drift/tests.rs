@@ -1,16 +1,16 @@
 //! Tests the findings for each situation that a cluster can be in.
 
+mod foreign_members;
 mod restart;
-mod strangers;
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::drift::status::{self, Role, Status};
 use crate::drift::{
-    AsLeft, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
+    Baseline, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
 };
-use crate::observe::inventory::{FailureKind, NextStart, Seen};
+use crate::observe::inventory::{FailureKind, NextStart, Observed};
 use crate::plan::model::Replacement;
 use crate::plan::survey::Survey;
 use crate::plan::tests::builders::*;
@@ -21,19 +21,19 @@ use crate::view::whole_second;
 
 /// A situation, plus the other inputs of drift detection.
 #[derive(Clone)]
-pub(crate) struct Told {
+pub(crate) struct DriftScenario {
     pub situation: Situation,
     pub policy: DriftPolicy,
     pub memory: Memory,
 }
 
-pub(crate) fn told(situation: Situation) -> Told {
-    let as_left = AsLeft::default().renewed(&situation.inventory, &KNOWLEDGE);
+pub(crate) fn scenario(situation: Situation) -> DriftScenario {
+    let as_left = Baseline::default().renewed(&situation.inventory, &KNOWLEDGE);
     let memory = Memory { last_run: Ok(None), newest_backup: Ok(None), as_left: Some(as_left) };
-    Told { situation, policy: DriftPolicy::default(), memory }
+    DriftScenario { situation, policy: DriftPolicy::default(), memory }
 }
 
-impl Told {
+impl DriftScenario {
     fn last_run(mut self, outcome: RunOutcome) -> Self {
         self.memory.last_run = Ok(Some(LastRun { id: "20260101T000000Z-a".to_owned(), outcome }));
         self
@@ -64,16 +64,17 @@ impl Told {
 
     /// Asserts that exactly these checks have findings, and returns the findings.
     #[track_caller]
-    pub(super) fn finds(&self, checks: &[Check]) -> Vec<Finding> {
+    pub(super) fn assert_findings(&self, checks: &[Check]) -> Vec<Finding> {
         let drift = self.drift();
         let mut found: Vec<Check> = drift.findings.iter().map(|finding| finding.check).collect();
         let mut wanted = checks.to_vec();
         found.sort();
         wanted.sort();
         assert_eq!(found, wanted, "{:#?}", drift.findings);
-        for made in &drift.checks {
-            let has = drift.findings.iter().any(|finding| finding.check == made.check && finding.member == made.member);
-            assert_eq!(has, made.outcome == Outcome::Found, "{made:?}");
+        for result in &drift.checks {
+            let has =
+                drift.findings.iter().any(|finding| finding.check == result.check && finding.member == result.member);
+            assert_eq!(has, result.outcome == Outcome::Found, "{result:?}");
         }
         for finding in &drift.findings {
             assert!(
@@ -90,46 +91,50 @@ fn now() -> OffsetDateTime {
 }
 
 #[track_caller]
-fn finds(situation: Situation, checks: &[Check]) -> Finding {
-    told(situation).finds(checks).first().cloned().unwrap()
+fn assert_findings(situation: Situation, checks: &[Check]) -> Finding {
+    scenario(situation).assert_findings(checks).first().cloned().unwrap()
 }
 
 pub(super) fn status_of(situation: &Situation) -> Status {
-    status::of(&situation.cluster, &situation.inventory, &KNOWLEDGE, now())
+    status::from_inventory(&situation.cluster, &situation.inventory, &KNOWLEDGE, now())
 }
 
 #[test]
 fn a_cluster_as_declared_has_no_drift() {
     for version in ["2.1.1", "2.3.8", "3.1.20", "3.5.33"] {
-        let drift = told(healthy(version)).drift();
-        assert!(drift.is_none() && !drift.is_blind(), "{:#?}", drift.findings);
-        let unmade: Vec<_> = drift.checks.iter().filter(|made| !matches!(made.outcome, Outcome::Holds)).collect();
-        assert!(unmade.is_empty(), "{unmade:?}");
+        let drift = scenario(healthy(version)).drift();
+        assert!(drift.is_none() && !drift.no_host_reached(), "{:#?}", drift.findings);
+        let not_passed: Vec<_> =
+            drift.checks.iter().filter(|result| !matches!(result.outcome, Outcome::Holds)).collect();
+        assert!(not_passed.is_empty(), "{not_passed:?}");
     }
-    assert!(told(healthy("3.5.33").processes()).drift().checks.iter().all(|made| made.check != Check::UnitEnabled));
+    assert!(
+        scenario(healthy("3.5.33").processes()).drift().checks.iter().all(|result| result.check != Check::UnitEnabled)
+    );
 }
 
 #[test]
-fn another_version_than_the_declared_one() {
-    let found = finds(healthy("3.1.20").to("3.2.32"), &[Check::VersionAsDeclared; 3]);
+fn a_version_that_differs_from_the_spec_is_reported() {
+    let found = assert_findings(healthy("3.1.20").to("3.2.32"), &[Check::VersionAsDeclared; 3]);
     assert_eq!((found.declared.as_str(), found.found.as_str()), ("3.2.32", "3.1.20"));
     let mixed = healthy("3.1.20").to("3.2.32").runs("m1", "3.2.32");
-    finds(mixed, &[Check::OneVersion, Check::VersionAsDeclared, Check::VersionAsDeclared]);
+    assert_findings(mixed, &[Check::OneVersion, Check::VersionAsDeclared, Check::VersionAsDeclared]);
 }
 
 #[test]
-fn a_cluster_version_that_has_not_moved() {
+fn a_lagging_cluster_version_is_reported() {
     let behind = healthy("3.2.32").every_etcd(|etcd| etcd.cluster_version = Some(version("3.1.0")));
-    let found = finds(behind, &[Check::ClusterVersionFollows]);
+    let found = assert_findings(behind, &[Check::ClusterVersionFollows]);
     assert_eq!(found.declared, "cluster version 3.2, which all members run");
     assert_eq!(found.found, "all report 3.1");
     let open = healthy("3.2.32").etcd("m2", |etcd| etcd.cluster_version = None);
-    assert!(finds(open, &[Check::ClusterVersionFollows]).found.contains("m2 reports that it is not decided"));
+    assert!(assert_findings(open, &[Check::ClusterVersionFollows]).found.contains("m2 reports that it is not decided"));
 }
 
 #[test]
-fn a_file_that_is_not_what_the_process_runs() {
-    let found = finds(healthy("3.1.20").to("3.2.32").binary_swapped("m2").to("3.1.20"), &[Check::BinaryOnDisk]);
+fn a_binary_on_disk_that_differs_from_the_running_one_is_reported() {
+    let found =
+        assert_findings(healthy("3.1.20").to("3.2.32").binary_swapped("m2").to("3.1.20"), &[Check::BinaryOnDisk]);
     assert!(found.found.starts_with("the file is 3.2.32") && found.declared.contains("3.1.20"), "{found:?}");
     assert_eq!(found.member, Some(name("m2")));
     let gone = healthy("3.1.20").facts("m1", |facts| {
@@ -137,41 +142,41 @@ fn a_file_that_is_not_what_the_process_runs() {
         facts.binary.sha256 = None;
         facts.binary.version = None;
     });
-    let found = finds(gone, &[Check::BinaryOnDisk]);
+    let found = assert_findings(gone, &[Check::BinaryOnDisk]);
     assert!(found.todo.contains("cp /proc/700/exe /usr/bin/etcd"), "{found:?}");
 }
 
 #[test]
-fn a_program_that_is_not_the_one_of_the_release() {
+fn a_binary_that_differs_from_the_release_is_reported() {
     let other = Sha256::of(b"built by somebody");
     let patched = healthy("3.5.33")
         .host("m3", |host| host.processes[0].exe_sha256 = Some(other))
         .facts("m3", |facts| facts.binary.sha256 = Some(other));
-    let found = finds(patched.clone(), &[Check::BinaryOfRelease]);
+    let found = assert_findings(patched.clone(), &[Check::BinaryOfRelease]);
     assert!(found.found.contains("the process runs sha256") && found.found.contains("the file has"), "{found:?}");
     // Without the release, the binary is compared with the other members'.
-    let found = finds(patched.nowhere("is not cached"), &[Check::BinaryOfRelease]);
+    let found = assert_findings(patched.release_missing("is not cached"), &[Check::BinaryOfRelease]);
     assert_eq!(found.member, Some(name("m3")));
     assert!(found.declared.starts_with("etcd 3.5.33 as on the other members, sha256 "), "{found:?}");
     // If all members were changed alike, it is compared with the baseline.
-    let before = told(healthy("3.5.33").nowhere("is not cached"));
-    let all = ["m1", "m2", "m3"].into_iter().fold(before.situation.clone(), |there, member| {
-        there
+    let before = scenario(healthy("3.5.33").release_missing("is not cached"));
+    let all = ["m1", "m2", "m3"].into_iter().fold(before.situation.clone(), |situation, member| {
+        situation
             .host(member, |host| host.processes[0].exe_sha256 = Some(other))
             .facts(member, |facts| facts.binary.sha256 = Some(other))
     });
-    let found = Told { situation: all, ..before }.finds(&[Check::BinaryOfRelease; 3]);
+    let found = DriftScenario { situation: all, ..before }.assert_findings(&[Check::BinaryOfRelease; 3]);
     assert!(found[0].declared.starts_with("etcd 3.5.33 as of "), "{found:?}");
     // With nothing to compare against, the check is not reported as passed.
-    let unknown = told(healthy("3.5.33").nowhere("is not cached"));
-    let drift = Told { memory: Memory { as_left: None, ..unknown.memory }, ..unknown }.drift();
+    let unknown = scenario(healthy("3.5.33").release_missing("is not cached"));
+    let drift = DriftScenario { memory: Memory { as_left: None, ..unknown.memory }, ..unknown }.drift();
     assert!(drift.is_none());
-    let made = drift.checks.iter().find(|made| made.check == Check::BinaryOfRelease).unwrap();
-    assert!(matches!(&made.outcome, Outcome::NotMade { why } if why.contains("is not cached")), "{made:?}");
+    let result = drift.checks.iter().find(|result| result.check == Check::BinaryOfRelease).unwrap();
+    assert!(matches!(&result.outcome, Outcome::NotMade { why } if why.contains("is not cached")), "{result:?}");
 }
 
 #[test]
-fn units_that_are_not_as_they_should_be() {
+fn unit_problems_are_reported() {
     let masked = healthy("3.5.33").unit("m1", |unit| unit.load_state = "masked".to_owned());
     let stale = healthy("3.5.33").unit("m1", |unit| unit.need_daemon_reload = true);
     let disabled = healthy("3.5.33").unit("m1", |unit| unit.file_state = "disabled".to_owned());
@@ -180,166 +185,184 @@ fn units_that_are_not_as_they_should_be() {
         (stale, Check::UnitReloaded, "has not been reloaded"),
         (disabled, Check::UnitEnabled, "after a reboot"),
     ] {
-        let found = finds(situation, &[check]);
+        let found = assert_findings(situation, &[check]);
         assert!(found.found.contains(word), "{found:?}");
     }
     let by_hand = healthy("3.5.33").host("m1", |host| host.processes[0].unit = None);
-    assert!(finds(by_hand, &[Check::MemberInUnit]).found.contains("pid 700 belongs to no unit"));
+    assert!(assert_findings(by_hand, &[Check::MemberInUnit]).found.contains("pid 700 belongs to no unit"));
     let own = healthy("3.5.33").declared(|cluster| cluster.members[0].unit = Some("etcd-two.service".to_owned()));
     let own = own.unit("m1", |unit| unit.name = "etcd-two.service".to_owned());
     let in_own = own.clone().host("m1", |host| host.processes[0].unit = Some("etcd-two.service".to_owned()));
-    assert!(finds(own, &[Check::MemberInUnit]).found.contains("pid 700 belongs to etcd.service"));
-    told(in_own).finds(&[]);
+    assert!(assert_findings(own, &[Check::MemberInUnit]).found.contains("pid 700 belongs to etcd.service"));
+    scenario(in_own).assert_findings(&[]);
     let by_alias = healthy("3.5.33").declared(|cluster| cluster.members[0].unit = Some("etcd2.service".to_owned()));
-    told(by_alias).finds(&[]);
+    scenario(by_alias).assert_findings(&[]);
     let no_systemd = healthy("3.5.33").host("m1", |host| {
         host.systemd = false;
         host.unit = None;
     });
-    assert!(finds(no_systemd, &[Check::UnitLoaded]).found.contains("db1 does not run systemd"));
+    assert!(assert_findings(no_systemd, &[Check::UnitLoaded]).found.contains("db1 does not run systemd"));
     let elsewhere = healthy("3.5.33").processes().host("m2", |host| host.processes.clear());
-    assert!(finds(elsewhere, &[Check::MemberInFolder]).found.contains("no such process is running"));
+    assert!(assert_findings(elsewhere, &[Check::MemberInFolder]).found.contains("no such process is running"));
 }
 
 #[test]
-fn a_member_that_the_list_has_at_another_url() {
-    let before = told(healthy("3.5.33"));
+fn a_changed_peer_url_is_reported() {
+    let before = scenario(healthy("3.5.33"));
     let now = healthy("3.5.33").every_etcd(|etcd| {
         etcd.members.iter_mut().find(|one| one.name == "m2").unwrap().peer_urls =
             vec!["http://10.0.0.99:2380".to_owned()];
     });
-    let found = Told { situation: now, ..before }.finds(&[Check::PeerUrlsUnchanged]);
+    let found = DriftScenario { situation: now, ..before }.assert_findings(&[Check::PeerUrlsUnchanged]);
     assert_eq!((found[0].member.clone(), found[0].found.as_str()), (Some(name("m2")), "http://10.0.0.99:2380"));
 }
 
 #[test]
-fn what_somebody_changed_by_hand() {
-    let before = told(
+fn manual_changes_are_reported() {
+    let before = scenario(
         healthy("3.5.33").option("m2", "max-txn-ops", "128").unit("m2", |unit| unit.sha256 = Some(Sha256([1; 32]))),
     );
     let by_hand =
         healthy("3.5.33").option("m2", "snapshot-count", "77").unit("m2", |unit| unit.sha256 = Some(Sha256([2; 32])));
-    let now = Told { situation: by_hand, ..before };
-    let found = now.finds(&[Check::UnitUnchanged, Check::OptionsUnchanged, Check::OptionsUnchanged]);
-    let told: Vec<_> = found.iter().map(|finding| (finding.declared.as_str(), finding.found.as_str())).collect();
+    let now = DriftScenario { situation: by_hand, ..before };
+    let found = now.assert_findings(&[Check::UnitUnchanged, Check::OptionsUnchanged, Check::OptionsUnchanged]);
+    let texts: Vec<_> = found.iter().map(|finding| (finding.declared.as_str(), finding.found.as_str())).collect();
     let declared = |text: &str| format!("{text}, as of {}", whole_second(&now.situation.inventory.taken_at));
-    assert!(told[0].0.starts_with("etcd.service as of ") && told[0].1.contains("has changed"), "{told:?}");
-    assert_eq!(told[1], (declared("max-txn-ops = \"128\"").as_str(), "max-txn-ops is not set"));
-    assert_eq!(told[2], (declared("snapshot-count is not set").as_str(), "snapshot-count = \"77\""));
+    assert!(texts[0].0.starts_with("etcd.service as of ") && texts[0].1.contains("has changed"), "{texts:?}");
+    assert_eq!(texts[1], (declared("max-txn-ops = \"128\"").as_str(), "max-txn-ops is not set"));
+    assert_eq!(texts[2], (declared("snapshot-count is not set").as_str(), "snapshot-count = \"77\""));
     // Declared options are compared with the spec, and an interrupted run may have changed the rest.
-    let declared =
-        Told { situation: now.situation.clone().setting("snapshot-count", "77").setting("max-txn-ops", "128"), ..now };
+    let declared = DriftScenario {
+        situation: now.situation.clone().setting("snapshot-count", "77").setting("max-txn-ops", "128"),
+        ..now
+    };
     assert_eq!(declared.drift().findings.iter().filter(|finding| finding.check == Check::OptionsUnchanged).count(), 0);
-    let cut_off = declared.last_run(RunOutcome::Interrupted { signal: "SIGINT".to_owned() }).drift();
-    assert!(cut_off.findings.iter().all(|finding| finding.check != Check::UnitUnchanged), "{:?}", cut_off.findings);
+    let interrupted = declared.last_run(RunOutcome::Interrupted { signal: "SIGINT".to_owned() }).drift();
+    assert!(
+        interrupted.findings.iter().all(|finding| finding.check != Check::UnitUnchanged),
+        "{:?}",
+        interrupted.findings
+    );
 }
 
 #[test]
-fn settings_that_the_process_does_not_run_with() {
+fn settings_that_differ_from_the_spec_are_reported() {
     let set = healthy("3.5.33").setting("quota-backend-bytes", "8589934592").option("m1", "quota-backend-bytes", "1");
-    let told = told(set.option("m2", "quota-backend-bytes", "8589934592"));
+    let drift_scenario = scenario(set.option("m2", "quota-backend-bytes", "8589934592"));
     // A quota of one byte is also full.
-    let found = told.finds(&[Check::SettingsAsDeclared, Check::SettingsAsDeclared, Check::QuotaRoom]);
+    let found =
+        drift_scenario.assert_findings(&[Check::SettingsAsDeclared, Check::SettingsAsDeclared, Check::QuotaRoom]);
     let texts: Vec<_> = found.iter().map(|finding| finding.found.as_str()).collect();
     assert!(
         texts.contains(&"quota-backend-bytes = \"1\"") && texts.contains(&"quota-backend-bytes is not set"),
         "{texts:?}"
     );
     let moved = healthy("3.5.33").declared(|cluster| cluster.members[0].data_dir = Some("/srv/etcd".to_owned()));
-    assert_eq!(finds(moved, &[Check::DataDirAsDeclared]).declared, "/srv/etcd");
+    assert_eq!(assert_findings(moved, &[Check::DataDirAsDeclared]).declared, "/srv/etcd");
 }
 
 #[test]
-fn where_some_options_cannot_be_read_the_others_being_right_does_not_mean_that_all_are() {
+fn the_settings_check_does_not_pass_if_some_options_are_unreadable() {
     let unread = |quota: &str| {
-        let there = healthy("3.5.33").setting("quota-backend-bytes", "8589934592").setting("snapshot-count", "5000");
-        let there = there.every_facts(|facts| facts.environment_unread = true);
-        ["m1", "m2", "m3"].into_iter().fold(there, |there, member| there.option(member, "quota-backend-bytes", quota))
+        let situation =
+            healthy("3.5.33").setting("quota-backend-bytes", "8589934592").setting("snapshot-count", "5000");
+        let situation = situation.every_facts(|facts| facts.environment_unread = true);
+        ["m1", "m2", "m3"]
+            .into_iter()
+            .fold(situation, |situation, member| situation.option(member, "quota-backend-bytes", quota))
     };
-    let drift = told(unread("8589934592")).drift();
-    let of_settings: Vec<_> = drift.checks.iter().filter(|made| made.check == Check::SettingsAsDeclared).collect();
-    assert_eq!(of_settings.len(), 3);
-    assert!(of_settings.iter().all(|made| matches!(made.outcome, Outcome::NotMade { .. })), "{of_settings:?}");
+    let drift = scenario(unread("8589934592")).drift();
+    let settings_results: Vec<_> =
+        drift.checks.iter().filter(|result| result.check == Check::SettingsAsDeclared).collect();
+    assert_eq!(settings_results.len(), 3);
+    assert!(
+        settings_results.iter().all(|result| matches!(result.outcome, Outcome::NotMade { .. })),
+        "{settings_results:?}"
+    );
     // A visible mismatch is still reported.
-    let found = told(unread("8589934591")).finds(&[Check::SettingsAsDeclared; 3]);
+    let found = scenario(unread("8589934591")).assert_findings(&[Check::SettingsAsDeclared; 3]);
     assert!(found.iter().all(|finding| finding.found == "quota-backend-bytes = \"8589934591\""), "{found:?}");
 }
 
 #[test]
-fn a_configuration_that_was_changed_and_not_taken_up() {
+fn a_pending_configuration_change_is_reported() {
     let changed = healthy("3.5.33").facts("m1", |facts| {
         let mut options = facts.options.clone();
         options.push(argument("auto-compaction-retention", "1"));
         facts.next_start = Some(NextStart { args: Vec::new(), options });
     });
-    let found = finds(changed, &[Check::NextStart]);
+    let found = assert_findings(changed, &[Check::NextStart]);
     assert!(found.found.contains("adds auto-compaction-retention=1 and drops nothing"), "{found:?}");
 }
 
 #[test]
-fn a_member_list_that_is_not_the_declared_one() {
-    let found = finds(healthy("3.5.33").also_listed(|_| ()), &[Check::MemberDeclared]);
+fn a_member_list_that_differs_from_the_spec_is_reported() {
+    let found = assert_findings(healthy("3.5.33").also_listed(|_| ()), &[Check::MemberDeclared]);
     assert!(found.found.contains("m4") && found.declared == "the members are m1, m2, m3", "{found:?}");
-    finds(healthy("3.5.33").learner(), &[Check::NoLearner, Check::MemberDeclared]);
-    finds(healthy("3.5.33").also_listed(|fourth| fourth.name.clear()), &[Check::MemberStarted]);
+    assert_findings(healthy("3.5.33").learner(), &[Check::NoLearner, Check::MemberDeclared]);
+    assert_findings(healthy("3.5.33").also_listed(|fourth| fourth.name.clear()), &[Check::MemberStarted]);
     let same_name = healthy("3.5.33").also_listed(|fourth| fourth.name = "m1".to_owned());
-    finds(same_name, &[Check::MemberNamesUnique, Check::MemberDeclared]);
+    assert_findings(same_name, &[Check::MemberNamesUnique, Check::MemberDeclared]);
     let removed = healthy("3.5.33").every_etcd(|etcd| etcd.members.retain(|listed| listed.name != "m3"));
-    assert_eq!(finds(removed, &[Check::MemberListed]).member, Some(name("m3")));
+    assert_eq!(assert_findings(removed, &[Check::MemberListed]).member, Some(name("m3")));
     let differ = healthy("3.5.33").etcd("m1", |etcd| etcd.members.truncate(2));
-    finds(differ, &[Check::MemberListAgreed]);
+    assert_findings(differ, &[Check::MemberListAgreed]);
     let swapped = healthy("3.5.33").every_etcd(|etcd| etcd.members[0].name = "db-a".to_owned());
-    assert!(finds(swapped, &[Check::MemberNamed]).found.starts_with("etcd lists it as db-a ("));
+    assert!(assert_findings(swapped, &[Check::MemberNamed]).found.starts_with("etcd lists it as db-a ("));
     let down = healthy("3.5.33").down("m3").every_etcd(|etcd| etcd.members[2].name = "db-c".to_owned());
-    finds(down, &[Check::MemberRunning, Check::MemberNamed]);
-    finds(healthy("3.5.33").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
+    assert_findings(down, &[Check::MemberRunning, Check::MemberNamed]);
+    assert_findings(healthy("3.5.33").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
 }
 
 #[test]
-fn a_cluster_that_is_not_there_yet_is_one_finding() {
-    let made = ["m1", "m2", "m3"].into_iter().fold(healthy("3.5.33"), Situation::down);
-    let found = finds(made.every_facts(|facts| facts.data_dir.has_member = false), &[Check::ClusterCreated]);
+fn a_cluster_that_does_not_exist_yet_is_one_finding() {
+    let installed = ["m1", "m2", "m3"].into_iter().fold(healthy("3.5.33"), Situation::down);
+    let found =
+        assert_findings(installed.every_facts(|facts| facts.data_dir.has_member = false), &[Check::ClusterCreated]);
     assert!(found.found.starts_with("3 of 3 members are installed"), "{found:?}");
-    let found = finds(empty_hosts("3.5.33"), &[Check::ClusterCreated]);
+    let found = assert_findings(empty_hosts("3.5.33"), &[Check::ClusterCreated]);
     assert!(found.found.starts_with("no member exists"), "{found:?}");
 }
 
 #[test]
-fn members_that_are_not_well() {
-    let found = finds(healthy("3.5.33").down("m3"), &[Check::MemberRunning]);
+fn unhealthy_members_are_reported() {
+    let found = assert_findings(healthy("3.5.33").down("m3"), &[Check::MemberRunning]);
     assert!(
         found.found.contains("etcd.service is inactive (dead)") && found.severity == Severity::Critical,
         "{found:?}"
     );
-    let found = finds(healthy("3.5.33").unreachable("m3"), &[Check::HostReachable]);
+    let found = assert_findings(healthy("3.5.33").unreachable("m3"), &[Check::HostReachable]);
     assert!(found.found.contains("no route to host"), "{found:?}");
     let absent = healthy("3.5.33").down("m1").host("m1", |host| host.member = None);
-    finds(absent, &[Check::MemberFound]);
+    assert_findings(absent, &[Check::MemberFound]);
     let empty = healthy("3.5.33").down("m1").facts("m1", |facts| facts.data_dir.has_member = false);
-    finds(empty, &[Check::MemberHasData, Check::MemberRunning]);
-    let said = healthy("3.5.33").etcd("m1", |etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
-    finds(said, &[Check::MembersHealthy]);
+    assert_findings(empty, &[Check::MemberHasData, Check::MemberRunning]);
+    let unhealthy = healthy("3.5.33").etcd("m1", |etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
+    assert_findings(unhealthy, &[Check::MembersHealthy]);
     let silent = |kind: FailureKind| {
         let mut situation = healthy("3.5.33");
-        situation.view("m1").etcd = Seen::Unknown { why: "the same text".to_owned() };
+        situation.view("m1").etcd = Observed::Unknown { why: "the same text".to_owned() };
         situation.view("m1").failure.kind = kind;
         situation
     };
-    finds(silent(FailureKind::NoAnswer), &[Check::MemberAnswers]);
-    finds(silent(FailureKind::NotAsked), &[Check::MemberAsked]);
-    finds(silent(FailureKind::Denied { error: "a certificate is wanted".to_owned() }), &[Check::LetIn]);
-    finds(healthy("3.5.33").etcd("m1", |etcd| etcd.denied = Some("permission denied".to_owned())), &[Check::LetIn]);
+    assert_findings(silent(FailureKind::NoAnswer), &[Check::MemberAnswers]);
+    assert_findings(silent(FailureKind::NotAsked), &[Check::MemberAsked]);
+    assert_findings(silent(FailureKind::Denied { error: "a certificate is wanted".to_owned() }), &[Check::LetIn]);
+    assert_findings(
+        healthy("3.5.33").etcd("m1", |etcd| etcd.denied = Some("permission denied".to_owned())),
+        &[Check::LetIn],
+    );
 }
 
 /// If members deny access, the quorum is unknown, unless too many others are down.
 #[test]
-fn a_quorum_is_called_lost_only_where_it_is() {
-    let unanswered = |mut there: Situation, members: &[&str], kind: &FailureKind| {
+fn quorum_is_reported_lost_only_if_that_is_certain() {
+    let unanswered = |mut situation: Situation, members: &[&str], kind: &FailureKind| {
         for member in members {
-            there.view(member).etcd = Seen::Unknown { why: "the same text".to_owned() };
-            there.view(member).failure.kind = kind.clone();
+            situation.view(member).etcd = Observed::Unknown { why: "the same text".to_owned() };
+            situation.view(member).failure.kind = kind.clone();
         }
-        Survey::of(&there.inventory).holds_quorum()
+        Survey::from_inventory(&situation.inventory).infer_quorum()
     };
     let denied = FailureKind::Denied { error: "user name is empty".to_owned() };
     for why in [&denied, &FailureKind::Tls] {
@@ -351,35 +374,35 @@ fn a_quorum_is_called_lost_only_where_it_is() {
 }
 
 #[test]
-fn a_cluster_that_is_not_well() {
-    let found = finds(healthy("3.5.33").alarm("NOSPACE", 2), &[Check::NoAlarm]);
+fn an_unhealthy_cluster_is_reported() {
+    let found = assert_findings(healthy("3.5.33").alarm("NOSPACE", 2), &[Check::NoAlarm]);
     assert_eq!(found.found, "NOSPACE on m2");
-    let torn = healthy("3.5.33").etcd("m1", |etcd| etcd.leader = None);
-    assert!(finds(torn, &[Check::OneLeader]).found.contains("m1 sees no leader"));
+    let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.leader = None);
+    assert!(assert_findings(inconsistent, &[Check::OneLeader]).found.contains("m1 sees no leader"));
     let lost = healthy("3.5.33").down("m2").down("m3");
-    let found = finds(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
+    let found = assert_findings(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
     assert!(found.found.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");
     let full = healthy("3.5.33").every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(2040)));
-    assert!(finds(full, &[Check::QuotaRoom; 3]).found.contains("99 %"));
+    assert!(assert_findings(full, &[Check::QuotaRoom; 3]).found.contains("99 %"));
     let full = healthy("3.5.33").facts("m2", |facts| facts.data_dir.free = Bytes(0));
-    assert!(finds(full, &[Check::DiskData]).found.contains("a member whose disk is full exits"));
-    let torn = healthy("3.5.33").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
-    finds(torn.clone().alarm("CORRUPT", 1), &[Check::NoAlarm]);
-    told(torn).policy(|policy| policy.compare_hashes = Toggle::On).finds(&[Check::DataEqual]);
-    let noted = healthy("3.5.33").facts("m1", |facts| facts.data_dir.replacing = Some("torn".to_owned()));
-    finds(noted, &[Check::ReplacementUnderWay]);
+    assert!(assert_findings(full, &[Check::DiskData]).found.contains("a member whose disk is full exits"));
+    let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
+    assert_findings(inconsistent.clone().alarm("CORRUPT", 1), &[Check::NoAlarm]);
+    scenario(inconsistent).policy(|policy| policy.compare_hashes = Toggle::On).assert_findings(&[Check::DataEqual]);
+    let marked = healthy("3.5.33").facts("m1", |facts| facts.data_dir.replacing = Some("torn".to_owned()));
+    assert_findings(marked, &[Check::ReplacementUnderWay]);
 }
 
 #[test]
-fn while_data_is_replaced_nothing_is_to_be_started_by_hand() {
+fn hints_forbid_manual_starts_during_a_data_replacement() {
     let id = Some("20260102T040000Z-bbbbbbbb".to_owned());
     let note = Replacement { id, ..whole_rollback().replacement().unwrap().clone() };
     let text = serde_json::to_string(&note).unwrap();
-    let mut there = healthy("3.5.33").down("m2").down("m3");
+    let mut situation = healthy("3.5.33").down("m2").down("m3");
     for member in ["m1", "m2"] {
-        there = there.facts(member, |facts| facts.data_dir.replacing = Some(text.clone()));
+        situation = situation.facts(member, |facts| facts.data_dir.replacing = Some(text.clone()));
     }
-    let drift = told(there).drift();
+    let drift = scenario(situation).drift();
     assert!(drift.findings.iter().any(|finding| finding.check == Check::MemberRunning));
     for finding in &drift.findings {
         if finding.check == Check::ReplacementUnderWay {
@@ -392,7 +415,7 @@ fn while_data_is_replaced_nothing_is_to_be_started_by_hand() {
 }
 
 #[test]
-fn certificates_that_end_soon() {
+fn certificates_that_expire_soon_are_reported() {
     let with = |not_after: &str, valid: bool| {
         healthy("3.5.33").facts("m1", |facts| {
             let mut own = certificate("cert-file", &["10.0.0.11"]);
@@ -401,39 +424,40 @@ fn certificates_that_end_soon() {
             facts.certificates = vec![own];
         })
     };
-    let found = finds(with("2026-01-20T00:00:00Z", true), &[Check::CertificateLasts]);
+    let found = assert_findings(with("2026-01-20T00:00:00Z", true), &[Check::CertificateLasts]);
     assert!(found.found.contains("in 17 days") && found.declared.contains("30d"), "{found:?}");
-    assert!(told(with("2026-02-20T00:00:00Z", true)).drift().is_none());
-    told(with("2026-02-20T00:00:00Z", true))
+    assert!(scenario(with("2026-02-20T00:00:00Z", true)).drift().is_none());
+    scenario(with("2026-02-20T00:00:00Z", true))
         .policy(|policy| policy.certificates = "60d".parse().unwrap())
-        .finds(&[Check::CertificateLasts]);
-    finds(with("2026-01-01T00:00:00Z", false), &[Check::CertificateValid]);
+        .assert_findings(&[Check::CertificateLasts]);
+    assert_findings(with("2026-01-01T00:00:00Z", false), &[Check::CertificateValid]);
     // A CA file in which one certificate has expired and another is valid.
-    assert!(told(with("2026-01-01T00:00:00Z", true)).drift().is_none());
+    assert!(scenario(with("2026-01-01T00:00:00Z", true)).drift().is_none());
     let unreadable = with("2026-02-20T00:00:00Z", true)
         .facts("m1", |facts| facts.certificates[0].problem = Some("it is not there".to_owned()));
-    finds(unreadable, &[Check::CertificateReadable]);
-    assert_eq!(told(with("2026-02-20T00:00:00Z", true)).drift().certificates[0].not_after, "2026-02-20T00:00:00Z");
+    assert_findings(unreadable, &[Check::CertificateReadable]);
+    assert_eq!(scenario(with("2026-02-20T00:00:00Z", true)).drift().certificates[0].not_after, "2026-02-20T00:00:00Z");
 }
 
 #[test]
-fn backups_that_are_too_old_where_the_spec_says_how_old_they_may_be() {
-    let daily = |told: Told| told.policy(|policy| policy.backup = Some("1d".parse().unwrap()));
-    assert!(told(healthy("3.5.33")).drift().is_none());
-    assert!(daily(told(healthy("3.5.33")).backup("2026-01-01T12:00:00Z")).drift().is_none());
-    let found = daily(told(healthy("3.5.33")).backup("2025-12-30T03:04:05Z")).finds(&[Check::BackupRecent]);
+fn old_backups_are_reported_if_the_spec_sets_a_maximum_age() {
+    let daily = |told: DriftScenario| told.policy(|policy| policy.backup = Some("1d".parse().unwrap()));
+    assert!(scenario(healthy("3.5.33")).drift().is_none());
+    assert!(daily(scenario(healthy("3.5.33")).backup("2026-01-01T12:00:00Z")).drift().is_none());
+    let found =
+        daily(scenario(healthy("3.5.33")).backup("2025-12-30T03:04:05Z")).assert_findings(&[Check::BackupRecent]);
     assert!(found[0].found.ends_with("3 days ago"), "{found:?}");
-    let none = daily(told(healthy("3.5.33"))).finds(&[Check::BackupRecent]);
+    let none = daily(scenario(healthy("3.5.33"))).assert_findings(&[Check::BackupRecent]);
     assert_eq!(none[0].found, "no backup of this cluster");
-    daily(told(healthy("3.5.33")).backup("yesterday")).finds(&[Check::BackupRecent]);
-    let mut unreadable = daily(told(healthy("3.5.33")));
+    daily(scenario(healthy("3.5.33")).backup("yesterday")).assert_findings(&[Check::BackupRecent]);
+    let mut unreadable = daily(scenario(healthy("3.5.33")));
     unreadable.memory.newest_backup = Err("permission denied".to_owned());
-    unreadable.finds(&[Check::BackupRecent]);
+    unreadable.assert_findings(&[Check::BackupRecent]);
 }
 
 #[test]
-fn a_run_that_was_not_finished_as_long_as_the_cluster_is_not_as_declared() {
-    let half = || told(healthy("3.1.20").to("3.2.32").runs("m1", "3.2.32"));
+fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
+    let half = || scenario(healthy("3.1.20").to("3.2.32").runs("m1", "3.2.32"));
     let rest = [Check::OneVersion, Check::VersionAsDeclared, Check::VersionAsDeclared];
     let open = [&rest[..], &[Check::RunFinished]].concat();
     let failed = || RunOutcome::Failed { reason: "m2 did not come up".to_owned() };
@@ -444,84 +468,92 @@ fn a_run_that_was_not_finished_as_long_as_the_cluster_is_not_as_declared() {
         RunOutcome::Died { after_signal: None },
         RunOutcome::Unreadable { reason: "line 3".to_owned() },
     ] {
-        half().last_run(outcome).finds(&open);
+        half().last_run(outcome).assert_findings(&open);
     }
-    half().last_run(RunOutcome::Succeeded).finds(&rest);
+    half().last_run(RunOutcome::Succeeded).assert_findings(&rest);
     let under_way = half().last_run(RunOutcome::UnderWay);
-    under_way.finds(&rest);
+    under_way.assert_findings(&rest);
     assert!(under_way.drift().under_way.is_some());
     // The user finished the run manually, or declared the old version again. The run's changes to units and options are
     // unknown until they are accepted.
-    let mut since = told(healthy("3.2.32")).last_run(failed());
-    since.finds(&[Check::RunFinished]);
-    let is_open = |made: &&crate::drift::Made| matches!(made.outcome, Outcome::NotMade { .. });
-    assert!(since.drift().checks.iter().any(|made| is_open(&made) && made.check == Check::OptionsUnchanged));
+    let mut since = scenario(healthy("3.2.32")).last_run(failed());
+    since.assert_findings(&[Check::RunFinished]);
+    let is_skipped = |result: &&crate::drift::CheckResult| matches!(result.outcome, Outcome::NotMade { .. });
+    assert!(since.drift().checks.iter().any(|result| is_skipped(&result) && result.check == Check::OptionsUnchanged));
     let approved = since.memory.as_left.take().unwrap().after(Some("20260101T000000Z-a".to_owned()));
     since.memory.as_left = Some(approved);
-    assert!(since.drift().is_none() && !since.drift().checks.iter().any(|made| is_open(&made)));
+    assert!(since.drift().is_none() && !since.drift().checks.iter().any(|result| is_skipped(&result)));
     let mut unreadable = half();
     unreadable.memory.last_run = Err("permission denied".to_owned());
-    unreadable.finds(&rest);
+    unreadable.assert_findings(&rest);
 }
 
 /// The unit is disabled on purpose, because something else starts it.
 #[test]
 fn a_check_that_the_spec_ignores_finds_nothing() {
-    let mut told = told(healthy("3.5.33").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
-    told.clone().finds(&[Check::UnitEnabled]);
+    let mut told = scenario(healthy("3.5.33").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
+    told.clone().assert_findings(&[Check::UnitEnabled]);
     told.policy.ignore = ["unit-enabled".to_owned()].into();
     let drift = told.drift();
     assert!(drift.is_none());
-    let made = drift.checks.iter().find(|made| made.check == Check::UnitEnabled).unwrap();
-    assert_eq!(made.outcome, Outcome::Ignored);
-    assert!(!Check::that_may_be_ignored().any(|name| name == "member-running"));
+    let result = drift.checks.iter().find(|result| result.check == Check::UnitEnabled).unwrap();
+    assert_eq!(result.outcome, Outcome::Ignored);
+    assert!(!Check::ignorable_names().any(|name| name == "member-running"));
 }
 
 #[test]
-fn where_nothing_is_seen_nothing_is_said_to_hold() {
-    let blind = told(healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3")).drift();
-    assert!(blind.is_blind() && !blind.is_none());
-    let holds: Vec<_> =
-        blind.checks.iter().filter(|made| made.outcome == Outcome::Holds).map(|made| made.check).collect();
-    assert_eq!(holds, [Check::RunFinished]);
-    let one = told(healthy("3.5.33").unreachable("m1")).drift();
-    assert!(!one.is_blind());
-    let of_it = one.checks.iter().filter(|made| made.member == Some(name("m1")) && made.check != Check::MemberListed);
-    assert!(of_it.clone().count() > 15);
-    assert!(of_it.skip(1).all(|made| matches!(made.outcome, Outcome::NotMade { .. })));
+fn checks_do_not_pass_on_unreachable_hosts() {
+    let unreachable = scenario(healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3")).drift();
+    assert!(unreachable.no_host_reached() && !unreachable.is_none());
+    let passed: Vec<_> = unreachable
+        .checks
+        .iter()
+        .filter(|result| result.outcome == Outcome::Holds)
+        .map(|result| result.check)
+        .collect();
+    assert_eq!(passed, [Check::RunFinished]);
+    let one = scenario(healthy("3.5.33").unreachable("m1")).drift();
+    assert!(!one.no_host_reached());
+    let m1_results =
+        one.checks.iter().filter(|result| result.member == Some(name("m1")) && result.check != Check::MemberListed);
+    assert!(m1_results.clone().count() > 15);
+    assert!(m1_results.skip(1).all(|result| matches!(result.outcome, Outcome::NotMade { .. })));
 }
 
 #[test]
 fn urgent_findings_come_first() {
-    let drift = told(healthy("3.1.20").to("3.2.32").down("m3")).drift();
+    let drift = scenario(healthy("3.1.20").to("3.2.32").down("m3")).drift();
     let severities: Vec<Severity> = drift.findings.iter().map(|finding| finding.severity).collect();
     assert!(severities.windows(2).all(|pair| pair[0] >= pair[1]), "{severities:?}");
     assert_eq!(drift.count(Severity::Critical), 1);
 }
 
 #[test]
-fn a_status_tells_each_member_and_what_they_are_together() {
-    let well = status_of(&healthy("3.5.33").etcd("m1", |etcd| {
+fn status_describes_each_member_and_the_cluster() {
+    let up = status_of(&healthy("3.5.33").etcd("m1", |etcd| {
         etcd.raft_index = Some(RaftIndex(24_300));
         etcd.raft_applied_index = Some(RaftIndex(24_298));
     }));
-    assert!(well.is_well() && !well.is_blind());
-    assert_eq!(well.leader, Some(name("m2")));
+    assert!(up.is_healthy() && !up.no_host_reached());
+    assert_eq!(up.leader, Some(name("m2")));
     let quorum = |status: &Status| status.quorum.unwrap();
-    assert_eq!((quorum(&well).voters, quorum(&well).needed, quorum(&well).may_fail), (3, 2, Some(1)));
-    let m1 = &well.members[0];
+    assert_eq!((quorum(&up).voters, quorum(&up).needed, quorum(&up).may_fail), (3, 2, Some(1)));
+    let m1 = &up.members[0];
     assert_eq!((m1.role, m1.not_applied, m1.behind_leader), (Role::Follower, Some(2), Some(10)));
     assert_eq!(m1.quota, Some(Bytes(2 << 30)));
     assert_eq!(m1.runs_by.as_deref(), Some("etcd.service, active (running), enabled"));
     // A mere difference from the spec is not a health problem.
-    assert!(status_of(&healthy("3.1.20").to("3.2.32")).is_well());
+    assert!(status_of(&healthy("3.1.20").to("3.2.32")).is_healthy());
     let down = status_of(&healthy("3.5.33").down("m3"));
-    assert_eq!((down.members[2].role, quorum(&down).may_fail, down.is_well()), (Role::Down, Some(0), false));
+    assert_eq!((down.members[2].role, quorum(&down).may_fail, down.is_healthy()), (Role::Down, Some(0), false));
     let lost = status_of(&healthy("3.5.33").down("m3").down("m2"));
     assert_eq!((quorum(&lost).may_fail, lost.leader), (None, None));
-    let blind = status_of(&healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3"));
-    assert!(blind.is_blind());
-    assert_eq!((quorum(&blind).voters, quorum(&blind).serving, quorum(&blind).may_fail), (3, 0, None));
+    let unreachable = status_of(&healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3"));
+    assert!(unreachable.no_host_reached());
+    assert_eq!(
+        (quorum(&unreachable).voters, quorum(&unreachable).serving, quorum(&unreachable).may_fail),
+        (3, 0, None)
+    );
     // Versions without a database have no quota and no v3 raft index.
     assert_eq!(status_of(&healthy("2.3.8")).members[0].quota, None);
 }

@@ -1,6 +1,6 @@
 //! Errors of the drift service itself: a check that failed, or a notification that was not delivered.
 
-use super::latest::LONGEST_LOOK;
+use super::latest::CHECK_TIMEOUT;
 use crate::units::{RuleKind, rules};
 
 rules! {
@@ -37,15 +37,15 @@ impl Trouble {
         }
     }
 
-    pub(crate) fn late() -> Self {
+    pub(crate) fn timed_out() -> Self {
         Self {
             rule: WatchRule::LookInTime.name().to_owned(),
-            seen: format!("the check did not finish within {} s", LONGEST_LOOK.as_secs()),
+            seen: format!("the check did not finish within {} s", CHECK_TIMEOUT.as_secs()),
             todo: vec![WatchRule::LookInTime.advice()],
         }
     }
 
-    pub(crate) fn not_told(seen: String) -> Self {
+    pub(crate) fn not_delivered(seen: String) -> Self {
         let todo = "check that the drift block has the correct URL, and that it is reachable from this machine; the \
              notification is sent again after the next check";
         Self { rule: WatchRule::NoticeTaken.name().to_owned(), seen, todo: vec![todo.to_owned()] }

@@ -111,11 +111,11 @@ impl Bolt {
         }
         let mut header = [0; PAGE_HEADER];
         self.file.read_exact_at(&mut header, id * self.page_size)?;
-        let span = u64::from(u32::from_ne_bytes(field(&header, 12)?)) + 1;
-        if id + span > self.pages {
+        let page_count = u64::from(u32::from_ne_bytes(field(&header, 12)?)) + 1;
+        if id + page_count > self.pages {
             return Err(BoltError::Corrupt);
         }
-        let mut page = vec![0; usize::try_from(span * self.page_size).map_err(|_| BoltError::Corrupt)?];
+        let mut page = vec![0; usize::try_from(page_count * self.page_size).map_err(|_| BoltError::Corrupt)?];
         self.file.read_exact_at(&mut page, id * self.page_size)?;
         Ok(page)
     }

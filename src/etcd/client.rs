@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use http::{Method, StatusCode};
 
-use super::answers::{self, Expected};
-use super::error::{EtcdError, shown};
+use super::error::{EtcdError, quote_untrusted};
 use super::grpc::Grpc;
-use super::http::{Answer, Http, Question, Streamed, unexpected_status};
-use super::login::{Login, Pass};
+use super::http::{Http, HttpRequest, HttpResponse, Streamed, unexpected_status};
+use super::login::{AuthSession, Login};
+use super::responses::{self, Expected};
 use super::{Endpoint, Health, HttpPort, VersionAnswer};
 
 /// A client for one member. It is cheap to clone: clones share their connections, which the first request opens.
@@ -22,12 +22,12 @@ pub(super) struct Inner {
     pub endpoint: Endpoint,
     pub grpc: Grpc,
     /// The ports that may serve HTTP, and the index of the one that last did.
-    places: Vec<Place>,
-    place: AtomicUsize,
-    pub pass: Pass,
+    targets: Vec<HttpTarget>,
+    current: AtomicUsize,
+    pub pass: AuthSession,
 }
 
-struct Place {
+struct HttpTarget {
     endpoint: Endpoint,
     http: Http,
 }
@@ -38,8 +38,8 @@ struct Search {
     errors: Vec<EtcdError>,
 }
 
-impl Place {
-    fn of(endpoint: &Endpoint, port: &HttpPort) -> Self {
+impl HttpTarget {
+    fn from_port(endpoint: &Endpoint, port: &HttpPort) -> Self {
         let HttpPort { label, dial, tls } = port.clone();
         Self { endpoint: Endpoint { label, dial, tls, ..endpoint.clone() }, http: Http::default() }
     }
@@ -48,19 +48,26 @@ impl Place {
 impl Client {
     #[must_use]
     pub fn new(endpoint: Endpoint) -> Self {
-        let mut places: Vec<Place> = endpoint.http.iter().map(|port| Place::of(&endpoint, port)).collect();
-        if places.is_empty() {
-            places.push(Place { endpoint: endpoint.clone(), http: Http::default() });
+        let mut targets: Vec<HttpTarget> =
+            endpoint.http.iter().map(|port| HttpTarget::from_port(&endpoint, port)).collect();
+        if targets.is_empty() {
+            targets.push(HttpTarget { endpoint: endpoint.clone(), http: Http::default() });
         }
-        let (grpc, place, pass) = (Grpc::default(), AtomicUsize::new(0), Pass::default());
-        Self { inner: Arc::new(Inner { endpoint, grpc, places, place, pass }) }
+        let (grpc, current, pass) = (Grpc::default(), AtomicUsize::new(0), AuthSession::default());
+        Self { inner: Arc::new(Inner { endpoint, grpc, targets, current, pass }) }
     }
 
     /// Returns a client for the same member with its own connections, login and timeout, so that its requests do not
     /// affect this one.
     #[must_use]
-    pub fn apart(&self, deadline: std::time::Duration) -> Self {
+    pub fn detached(&self, deadline: std::time::Duration) -> Self {
         Self::new(Endpoint { deadline, ..self.inner.endpoint.clone() })
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `detached`"]
+    pub fn apart(&self, deadline: std::time::Duration) -> Self {
+        self.detached(deadline)
     }
 
     /// Returns the timeout for a response, or for the next part of one.
@@ -83,153 +90,153 @@ impl Client {
 
     /// Closes the connections, failing any requests in flight. The next request opens new ones.
     pub async fn close(&self) {
-        for place in &self.inner.places {
-            place.http.close().await;
+        for target in &self.inner.targets {
+            target.http.close().await;
         }
         self.inner.grpc.close().await;
     }
 
     pub async fn version(&self) -> Result<VersionAnswer, EtcdError> {
-        let question = Question::get("/version");
-        let answer = self.ask_for_ok(&question).await?;
-        self.read(&question, &answer.body, answers::version)
+        let request = HttpRequest::get("/version");
+        let response = self.send_expecting_ok(&request).await?;
+        self.read(&request, &response.body, responses::version)
     }
 
     /// Queries `/health`. On many versions each call appends a raft entry (`health-proposes-entry` in the knowledge),
     /// so callers decide whether and how often to call it.
     pub async fn health(&self) -> Result<Health, EtcdError> {
-        let question = Question::get("/health");
-        let answer = self.ask(&question).await?;
-        match (answer.status, answers::health(&answer.body)) {
+        let request = HttpRequest::get("/health");
+        let response = self.send(&request).await?;
+        match (response.status, responses::health(&response.body)) {
             // An unhealthy member responds 503 with the same JSON. Any other 503 comes from a proxy.
             (StatusCode::OK | StatusCode::SERVICE_UNAVAILABLE, Ok(health)) => Ok(health),
-            (StatusCode::OK, Err(expected)) => Err(self.malformed(&question, &answer.body, expected)),
-            (status, _) => Err(unexpected_status(self.http_endpoint(), &question, status, &answer.body)),
+            (StatusCode::OK, Err(expected)) => Err(self.malformed(&request, &response.body, expected)),
+            (status, _) => Err(unexpected_status(self.http_endpoint(), &request, status, &response.body)),
         }
     }
 
     /// Returns the number of open watch streams, from `/metrics`. It is only used for estimates, so any failure yields
     /// `None`.
     pub(crate) async fn watch_streams(&self) -> Option<u64> {
-        let answer = self.ask_once(&Question::get("/metrics")).await.ok()?;
-        let metrics = String::from_utf8_lossy(&answer.body);
+        let response = self.send_once(&HttpRequest::get("/metrics")).await.ok()?;
+        let metrics = String::from_utf8_lossy(&response.body);
         let value = metrics.lines().find_map(|line| line.strip_prefix("etcd_debugging_mvcc_watch_stream_total "))?;
         value.trim().parse().ok()
     }
 
     /// Sends a request, and retries once with the user's password if the member requires one.
-    pub(super) async fn ask(&self, question: &Question<'_>) -> Result<Answer, EtcdError> {
+    pub(super) async fn send(&self, request: &HttpRequest<'_>) -> Result<HttpResponse, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;
-        let went_without = pass.basic(endpoint).is_none();
-        let answer = self.ask_once(question).await?;
-        if answer.status == StatusCode::UNAUTHORIZED && went_without && pass.start_basic(endpoint) {
-            return self.ask_once(question).await;
+        let was_anonymous = pass.basic(endpoint).is_none();
+        let response = self.send_once(request).await?;
+        if response.status == StatusCode::UNAUTHORIZED && was_anonymous && pass.start_basic(endpoint) {
+            return self.send_once(request).await;
         }
-        Ok(answer)
+        Ok(response)
     }
 
-    /// Like [`Self::ask`], for a response that is too large to buffer.
-    pub(super) async fn ask_for_stream(&self, question: &Question<'_>) -> Result<Streamed, EtcdError> {
+    /// Like [`Self::send`], for a response that is too large to buffer.
+    pub(super) async fn send_streaming(&self, request: &HttpRequest<'_>) -> Result<Streamed, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;
-        let went_without = pass.basic(endpoint).is_none();
-        match self.stream_once(question).await {
-            Err(EtcdError::Denied { .. }) if went_without && pass.start_basic(endpoint) => {
-                self.stream_once(question).await
+        let was_anonymous = pass.basic(endpoint).is_none();
+        match self.stream_once(request).await {
+            Err(EtcdError::Denied { .. }) if was_anonymous && pass.start_basic(endpoint) => {
+                self.stream_once(request).await
             }
             streamed => streamed,
         }
     }
 
-    pub(super) async fn ask_for_ok(&self, question: &Question<'_>) -> Result<Answer, EtcdError> {
-        let answer = self.ask(question).await?;
-        if answer.status == StatusCode::OK {
-            return Ok(answer);
+    pub(super) async fn send_expecting_ok(&self, request: &HttpRequest<'_>) -> Result<HttpResponse, EtcdError> {
+        let response = self.send(request).await?;
+        if response.status == StatusCode::OK {
+            return Ok(response);
         }
-        Err(unexpected_status(self.http_endpoint(), question, answer.status, &answer.body))
+        Err(unexpected_status(self.http_endpoint(), request, response.status, &response.body))
     }
 
     /// Returns the endpoint that last served HTTP, for messages.
     pub(super) fn http_endpoint(&self) -> &Endpoint {
-        let place = self.inner.places.get(self.inner.place.load(Ordering::Relaxed));
-        place.map_or(&self.inner.endpoint, |place| &place.endpoint)
+        let target = self.inner.targets.get(self.inner.current.load(Ordering::Relaxed));
+        target.map_or(&self.inner.endpoint, |target| &target.endpoint)
     }
 
     /// Starts a search at the port that last served HTTP.
     fn search(&self) -> Search {
-        Search { at: self.inner.place.load(Ordering::Relaxed), errors: Vec::new() }
+        Search { at: self.inner.current.load(Ordering::Relaxed), errors: Vec::new() }
     }
 
-    fn place(&self, search: &Search) -> Option<&Place> {
-        self.inner.places.get(search.at % self.inner.places.len().max(1))
+    fn target(&self, search: &Search) -> Option<&HttpTarget> {
+        self.inner.targets.get(search.at % self.inner.targets.len().max(1))
     }
 
     /// Returns the final result, or `None` if this port does not serve HTTP and another is left to try. A restart may
     /// have moved HTTP to another port.
-    fn settled<T>(
+    fn final_result<T>(
         &self,
         search: &mut Search,
-        question: &Question<'_>,
-        answer: Result<T, EtcdError>,
+        request: &HttpRequest<'_>,
+        response: Result<T, EtcdError>,
     ) -> Option<Result<T, EtcdError>> {
         // A gRPC server may respond with its own preface, or with nothing. A request that changes something is never
         // sent twice.
-        let is_read = question.method == Method::GET;
-        match answer {
+        let is_read = request.method == Method::GET;
+        match response {
             Err(error) if error.is_no_http() || (is_read && matches!(error, EtcdError::Broken { .. })) => {
                 search.errors.push(error);
                 search.at += 1;
-                (search.errors.len() >= self.inner.places.len()).then(|| Err(search.errors.swap_remove(0)))
+                (search.errors.len() >= self.inner.targets.len()).then(|| Err(search.errors.swap_remove(0)))
             }
-            answer => {
-                self.inner.place.store(search.at % self.inner.places.len().max(1), Ordering::Relaxed);
-                Some(answer)
+            response => {
+                self.inner.current.store(search.at % self.inner.targets.len().max(1), Ordering::Relaxed);
+                Some(response)
             }
         }
     }
 
-    async fn ask_once(&self, question: &Question<'_>) -> Result<Answer, EtcdError> {
+    async fn send_once(&self, request: &HttpRequest<'_>) -> Result<HttpResponse, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;
         let mut search = self.search();
-        while let Some(place) = self.place(&search) {
-            let answer = place.http.ask(&place.endpoint, question, pass.basic(endpoint)).await;
-            if let Some(answer) = self.settled(&mut search, question, answer) {
-                return answer;
+        while let Some(target) = self.target(&search) {
+            let response = target.http.send_request(&target.endpoint, request, pass.basic(endpoint)).await;
+            if let Some(response) = self.final_result(&mut search, request, response) {
+                return response;
             }
         }
-        Err(self.no_place())
+        Err(self.no_http_port())
     }
 
-    async fn stream_once(&self, question: &Question<'_>) -> Result<Streamed, EtcdError> {
+    async fn stream_once(&self, request: &HttpRequest<'_>) -> Result<Streamed, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;
         let mut search = self.search();
-        while let Some(place) = self.place(&search) {
-            let streamed = place.http.stream(&place.endpoint, question, pass.basic(endpoint)).await;
-            if let Some(streamed) = self.settled(&mut search, question, streamed) {
+        while let Some(target) = self.target(&search) {
+            let streamed = target.http.stream(&target.endpoint, request, pass.basic(endpoint)).await;
+            if let Some(streamed) = self.final_result(&mut search, request, streamed) {
                 return streamed;
             }
         }
-        Err(self.no_place())
+        Err(self.no_http_port())
     }
 
-    fn no_place(&self) -> EtcdError {
+    fn no_http_port(&self) -> EtcdError {
         EtcdError::Dial { endpoint: self.inner.endpoint.label.clone(), reason: "it has no HTTP port".to_owned() }
     }
 
     pub(super) fn read<T>(
         &self,
-        question: &Question<'_>,
+        request: &HttpRequest<'_>,
         body: &[u8],
         parser: impl FnOnce(&[u8]) -> Result<T, Expected>,
     ) -> Result<T, EtcdError> {
-        parser(body).map_err(|expected| self.malformed(question, body, expected))
+        parser(body).map_err(|expected| self.malformed(request, body, expected))
     }
 
-    pub(super) fn malformed(&self, question: &Question<'_>, body: &[u8], expected: Expected) -> EtcdError {
+    pub(super) fn malformed(&self, request: &HttpRequest<'_>, body: &[u8], expected: Expected) -> EtcdError {
         EtcdError::Malformed {
             endpoint: self.http_endpoint().label.clone(),
-            request: question.label(),
+            request: request.label(),
             expected,
-            seen: shown(body),
+            seen: quote_untrusted(body),
         }
     }
 }

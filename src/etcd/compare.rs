@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 use super::KeyDigest;
 use super::client::Client;
 use super::digest::Digester;
-use super::error::{EtcdError, shown};
+use super::error::{EtcdError, quote_untrusted};
 use super::grpc::pb;
 use super::pages::{Page, Pages};
 use crate::units::Revision;
@@ -99,7 +99,7 @@ pub(crate) async fn compare_copy(
         }
         let order = match (copy.buffered.front(), live.buffered.front()) {
             (None, None) => {
-                return Ok(Comparison::Equal(CopyCoverage { digest: digest.done(Some(revision)), changed_since }));
+                return Ok(Comparison::Equal(CopyCoverage { digest: digest.finish(Some(revision)), changed_since }));
             }
             (Some(in_copy), Some(in_live)) => in_copy.key.cmp(&in_live.key),
             (Some(_), None) => Ordering::Less,
@@ -107,7 +107,7 @@ pub(crate) async fn compare_copy(
         };
         let in_copy = order.is_le().then(|| copy.buffered.pop_front()).flatten();
         let in_live = order.is_ge().then(|| live.buffered.pop_front()).flatten();
-        in_copy.iter().for_each(|kv| digest.take(kv));
+        in_copy.iter().for_each(|kv| digest.update(kv));
         if in_copy == in_live {
             continue;
         }
@@ -116,7 +116,7 @@ pub(crate) async fn compare_copy(
         } else {
             let modified = |kv: &pb::KeyValue| Revision(kv.mod_revision.unsigned_abs());
             return Ok(Comparison::Differs(KeyMismatch {
-                key: in_copy.as_ref().or(in_live.as_ref()).map(|kv| shown(&kv.key)).unwrap_or_default(),
+                key: in_copy.as_ref().or(in_live.as_ref()).map(|kv| quote_untrusted(&kv.key)).unwrap_or_default(),
                 copy: in_copy.as_ref().map(modified),
                 live: in_live.as_ref().map(modified),
             }));
@@ -147,7 +147,7 @@ pub(crate) async fn compare_members(
     let (mut pages, mut digest, mut tries) = (Pages::new(reference, &[]), Digester::default(), 1);
     loop {
         let mut advanced = pages.clone();
-        let Some(page) = advanced.next(None).await? else { return Ok(Comparison::Equal(digest.done(None))) };
+        let Some(page) = advanced.next(None).await? else { return Ok(Comparison::Equal(digest.finish(None))) };
         let differences = match try_join_all(others.iter().map(|other| first_difference(other, &page))).await {
             Err(EtcdError::Compacted { .. }) if tries < MAX_PAGE_TRIES => {
                 tries += 1;
@@ -159,7 +159,7 @@ pub(crate) async fn compare_members(
         {
             return Ok(Comparison::Differs(PageMismatch { member, key, revision: page.revision }));
         }
-        page.keys.iter().for_each(|kv| digest.take(kv));
+        page.keys.iter().for_each(|kv| digest.update(kv));
         (pages, tries) = (advanced, 1);
     }
 }
@@ -170,7 +170,7 @@ async fn first_difference(member: &Client, page: &Page) -> Result<Option<String>
     member.linearizable_read().await?;
     let own = member.read_range(&page.range, Some(page.revision), page.keys.len() as u64 + 1).await?.kvs;
     let equal = own.iter().zip(&page.keys).take_while(|(own, reference)| own == reference).count();
-    Ok(own.get(equal).into_iter().chain(page.keys.get(equal)).map(|kv| &kv.key).min().map(|key| shown(key)))
+    Ok(own.get(equal).into_iter().chain(page.keys.get(equal)).map(|kv| &kv.key).min().map(|key| quote_untrusted(key)))
 }
 
 #[cfg(test)]

@@ -32,9 +32,9 @@ impl Client {
     ) -> Result<KeyDigest, EtcdError> {
         let (mut pages, mut digest) = (Pages::new(self, splits), Digester::default());
         while let Some(page) = pages.next(Some(revision)).await? {
-            page.keys.iter().for_each(|kv| digest.take(kv));
+            page.keys.iter().for_each(|kv| digest.update(kv));
         }
-        Ok(digest.done(Some(revision)))
+        Ok(digest.finish(Some(revision)))
     }
 
     /// Returns the number of keys at a revision that has not been compacted.
@@ -47,9 +47,9 @@ impl Client {
             serializable: true,
             ..pb::RangeRequest::default()
         };
-        let told = self.range(CALL, request, self.inner.endpoint.deadline).await;
-        let told = told.map_err(|error| error.about(revision))?;
-        u64::try_from(told.count).map_err(|_| self.unexpected(CALL, "a count", told.count.to_string()))
+        let response = self.range(CALL, request, self.inner.endpoint.deadline).await;
+        let response = response.map_err(|error| error.for_revision(revision))?;
+        u64::try_from(response.count).map_err(|_| self.unexpected(CALL, "a count", response.count.to_string()))
     }
 
     /// Whether there is at least one key now.
@@ -66,7 +66,7 @@ pub(super) struct Digester {
 
 impl Digester {
     /// Adds a key. Lengths are hashed first, so that ("a", "bc") and ("ab", "c") differ.
-    pub(super) fn take(&mut self, kv: &pb::KeyValue) {
+    pub(super) fn update(&mut self, kv: &pb::KeyValue) {
         for part in [&kv.key, &kv.value] {
             self.hash.update((part.len() as u64).to_le_bytes());
             self.hash.update(part);
@@ -77,7 +77,7 @@ impl Digester {
         self.keys += 1;
     }
 
-    pub(super) fn done(self, revision: Option<Revision>) -> KeyDigest {
+    pub(super) fn finish(self, revision: Option<Revision>) -> KeyDigest {
         KeyDigest { revision, keys: self.keys, digest: Sha256(self.hash.finalize().into()) }
     }
 }
@@ -89,13 +89,13 @@ mod tests {
     fn digest(pairs: &[(&str, &str)]) -> Sha256 {
         let mut digester = Digester::default();
         for (key, value) in pairs {
-            digester.take(&pb::KeyValue { key: (*key).into(), value: (*value).into(), ..pb::KeyValue::default() });
+            digester.update(&pb::KeyValue { key: (*key).into(), value: (*value).into(), ..pb::KeyValue::default() });
         }
-        digester.done(None).digest
+        digester.finish(None).digest
     }
 
     #[test]
-    fn the_border_between_key_and_value_counts() {
+    fn boundary_between_key_and_value_affects_the_digest() {
         assert_ne!(digest(&[("a", "bc")]), digest(&[("ab", "c")]));
         assert_ne!(digest(&[("a", "b"), ("c", "d")]), digest(&[("a", "b")]));
         assert_eq!(digest(&[]), digest(&[]));

@@ -9,10 +9,10 @@ use crate::units::{Bytes, Hinted, Revision};
 pub const NO_TLS: &str = "no TLS connection";
 
 /// The maximum number of characters of external text that an error shows.
-const SHOWN: usize = 160;
+const MAX_CHARS: usize = 160;
 
 /// What is expected from the HTTP port.
-pub(super) const AN_HTTP_ANSWER: &str = "an HTTP/1.1 response";
+pub(super) const AN_HTTP_RESPONSE: &str = "an HTTP/1.1 response";
 /// A learner's response to calls that it does not serve (etcd 3.4 to 3.7, `rpctypes.ErrGRPCNotSupportedForLearner`).
 pub const NOT_FOR_LEARNERS: &str = "not supported for learner";
 
@@ -94,18 +94,18 @@ impl EtcdError {
     #[must_use]
     pub(super) fn is_no_http(&self) -> bool {
         matches!(self, Self::Dial { .. } | Self::Tls { .. })
-            || matches!(self, Self::Malformed { expected, .. } if *expected == AN_HTTP_ANSWER)
+            || matches!(self, Self::Malformed { expected, .. } if *expected == AN_HTTP_RESPONSE)
     }
 
     /// Whether the call was refused because only voting members serve it.
     #[must_use]
     pub fn is_for_voters(&self) -> bool {
-        matches!(self, Self::Refused { said, .. } if said.contains(NOT_FOR_LEARNERS))
+        matches!(self, Self::Refused { said: message, .. } if message.contains(NOT_FOR_LEARNERS))
     }
 
     /// Turns the timeout of a quorum read into `NoQuorum`. Without a quorum, etcd does not respond at all.
     #[must_use]
-    pub(super) fn of_quorum_read(self) -> Self {
+    pub(super) fn for_quorum_read(self) -> Self {
         match self {
             Self::Deadline { endpoint, request, deadline } => Self::NoQuorum { endpoint, request, deadline },
             other => other,
@@ -114,9 +114,9 @@ impl EtcdError {
 
     /// Turns the refusal of a request for this revision into `Compacted`, if that was the cause.
     #[must_use]
-    pub(super) fn about(self, revision: Revision) -> Self {
+    pub(super) fn for_revision(self, revision: Revision) -> Self {
         match self {
-            Self::Refused { endpoint, request, said, .. } if said.contains("has been compacted") => {
+            Self::Refused { endpoint, request, said: message, .. } if message.contains("has been compacted") => {
                 Self::Compacted { endpoint, request, revision }
             }
             other => other,
@@ -132,22 +132,22 @@ impl EtcdError {
 
 /// Formats external text for a message: quoted, truncated, on one line, with control characters and bidi marks escaped.
 #[must_use]
-pub(crate) fn shown(bytes: &[u8]) -> String {
+pub(crate) fn quote_untrusted(bytes: &[u8]) -> String {
     if bytes.is_empty() {
         return "nothing".to_owned();
     }
     // A character has at most four bytes, so decoding more than this would not show more characters.
-    let cut = &bytes[..bytes.len().min(SHOWN * 4)];
+    let cut = &bytes[..bytes.len().min(MAX_CHARS * 4)];
     let text = String::from_utf8_lossy(cut);
     let mut out = String::from("\"");
     let mut count = 0;
-    for character in text.chars().take(SHOWN) {
+    for character in text.chars().take(MAX_CHARS) {
         // `escape_debug` leaves printable characters alone and escapes controls, format and unassigned characters.
         out.extend(character.escape_debug());
         count += 1;
     }
     out.push('"');
-    if count == SHOWN || cut.len() < bytes.len() {
+    if count == MAX_CHARS || cut.len() < bytes.len() {
         out.push('…');
     }
     out
@@ -159,11 +159,11 @@ mod tests {
 
     #[test]
     fn foreign_text_is_cut_and_escaped() {
-        assert_eq!(shown(b""), "nothing");
-        assert_eq!(shown(b"a\nb\x1b[31m"), r#""a\nb\u{1b}[31m""#);
-        assert_eq!(shown("\u{202e}x".as_bytes()), r#""\u{202e}x""#);
-        assert_eq!(shown(&[0xff, 0xfe]), "\"\u{fffd}\u{fffd}\"");
-        let long = shown(&vec![b'x'; 1_000_000]);
-        assert!(long.ends_with('…') && long.chars().count() < SHOWN + 4, "{}", long.len());
+        assert_eq!(quote_untrusted(b""), "nothing");
+        assert_eq!(quote_untrusted(b"a\nb\x1b[31m"), r#""a\nb\u{1b}[31m""#);
+        assert_eq!(quote_untrusted("\u{202e}x".as_bytes()), r#""\u{202e}x""#);
+        assert_eq!(quote_untrusted(&[0xff, 0xfe]), "\"\u{fffd}\u{fffd}\"");
+        let long = quote_untrusted(&vec![b'x'; 1_000_000]);
+        assert!(long.ends_with('…') && long.chars().count() < MAX_CHARS + 4, "{}", long.len());
     }
 }

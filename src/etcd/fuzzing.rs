@@ -9,8 +9,8 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::v2::error_code;
-use super::{Client, Consistency, Dialer, Endpoint, EtcdError, Health, Login, V2Tree, answers, v2tree};
-use crate::fuzzing::harmless;
+use super::{Client, Consistency, Dialer, Endpoint, EtcdError, Health, Login, V2Tree, responses, v2tree};
+use crate::fuzzing::assert_no_control_chars;
 use crate::host::ByteStream;
 use crate::units::{MemberId, Minor, Revision};
 
@@ -31,35 +31,35 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
 }
 
 /// Parses one body, and checks that the result is bounded, sorted and safe to display.
-pub fn answer(kind: u8, body: &[u8]) {
+pub fn response(kind: u8, body: &[u8]) {
     match kind {
         0 => {
-            if let Ok(told) = answers::version(body) {
-                for version in [Some(told.server), told.cluster, told.storage].into_iter().flatten() {
+            if let Ok(response) = responses::version(body) {
+                for version in [Some(response.server), response.cluster, response.storage].into_iter().flatten() {
                     assert_eq!(version.to_string().parse(), Ok(version));
                 }
             }
         }
         1 => {
-            if let Ok(Health::Unhealthy { said }) = answers::health(body) {
-                harmless(&said);
+            if let Ok(Health::Unhealthy { said: message }) = responses::health(body) {
+                assert_no_control_chars(&message);
             }
         }
         2 => {
-            if let Ok(members) = answers::v2_members(body) {
+            if let Ok(members) = responses::v2_members(body) {
                 assert!(members.is_sorted() && (1..=1000).contains(&members.len()));
             }
         }
         3 => {
-            if let Ok(told) = answers::self_stats(body) {
-                assert_ne!(told.leader, Some(MemberId(0)));
+            if let Ok(response) = responses::self_stats(body) {
+                assert_ne!(response.leader, Some(MemberId(0)));
             }
         }
         _ => {
             let _ = error_code(body);
         }
     }
-    harmless(&super::shown(body));
+    assert_no_control_chars(&super::quote_untrusted(body));
 }
 
 /// Parses a v2 key space. Returns `None` for invalid input.
@@ -72,7 +72,7 @@ pub fn v2_tree(body: &[u8]) -> Option<V2Tree> {
             Some(tree)
         }
         Err(why) => {
-            harmless(&super::shown(why.as_bytes()));
+            assert_no_control_chars(&super::quote_untrusted(why.as_bytes()));
             None
         }
     }
@@ -84,16 +84,16 @@ enum Cue {
     /// At the first write.
     Written,
     /// Once a complete HTTP/2 request has been written. An earlier response would be invalid.
-    Asked,
+    RequestComplete,
 }
 
 /// A connection to a member that sends fixed bytes and then closes.
 struct Scripted {
     cue: Cue,
-    says: Vec<u8>,
-    said: usize,
-    heard: Vec<u8>,
-    asked: bool,
+    response_bytes: Vec<u8>,
+    sent: usize,
+    received: Vec<u8>,
+    is_triggered: bool,
     reader: Option<Waker>,
 }
 
@@ -102,8 +102,8 @@ fn dialer(cue: Cue, texts: Vec<Vec<u8>>) -> Dialer {
     let dialed = AtomicUsize::new(0);
     Arc::new(move || {
         let number = dialed.fetch_add(1, Ordering::Relaxed).min(texts.len().saturating_sub(1));
-        let says = texts.get(number).cloned().unwrap_or_default();
-        let stream = Scripted { cue, says, said: 0, heard: Vec::new(), asked: false, reader: None };
+        let response_bytes = texts.get(number).cloned().unwrap_or_default();
+        let stream = Scripted { cue, response_bytes, sent: 0, received: Vec::new(), is_triggered: false, reader: None };
         Box::pin(async move { Ok(Box::new(stream) as Box<dyn ByteStream>) })
     })
 }
@@ -124,23 +124,23 @@ fn ends_a_request(written: &[u8]) -> bool {
 
 impl AsyncRead for Scripted {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<std::io::Result<()>> {
-        if !self.asked {
+        if !self.is_triggered {
             self.reader = Some(cx.waker().clone());
             return Poll::Pending;
         }
-        let rest = &self.says[self.said..];
+        let rest = &self.response_bytes[self.sent..];
         let length = into.remaining().min(rest.len());
         into.put_slice(&rest[..length]);
-        self.said += length;
+        self.sent += length;
         Poll::Ready(Ok(()))
     }
 }
 
 impl AsyncWrite for Scripted {
     fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<std::io::Result<usize>> {
-        if !self.asked {
-            self.heard.extend_from_slice(bytes);
-            self.asked = self.cue == Cue::Written || ends_a_request(&self.heard);
+        if !self.is_triggered {
+            self.received.extend_from_slice(bytes);
+            self.is_triggered = self.cue == Cue::Written || ends_a_request(&self.received);
             if let Some(reader) = self.reader.take() {
                 reader.wake();
             }
@@ -170,9 +170,9 @@ fn client(cue: Cue, texts: Vec<Vec<u8>>) -> Client {
 }
 
 /// Checks an error, and returns whether the request succeeded.
-fn judge<T>(result: Result<T, EtcdError>) -> bool {
+fn check_result<T>(result: Result<T, EtcdError>) -> bool {
     if let Err(error) = &result {
-        harmless(&error.to_string());
+        assert_no_control_chars(&error.to_string());
         assert!(
             !matches!(error, EtcdError::Deadline { .. } | EtcdError::Stalled { .. }),
             "the client is still waiting: {error}"
@@ -182,46 +182,46 @@ fn judge<T>(result: Result<T, EtcdError>) -> bool {
 }
 
 /// Sends a request to an HTTP/1 member that returns these responses, one per connection. Returns whether it succeeded.
-pub fn ask_http(question: u8, answers: &[&[u8]]) -> bool {
-    let texts = answers.iter().map(|answer| answer.to_vec()).collect();
+pub fn ask_http(request: u8, responses: &[&[u8]]) -> bool {
+    let texts = responses.iter().map(|response| response.to_vec()).collect();
     block_on(async {
         let client = client(Cue::Written, texts);
-        let answered = match question % 8 {
-            0 => judge(client.version().await),
-            1 => judge(client.health().await),
-            2 => judge(client.v2_members().await),
-            3 => judge(client.v2_status().await),
-            4 => judge(client.v2_tree(Consistency::Serializable).await),
-            5 => judge(client.v2_is_served().await),
-            6 => judge(client.v2_barrier().await),
-            _ => judge(client.v2_put("/x", "y").await),
+        let succeeded = match request % 8 {
+            0 => check_result(client.version().await),
+            1 => check_result(client.health().await),
+            2 => check_result(client.v2_members().await),
+            3 => check_result(client.v2_status().await),
+            4 => check_result(client.v2_tree(Consistency::Serializable).await),
+            5 => check_result(client.v2_is_served().await),
+            6 => check_result(client.v2_barrier().await),
+            _ => check_result(client.v2_put("/x", "y").await),
         };
         client.close().await;
-        answered
+        succeeded
     })
 }
 
 /// Sends a request to an HTTP/2 member that returns these bytes on each connection. Returns whether it succeeded.
-pub fn ask_grpc(question: u8, says: Vec<u8>) -> bool {
+pub fn ask_grpc(request: u8, response_bytes: Vec<u8>) -> bool {
     block_on(async {
-        let client = client(Cue::Asked, vec![says]);
-        let answered = match question % 13 {
-            0 => judge(client.status().await),
-            1 => judge(client.member_list().await),
-            2 => judge(client.alarms().await),
-            3 => judge(client.hash_kv(Revision(0)).await),
-            4 => judge(client.count_keys(Consistency::Serializable).await),
-            5 => judge(client.linearizable_read().await),
-            6 => judge(client.get(b"k").await),
-            7 => judge(client.auth_state().await),
-            8 => judge(client.put(b"k", b"v").await),
-            9 => judge(client.downgrade_validate(Minor::new(3, 5)).await),
-            10 => judge(client.digest_at(Some(Revision(7))).await),
-            11 => judge(client.snapshot(&mut tokio::io::sink(), &|_, _| {}).await),
-            _ => judge(client.auth_state_by_login().await),
+        let client = client(Cue::RequestComplete, vec![response_bytes]);
+        let succeeded = match request % 13 {
+            0 => check_result(client.status().await),
+            1 => check_result(client.member_list().await),
+            2 => check_result(client.alarms().await),
+            3 => check_result(client.hash_kv(Revision(0)).await),
+            4 => check_result(client.count_keys(Consistency::Serializable).await),
+            5 => check_result(client.linearizable_read().await),
+            6 => check_result(client.get(b"k").await),
+            7 => check_result(client.auth_state().await),
+            8 => check_result(client.put(b"k", b"v").await),
+            9 => check_result(client.downgrade_validate(Minor::new(3, 5)).await),
+            10 => check_result(client.digest_at(Some(Revision(7))).await),
+            11 => check_result(client.snapshot(&mut tokio::io::sink(), &|_, _| {}).await),
+            _ => check_result(client.auth_state_by_login().await),
         };
         client.close().await;
-        answered
+        succeeded
     })
 }
 
@@ -267,11 +267,11 @@ pub fn messages(messages: &[&[u8]]) -> Vec<u8> {
 /// Returns the frames of a gRPC response that has only a status. The input is the code, a space, and the message.
 pub fn status(text: &[u8]) -> Vec<u8> {
     let at = text.iter().position(|byte| *byte == b' ').unwrap_or(text.len());
-    let (code, said) = (&text[..at], text.get(at + 1..).unwrap_or_default());
+    let (code, message) = (&text[..at], text.get(at + 1..).unwrap_or_default());
     let mut out = Vec::new();
     frame(&mut out, 4, 0, 0, &[]);
     let mut head = vec![0x88];
-    fields(&mut head, &[("content-type", b"application/grpc"), ("grpc-status", code), ("grpc-message", said)]);
+    fields(&mut head, &[("content-type", b"application/grpc"), ("grpc-status", code), ("grpc-message", message)]);
     frame(&mut out, 1, 5, 1, &head);
     out
 }
@@ -309,7 +309,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
         pb::SnapshotResponse { header: header(), remaining_bytes, blob: blob.to_vec(), ..Default::default() }
             .encode_to_vec()
     };
-    let answers = [
+    let responses = [
         (b'0', status.encode_to_vec()),
         (b'1', pb::MemberListResponse { header: header(), members: vec![member] }.encode_to_vec()),
         (b'2', pb::AlarmResponse { header: header(), alarms }.encode_to_vec()),
@@ -326,9 +326,9 @@ pub fn seeds() -> Vec<Vec<u8>> {
         (b';', [piece(&content[..1000], 1048), b"\n=====\n".to_vec(), piece(&content[1000..], 0)].concat()),
     ];
     let mut seeds: Vec<Vec<u8>> = Vec::new();
-    for (question, message) in answers {
-        seeds.push([&[b'2', question], message.as_slice()].concat());
-        seeds.push([&[b'1', question], messages(&crate::fuzzing::parts(&message)).as_slice()].concat());
+    for (request_kind, message) in responses {
+        seeds.push([&[b'2', request_kind], message.as_slice()].concat());
+        seeds.push([&[b'1', request_kind], messages(&crate::fuzzing::parts(&message)).as_slice()].concat());
     }
     seeds.push(b"306 etcdserver: user name is empty".to_vec());
     seeds.push(b"3011 etcdserver: mvcc: required revision has been compacted".to_vec());

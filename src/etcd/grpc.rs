@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 
 use super::Endpoint;
 use super::denied;
-use super::error::{Denial, EtcdError, shown};
+use super::error::{Denial, EtcdError, quote_untrusted};
 use super::stream::{self, Fault, Lifetime};
 use super::tls::Protocol;
 
@@ -90,7 +90,7 @@ impl Grpc {
 
     /// Makes one call within `deadline`, connecting first if needed. Also returns the [`Fault`] that explains a later
     /// connection failure, for streaming responses.
-    pub(super) async fn begin<T, F>(
+    pub(super) async fn call<T, F>(
         &self,
         endpoint: &Endpoint,
         request: &str,
@@ -104,12 +104,12 @@ impl Grpc {
             let channel = self.channel(endpoint, request).await?;
             let fault = channel.fault.clone();
             match call(channel).await {
-                Ok(answer) => Ok((answer.into_inner(), fault)),
+                Ok(response) => Ok((response.into_inner(), fault)),
                 Err(status) => Err(explain(endpoint, &fault, request, &status)),
             }
         };
         match tokio::time::timeout(deadline, work).await {
-            Ok(answer) => answer,
+            Ok(response) => response,
             Err(_) => {
                 // A stuck connection would block the next call too.
                 self.close().await;
@@ -149,18 +149,23 @@ pub(super) fn explain(endpoint: &Endpoint, fault: &Fault, request: &str, status:
     if let Some(cause) = std::error::Error::source(status) {
         return stream::broken(endpoint, fault, request, cause);
     }
-    let said = status.message();
-    if let Some(denial) = Denial::told_by(said) {
-        return denied::by_v3(endpoint, request, denial, said);
+    let message = status.message();
+    if let Some(denial) = Denial::from_message(message) {
+        return denied::v3_error(endpoint, request, denial, message);
     }
     let (endpoint, request) = (endpoint.label.clone(), request.to_owned());
     // gRPC maps a proxy's 404 page to `Unimplemented`, which says nothing about etcd.
-    if said.starts_with("grpc-status header missing") || said.starts_with("protocol error: ") {
-        let (expected, seen) = ("a gRPC response", shown(said.as_bytes()));
+    if message.starts_with("grpc-status header missing") || message.starts_with("protocol error: ") {
+        let (expected, seen) = ("a gRPC response", quote_untrusted(message.as_bytes()));
         return EtcdError::Malformed { endpoint, request, expected, seen };
     }
     match status.code() {
         Code::Unimplemented => EtcdError::Unsupported { endpoint, request },
-        code => EtcdError::Refused { endpoint, request, code: format!("{code:?}"), said: shown(said.as_bytes()) },
+        code => EtcdError::Refused {
+            endpoint,
+            request,
+            code: format!("{code:?}"),
+            said: quote_untrusted(message.as_bytes()),
+        },
     }
 }

@@ -11,24 +11,24 @@ use tokio::sync::Mutex;
 
 use super::Endpoint;
 use super::denied;
-use super::error::{AN_HTTP_ANSWER, EtcdError, shown};
+use super::error::{AN_HTTP_RESPONSE, EtcdError, quote_untrusted};
 use super::stream::{self, Fault, Lifetime};
 use super::tls::Protocol;
 use crate::units::Bytes;
 
 /// The maximum size of a buffered response. A list of a thousand members fits.
-pub(super) const ANSWER_LIMIT: Bytes = Bytes::mebi(1);
+pub(super) const RESPONSE_LIMIT: Bytes = Bytes::mebi(1);
 
 /// A fully buffered response.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct HttpResponse {
     pub status: StatusCode,
     pub headers: HeaderMap,
     pub body: Vec<u8>,
 }
 
 /// A request to send.
-pub(super) struct Question<'a> {
+pub(super) struct HttpRequest<'a> {
     pub method: Method,
     /// Starts with `/`, and includes the query.
     pub path: &'a str,
@@ -37,7 +37,7 @@ pub(super) struct Question<'a> {
     pub json: Option<String>,
 }
 
-impl<'a> Question<'a> {
+impl<'a> HttpRequest<'a> {
     pub(super) fn get(path: &'a str) -> Self {
         Self { method: Method::GET, path, form: None, json: None }
     }
@@ -69,38 +69,38 @@ pub(super) struct Http {
 
 impl Http {
     /// Sends a request. `basic` is the Basic authorization header, if any.
-    pub(super) async fn ask(
+    pub(super) async fn send_request(
         &self,
         endpoint: &Endpoint,
-        question: &Question<'_>,
+        request: &HttpRequest<'_>,
         basic: Option<HeaderValue>,
-    ) -> Result<Answer, EtcdError> {
-        match tokio::time::timeout(endpoint.deadline, self.ask_unbounded(endpoint, question, basic)).await {
-            Ok(answer) => answer,
-            Err(_) => Err(late(endpoint, question)),
+    ) -> Result<HttpResponse, EtcdError> {
+        match tokio::time::timeout(endpoint.deadline, self.send_without_timeout(endpoint, request, basic)).await {
+            Ok(response) => response,
+            Err(_) => Err(timed_out(endpoint, request)),
         }
     }
 
-    async fn ask_unbounded(
+    async fn send_without_timeout(
         &self,
         endpoint: &Endpoint,
-        question: &Question<'_>,
+        request: &HttpRequest<'_>,
         basic: Option<HeaderValue>,
-    ) -> Result<Answer, EtcdError> {
-        let mut connection = match self.usable().await {
+    ) -> Result<HttpResponse, EtcdError> {
+        let mut connection = match self.take_idle().await {
             Some(connection) => connection,
-            None => connect(endpoint, question).await?,
+            None => connect(endpoint, request).await?,
         };
-        let response = send(endpoint, &mut connection, question, basic).await?;
+        let response = send(endpoint, &mut connection, request, basic).await?;
         let (parts, body) = response.into_parts();
-        let body = whole(endpoint, &connection.fault, question, body).await?;
+        let body = read_body(endpoint, &connection.fault, request, body).await?;
         // One idle connection is enough, because requests to a member are sequential.
         self.idle.lock().await.get_or_insert(connection);
-        Ok(Answer { status: parts.status, headers: parts.headers, body })
+        Ok(HttpResponse { status: parts.status, headers: parts.headers, body })
     }
 
     /// Returns the idle connection, unless the member has closed it.
-    async fn usable(&self) -> Option<Connection> {
+    async fn take_idle(&self) -> Option<Connection> {
         let mut connection = self.idle.lock().await.take()?;
         connection.sender.ready().await.is_ok().then_some(connection)
     }
@@ -110,23 +110,23 @@ impl Http {
     pub(super) async fn stream(
         &self,
         endpoint: &Endpoint,
-        question: &Question<'_>,
+        request: &HttpRequest<'_>,
         basic: Option<HeaderValue>,
     ) -> Result<Streamed, EtcdError> {
         let head = async {
-            let mut connection = connect(endpoint, question).await?;
-            let response = send(endpoint, &mut connection, question, basic).await?;
+            let mut connection = connect(endpoint, request).await?;
+            let response = send(endpoint, &mut connection, request, basic).await?;
             Ok((response, connection))
         };
         let (response, Connection { fault, lifetime, .. }) =
-            tokio::time::timeout(endpoint.deadline, head).await.map_err(|_| late(endpoint, question))??;
+            tokio::time::timeout(endpoint.deadline, head).await.map_err(|_| timed_out(endpoint, request))??;
         let (parts, body) = response.into_parts();
         if parts.status != StatusCode::OK {
             let refused = async {
-                let body = whole(endpoint, &fault, question, body).await?;
-                Err(unexpected_status(endpoint, question, parts.status, &body))
+                let body = read_body(endpoint, &fault, request, body).await?;
+                Err(unexpected_status(endpoint, request, parts.status, &body))
             };
-            return tokio::time::timeout(endpoint.deadline, refused).await.map_err(|_| late(endpoint, question))?;
+            return tokio::time::timeout(endpoint.deadline, refused).await.map_err(|_| timed_out(endpoint, request))?;
         }
         Ok(Streamed { headers: parts.headers, body, fault, _connection: lifetime })
     }
@@ -141,28 +141,28 @@ impl Http {
 
 pub(super) fn unexpected_status(
     endpoint: &Endpoint,
-    question: &Question<'_>,
+    sent: &HttpRequest<'_>,
     status: StatusCode,
     body: &[u8],
 ) -> EtcdError {
     // etcd's v2 API does not distinguish a wrong password, an unknown user and a missing permission.
     if status == StatusCode::UNAUTHORIZED {
-        return denied::by_v2(endpoint, &question.label(), body);
+        return denied::v2_error(endpoint, &sent.label(), body);
     }
-    let (endpoint, request) = (endpoint.label.clone(), question.label());
-    EtcdError::HttpStatus { endpoint, request, status: status.as_u16(), said: shown(body) }
+    let (endpoint, request) = (endpoint.label.clone(), sent.label());
+    EtcdError::HttpStatus { endpoint, request, status: status.as_u16(), said: quote_untrusted(body) }
 }
 
-fn late(endpoint: &Endpoint, question: &Question<'_>) -> EtcdError {
-    EtcdError::Deadline { endpoint: endpoint.label.clone(), request: question.label(), deadline: endpoint.deadline }
+fn timed_out(endpoint: &Endpoint, request: &HttpRequest<'_>) -> EtcdError {
+    EtcdError::Deadline { endpoint: endpoint.label.clone(), request: request.label(), deadline: endpoint.deadline }
 }
 
-async fn connect(endpoint: &Endpoint, question: &Question<'_>) -> Result<Connection, EtcdError> {
+async fn connect(endpoint: &Endpoint, request: &HttpRequest<'_>) -> Result<Connection, EtcdError> {
     let (stream, fault) = stream::open(endpoint, Protocol::Http1).await?;
     let lifetime = Lifetime::default();
     let (sender, connection) = http1::handshake(TokioIo::new(stream))
         .await
-        .map_err(|error| stream::broken(endpoint, &fault, &question.label(), &error))?;
+        .map_err(|error| stream::broken(endpoint, &fault, &request.label(), &error))?;
     lifetime.0.spawn(async move {
         // The request in flight reports any connection error.
         let _ = connection.await;
@@ -173,59 +173,59 @@ async fn connect(endpoint: &Endpoint, question: &Question<'_>) -> Result<Connect
 async fn send(
     endpoint: &Endpoint,
     connection: &mut Connection,
-    question: &Question<'_>,
+    outgoing: &HttpRequest<'_>,
     basic: Option<HeaderValue>,
 ) -> Result<http::Response<Incoming>, EtcdError> {
     let mut request = http::Request::builder()
-        .method(question.method.clone())
-        .uri(question.path)
+        .method(outgoing.method.clone())
+        .uri(outgoing.path)
         // The forwarded connection reaches one member regardless of this header, and etcd ignores it by default.
         .header(http::header::HOST, "etcd")
         .header(http::header::USER_AGENT, concat!("quorate/", env!("CARGO_PKG_VERSION")));
     if let Some(basic) = basic {
         request = request.header(http::header::AUTHORIZATION, basic);
     }
-    if question.form.is_some() {
+    if outgoing.form.is_some() {
         request = request.header(http::header::CONTENT_TYPE, "application/x-www-form-urlencoded");
     }
-    if question.json.is_some() {
+    if outgoing.json.is_some() {
         request = request.header(http::header::CONTENT_TYPE, "application/json");
     }
-    let body = question.form.as_ref().or(question.json.as_ref()).cloned().unwrap_or_default();
+    let body = outgoing.form.as_ref().or(outgoing.json.as_ref()).cloned().unwrap_or_default();
     let body = Full::new(Chunk::from(body));
-    let request = request.body(body).map_err(|error| malformed(endpoint, question, &error.to_string()))?;
+    let request = request.body(body).map_err(|error| malformed(endpoint, outgoing, &error.to_string()))?;
     connection.sender.send_request(request).await.map_err(|error| {
         if error.is_parse() {
-            return malformed(endpoint, question, &error.to_string());
+            return malformed(endpoint, outgoing, &error.to_string());
         }
-        stream::broken(endpoint, &connection.fault, &question.label(), &error)
+        stream::broken(endpoint, &connection.fault, &outgoing.label(), &error)
     })
 }
 
-fn malformed(endpoint: &Endpoint, question: &Question<'_>, reason: &str) -> EtcdError {
+fn malformed(endpoint: &Endpoint, request: &HttpRequest<'_>, reason: &str) -> EtcdError {
     EtcdError::Malformed {
         endpoint: endpoint.label.clone(),
-        request: question.label(),
-        expected: AN_HTTP_ANSWER,
-        seen: format!("something else: {}", shown(reason.as_bytes())),
+        request: request.label(),
+        expected: AN_HTTP_RESPONSE,
+        seen: format!("something else: {}", quote_untrusted(reason.as_bytes())),
     }
 }
 
-async fn whole(
+async fn read_body(
     endpoint: &Endpoint,
     fault: &Fault,
-    question: &Question<'_>,
+    sent: &HttpRequest<'_>,
     mut body: Incoming,
 ) -> Result<Vec<u8>, EtcdError> {
-    let mut held = Vec::new();
+    let mut buffer = Vec::new();
     while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|error| stream::broken(endpoint, fault, &question.label(), &error))?;
+        let frame = frame.map_err(|error| stream::broken(endpoint, fault, &sent.label(), &error))?;
         let Ok(data) = frame.into_data() else { continue };
-        if (held.len() + data.len()) as u64 > ANSWER_LIMIT.0 {
-            let (endpoint, request) = (endpoint.label.clone(), question.label());
-            return Err(EtcdError::TooLarge { endpoint, request, most: ANSWER_LIMIT });
+        if (buffer.len() + data.len()) as u64 > RESPONSE_LIMIT.0 {
+            let (endpoint, request) = (endpoint.label.clone(), sent.label());
+            return Err(EtcdError::TooLarge { endpoint, request, most: RESPONSE_LIMIT });
         }
-        held.extend_from_slice(&data);
+        buffer.extend_from_slice(&data);
     }
-    Ok(held)
+    Ok(buffer)
 }

@@ -46,44 +46,44 @@ impl std::fmt::Debug for Login {
 
 /// The login state for one member.
 #[derive(Default)]
-pub(super) struct Pass {
-    held: Mutex<Held>,
+pub(super) struct AuthSession {
+    state: Mutex<LoginState>,
     /// The v2 API has requested a password.
     basic: AtomicBool,
 }
 
 #[derive(Clone, Default)]
-struct Held {
-    entry: Entry,
+struct LoginState {
+    login_result: LoginResult,
     /// The number of login attempts so far. A request that was denied before the latest attempt reuses its result.
     number: u64,
 }
 
 #[derive(Clone, Default)]
-enum Entry {
+enum LoginResult {
     #[default]
-    NotAsked,
+    NotAttempted,
     Token {
         token: HeaderValue,
         /// The number of the connection that the token was issued on.
         connection: u64,
     },
     /// Authentication is disabled.
-    Open,
+    Disabled,
     Refused(EtcdError),
 }
 
-impl Entry {
+impl LoginResult {
     /// Returns the token to send on this connection.
     fn token_on(&self, number: u64) -> Option<HeaderValue> {
         match self {
             Self::Token { token, connection } => Some(token.clone()).filter(|_| *connection == number),
-            Self::NotAsked | Self::Open | Self::Refused(_) => None,
+            Self::NotAttempted | Self::Disabled | Self::Refused(_) => None,
         }
     }
 }
 
-impl Pass {
+impl AuthSession {
     /// Returns the authorization header for a v2 request.
     pub(super) fn basic(&self, endpoint: &Endpoint) -> Option<HeaderValue> {
         let login = endpoint.login.as_ref().filter(|_| self.basic.load(Ordering::Relaxed))?;
@@ -108,7 +108,7 @@ fn secret_header(text: &str) -> Option<HeaderValue> {
 impl Client {
     /// Makes one call, logging in if the member requires it. This takes at most two calls and one login, each within
     /// `deadline`.
-    pub(super) async fn begin<R, T, F>(
+    pub(super) async fn call_with_login<R, T, F>(
         &self,
         name: &str,
         request: R,
@@ -120,55 +120,55 @@ impl Client {
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
         let inner = &self.inner;
-        let once = async |entry: &Entry| {
+        let once = async |login_result: &LoginResult| {
             let had_token = AtomicBool::new(false);
             let on_channel = |mut channel: Channel| {
-                channel.token = entry.token_on(channel.number);
+                channel.token = login_result.token_on(channel.number);
                 had_token.store(channel.token.is_some(), Ordering::Relaxed);
                 call(channel, request.clone())
             };
-            let answer = inner.grpc.begin(&inner.endpoint, name, deadline, on_channel).await;
-            (answer, had_token.into_inner())
+            let response = inner.grpc.call(&inner.endpoint, name, deadline, on_channel).await;
+            (response, had_token.into_inner())
         };
-        let held = inner.pass.held.lock().await.clone();
-        let (first, had_token) = once(&held.entry).await;
+        let state = inner.pass.state.lock().await.clone();
+        let (first, had_token) = once(&state.login_result).await;
         match (&first, &inner.endpoint.login) {
-            (Err(EtcdError::Denied { denial, .. }), Some(login)) if denial.ends_by_logging_in(had_token) => {
-                let entry = self.log_in(login, held.number, deadline).await?;
-                once(&entry).await.0
+            (Err(EtcdError::Denied { denial, .. }), Some(login)) if denial.is_fixed_by_login(had_token) => {
+                let login_result = self.log_in(login, state.number, deadline).await?;
+                once(&login_result).await.0
             }
             _ => first,
         }
     }
 
     /// Logs in, unless another request has done so since attempt number `denied`, and returns the result.
-    async fn log_in(&self, login: &Login, denied: u64, deadline: Duration) -> Result<Entry, EtcdError> {
-        let mut held = self.inner.pass.held.lock().await;
-        if held.number == denied {
-            held.number += 1;
-            held.entry = self.authenticate(login, deadline).await.unwrap_or_else(Entry::Refused);
+    async fn log_in(&self, login: &Login, denied: u64, deadline: Duration) -> Result<LoginResult, EtcdError> {
+        let mut state = self.inner.pass.state.lock().await;
+        if state.number == denied {
+            state.number += 1;
+            state.login_result = self.authenticate(login, deadline).await.unwrap_or_else(LoginResult::Refused);
         }
-        match &held.entry {
-            Entry::Refused(error) => Err(error.clone()),
-            entry => Ok(entry.clone()),
+        match &state.login_result {
+            LoginResult::Refused(error) => Err(error.clone()),
+            login_result => Ok(login_result.clone()),
         }
     }
 
     /// Requests a token. This appends a raft entry that every member with the v3 API knows.
-    async fn authenticate(&self, login: &Login, deadline: Duration) -> Result<Entry, EtcdError> {
+    async fn authenticate(&self, login: &Login, deadline: Duration) -> Result<LoginResult, EtcdError> {
         let request = pb::AuthenticateRequest { name: login.user.clone(), password: login.password.clone() };
         let connection = AtomicU64::new(0);
         let on_channel = |channel: Channel| {
             connection.store(channel.number, Ordering::Relaxed);
             async move { pb::auth_client::AuthClient::with_origin(channel, origin()).authenticate(request).await }
         };
-        match self.inner.grpc.begin(&self.inner.endpoint, AUTHENTICATE, deadline, on_channel).await {
-            Ok((told, _)) => match secret_header(&told.token).filter(|token| !token.is_empty()) {
-                Some(token) => Ok(Entry::Token { token, connection: connection.into_inner() }),
+        match self.inner.grpc.call(&self.inner.endpoint, AUTHENTICATE, deadline, on_channel).await {
+            Ok((response, _)) => match secret_header(&response.token).filter(|token| !token.is_empty()) {
+                Some(token) => Ok(LoginResult::Token { token, connection: connection.into_inner() }),
                 // Do not show the value, because it may still be a token.
                 None => Err(self.unexpected(AUTHENTICATE, "a token", "something else".to_owned())),
             },
-            Err(EtcdError::Refused { said, .. }) if said.contains(NOT_ENABLED) => Ok(Entry::Open),
+            Err(EtcdError::Refused { said: message, .. }) if message.contains(NOT_ENABLED) => Ok(LoginResult::Disabled),
             Err(error) => Err(error),
         }
     }
@@ -180,14 +180,14 @@ impl Client {
         let inner = &self.inner;
         let name = "Range (one key)";
         let request = pb::RangeRequest { key: b"\0".to_vec(), serializable: true, ..pb::RangeRequest::default() };
-        let read = inner.grpc.begin(&inner.endpoint, name, inner.endpoint.deadline, |channel| async move {
+        let read = inner.grpc.call(&inner.endpoint, name, inner.endpoint.deadline, |channel| async move {
             pb::kv_client::KvClient::with_origin(channel, origin()).range(request).await
         });
-        let shows_certificate = inner.endpoint.tls.as_ref().is_some_and(|tls| tls.cert_pem.is_some());
+        let has_certificate = inner.endpoint.tls.as_ref().is_some_and(|tls| tls.cert_pem.is_some());
         match read.await {
             Err(EtcdError::Denied { .. }) => Ok(AuthState::On),
             Err(error) => Err(error),
-            Ok(_) if !shows_certificate => Ok(AuthState::Off),
+            Ok(_) if !has_certificate => Ok(AuthState::Off),
             Ok(_) => Ok(AuthState::Unknown),
         }
     }
@@ -196,9 +196,9 @@ impl Client {
     /// in this order (`login-tells-off` in the knowledge). It appends no raft entry, because the name is rejected
     /// first.
     pub async fn auth_state_by_login(&self) -> Result<AuthState, EtcdError> {
-        let nobody = Login { user: String::new(), password: String::new() };
-        match self.authenticate(&nobody, self.inner.endpoint.deadline).await {
-            Ok(Entry::Open) => Ok(AuthState::Off),
+        let anonymous = Login { user: String::new(), password: String::new() };
+        match self.authenticate(&anonymous, self.inner.endpoint.deadline).await {
+            Ok(LoginResult::Disabled) => Ok(AuthState::Off),
             Ok(_) | Err(EtcdError::Denied { denial: Denial::WrongLogin, .. }) => Ok(AuthState::On),
             Err(error) => Err(error),
         }
@@ -210,13 +210,21 @@ impl Client {
         let list = |channel, request| async move {
             pb::auth_client::AuthClient::with_origin(channel, origin()).user_list(request).await
         };
-        self.begin("UserList", pb::AuthUserListRequest {}, deadline, list).await.map(|(told, _)| told.users)
+        self.call_with_login("UserList", pb::AuthUserListRequest {}, deadline, list)
+            .await
+            .map(|(response, _)| response.users)
     }
 
     /// Whether this member authenticates the user without a password. Any failure counts as no.
-    pub async fn lets_in_without_password(&self, user: &str) -> bool {
+    pub async fn authenticates_without_password(&self, user: &str) -> bool {
         let login = Login { user: user.to_owned(), password: String::new() };
-        matches!(self.authenticate(&login, self.inner.endpoint.deadline).await, Ok(Entry::Token { .. }))
+        matches!(self.authenticate(&login, self.inner.endpoint.deadline).await, Ok(LoginResult::Token { .. }))
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `authenticates_without_password`"]
+    pub async fn lets_in_without_password(&self, user: &str) -> bool {
+        self.authenticates_without_password(user).await
     }
 
     /// Checks that the client may take a snapshot, which needs the root role, the highest privilege that quorate uses.

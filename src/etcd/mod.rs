@@ -7,7 +7,6 @@
 //! hosts or plans.
 
 mod admin;
-mod answers;
 mod bolt;
 mod client;
 mod compare;
@@ -21,6 +20,7 @@ mod http;
 mod key_ranges;
 mod login;
 mod pages;
+mod responses;
 pub mod snapshot;
 mod snapshot_db;
 mod stream;
@@ -44,7 +44,7 @@ use std::time::Duration;
 pub(crate) use admin::EtcdAdmin;
 pub use client::Client;
 pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
-pub(crate) use error::shown;
+pub(crate) use error::quote_untrusted;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
 pub use login::Login;
 pub(crate) use snapshot_db::SnapshotDb;

@@ -12,7 +12,7 @@ use crate::units::{Bytes, Revision};
 /// The maximum size of a page. A single key with its value cannot be larger (etcd's own limit is 1.5 MB by default).
 pub(super) const PAGE_LIMIT: Bytes = Bytes::mebi(16);
 /// The target size of a page: large enough that the round trip does not matter, and small enough for memory.
-const PAGE_AIM: Bytes = Bytes::mebi(1);
+const TARGET_PAGE_SIZE: Bytes = Bytes::mebi(1);
 /// The first page is small, because the size of the values is not known yet.
 const FIRST_PAGE_KEYS: u64 = 16;
 /// The maximum number of keys in a page, however small they are. Up to 3.1, etcd blocks writes while it reads a page.
@@ -20,9 +20,9 @@ const MAX_PAGE_KEYS: u64 = 2_000;
 
 /// The slowest connection that a page's timeout allows for, in bytes per second. The timeout covers twice the target
 /// page size.
-const SLOWEST: u64 = 32 * 1024;
+const MIN_BYTES_PER_SECOND: u64 = 32 * 1024;
 /// The extra time for a page, in addition to the normal request timeout.
-const PAGE_TIME: Duration = Duration::from_secs(2 * PAGE_AIM.0 / SLOWEST);
+const PAGE_TIME: Duration = Duration::from_secs(2 * TARGET_PAGE_SIZE.0 / MIN_BYTES_PER_SECOND);
 
 const CALL: &str = "Range (digest)";
 
@@ -97,7 +97,7 @@ impl Client {
             ..pb::RangeRequest::default()
         };
         let response = self.range(CALL, request, self.inner.endpoint.deadline + PAGE_TIME).await;
-        let response = response.map_err(|error| error.about(revision))?;
+        let response = response.map_err(|error| error.for_revision(revision))?;
         // Keys outside the range would make the caller loop forever.
         let is_inside = |kv: &pb::KeyValue| kv.key >= range.start && (range.end == NO_END || kv.key < range.end);
         if !response.kvs.iter().all(is_inside) {
@@ -110,8 +110,8 @@ impl Client {
 /// Whether the page was too large for the client, or for a slow connection.
 fn needs_smaller_page(error: &EtcdError) -> bool {
     match error {
-        EtcdError::Refused { said, .. } => {
-            said.contains("message length too large") || said.contains("larger than max")
+        EtcdError::Refused { said: message, .. } => {
+            message.contains("message length too large") || message.contains("larger than max")
         }
         other => matches!(other, EtcdError::Deadline { .. }),
     }
@@ -120,7 +120,7 @@ fn needs_smaller_page(error: &EtcdError) -> bool {
 /// Returns how many keys the next page should have, after one of `keys` keys and `bytes` bytes.
 fn next_limit(keys: u64, bytes: u64) -> u64 {
     let average = (bytes / keys.max(1)).max(1);
-    (PAGE_AIM.0 / average).clamp(1, MAX_PAGE_KEYS)
+    (TARGET_PAGE_SIZE.0 / average).clamp(1, MAX_PAGE_KEYS)
 }
 
 #[cfg(test)]
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pages_follow_the_size_of_what_they_hold() {
+    fn page_limit_follows_the_value_size() {
         assert_eq!(next_limit(256, 256 * 100), MAX_PAGE_KEYS);
         assert_eq!(next_limit(1, PAGE_LIMIT.0), 1);
         assert_eq!(next_limit(0, 0), MAX_PAGE_KEYS);

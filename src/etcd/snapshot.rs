@@ -18,13 +18,13 @@ use super::v3::origin;
 use crate::units::{Bytes, Sha256};
 
 /// The size of the trailing digest.
-const TRAILER: usize = 32;
+const TRAILER_SIZE: usize = 32;
 /// bbolt writes whole sectors.
 const SECTOR: u64 = 512;
 /// The minimum that a stream must deliver in each window, unless it ends.
-const LEAST_PROGRESS: Bytes = Bytes(16 * 1024);
+const MIN_PROGRESS: Bytes = Bytes(16 * 1024);
 /// The file must hold at least its two meta pages.
-const SMALLEST: u64 = 2 * 1024;
+const MIN_SIZE: u64 = 2 * 1024;
 pub(super) const CALL: &str = "Snapshot";
 
 /// The size and digest of a snapshot.
@@ -50,7 +50,7 @@ pub enum SnapshotFileError {
     NoDigest { path: PathBuf, size: u64 },
     #[error(
         "{path}: truncated or appended to: {size} bytes is not a whole number of {SECTOR}-byte sectors plus a \
-         {TRAILER}-byte digest"
+         {TRAILER_SIZE}-byte digest"
     )]
     Cut { path: PathBuf, size: u64 },
     #[error("{path}: damaged: the digest at its end is {told}, but its content has {computed}")]
@@ -63,49 +63,49 @@ pub enum SnapshotFileError {
 
 /// Hashes a snapshot as it arrives in chunks of any size, holding back the last 32 bytes.
 #[derive(Default)]
-struct Trailed {
+struct SnapshotHasher {
     hash: sha2::Sha256,
-    held: Vec<u8>,
+    tail: Vec<u8>,
     size: u64,
 }
 
-impl Trailed {
-    fn take(&mut self, piece: &[u8]) {
-        self.size += piece.len() as u64;
-        self.held.extend_from_slice(piece);
-        let sure = self.held.len().saturating_sub(TRAILER);
-        self.hash.update(&self.held[..sure]);
-        self.held.drain(..sure);
+impl SnapshotHasher {
+    fn update(&mut self, chunk: &[u8]) {
+        self.size += chunk.len() as u64;
+        self.tail.extend_from_slice(chunk);
+        let hashable = self.tail.len().saturating_sub(TRAILER_SIZE);
+        self.hash.update(&self.tail[..hashable]);
+        self.tail.drain(..hashable);
     }
 
     /// Returns the trailing digest (`None` if fewer than 32 bytes arrived) and the computed one.
     fn finish(self) -> (Option<Sha256>, Sha256) {
-        let told = <[u8; TRAILER]>::try_from(self.held.as_slice()).ok().map(Sha256);
-        (told, Sha256(self.hash.finalize().into()))
+        let reported = <[u8; TRAILER_SIZE]>::try_from(self.tail.as_slice()).ok().map(Sha256);
+        (reported, Sha256(self.hash.finalize().into()))
     }
 }
 
 /// Detects a stream that is too slow to ever finish.
-pub(super) struct Pace {
+pub(super) struct StallDetector {
     window: Duration,
     since: Instant,
     received: u64,
 }
 
-impl Pace {
+impl StallDetector {
     pub(super) fn new(window: Duration) -> Self {
         Self { window, since: Instant::now(), received: 0 }
     }
 
-    pub(super) fn took(&mut self, bytes: usize) {
+    pub(super) fn record(&mut self, bytes: usize) {
         self.received += bytes as u64;
-        if self.received >= LEAST_PROGRESS.0 {
+        if self.received >= MIN_PROGRESS.0 {
             self.received = 0;
             self.since = Instant::now();
         }
     }
 
-    pub(super) async fn bound<T>(
+    pub(super) async fn wait_for<T>(
         &self,
         endpoint: &str,
         request: &str,
@@ -115,7 +115,7 @@ impl Pace {
             endpoint: endpoint.to_owned(),
             request: request.to_owned(),
             received: Bytes(self.received),
-            least: LEAST_PROGRESS,
+            least: MIN_PROGRESS,
             window: self.window,
         })
     }
@@ -139,63 +139,71 @@ impl Client {
             request: CALL.to_owned(),
             reason: error.to_string(),
         };
-        let mut pace = Pace::new(endpoint.deadline);
-        let mut trailed = Trailed::default();
+        let mut pace = StallDetector::new(endpoint.deadline);
+        let mut hasher = SnapshotHasher::default();
         let mut announced = None;
-        while let Some(piece) = pace
-            .bound(&endpoint.label, CALL, stream.message())
+        while let Some(chunk) = pace
+            .wait_for(&endpoint.label, CALL, stream.message())
             .await?
             .map_err(|status| grpc::explain(endpoint, &fault, CALL, &status))?
         {
             let total = announced.get_or_insert_with(|| {
-                piece.remaining_bytes.saturating_add(piece.blob.len() as u64).saturating_add(TRAILER as u64)
+                chunk.remaining_bytes.saturating_add(chunk.blob.len() as u64).saturating_add(TRAILER_SIZE as u64)
             });
             // etcd would send empty chunks forever (observed 3.1.20).
-            if piece.blob.is_empty() && piece.remaining_bytes > 0 {
-                return Err(self.not_whole(format!(
+            if chunk.blob.is_empty() && chunk.remaining_bytes > 0 {
+                return Err(self.snapshot_error(format!(
                     "etcd sends none of the remaining {} bytes, because it cannot read its database file; check that \
                      the file is still in the member's data directory",
-                    piece.remaining_bytes
+                    chunk.remaining_bytes
                 )));
             }
-            pace.took(piece.blob.len());
-            trailed.take(&piece.blob);
-            if trailed.size > *total {
-                return Err(self.not_whole(format!("{} bytes were announced, but {} arrived", total, trailed.size)));
+            pace.record(chunk.blob.len());
+            hasher.update(&chunk.blob);
+            if hasher.size > *total {
+                return Err(self.snapshot_error(format!("{} bytes were announced, but {} arrived", total, hasher.size)));
             }
-            sink.write_all(&piece.blob).await.map_err(sink_error)?;
-            progress(Bytes(trailed.size), Bytes(*total));
+            sink.write_all(&chunk.blob).await.map_err(sink_error)?;
+            progress(Bytes(hasher.size), Bytes(*total));
         }
         sink.flush().await.map_err(sink_error)?;
-        self.judge(trailed, announced.unwrap_or(0))
+        self.check_snapshot(hasher, announced.unwrap_or(0))
     }
 
     pub(super) async fn begin_snapshot(&self) -> Result<(tonic::Streaming<pb::SnapshotResponse>, Fault), EtcdError> {
-        self.begin(CALL, pb::SnapshotRequest {}, self.inner.endpoint.deadline, |channel, request| async move {
-            pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).snapshot(request).await
-        })
+        self.call_with_login(
+            CALL,
+            pb::SnapshotRequest {},
+            self.inner.endpoint.deadline,
+            |channel, request| async move {
+                pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).snapshot(request).await
+            },
+        )
         .await
     }
 
-    fn judge(&self, trailed: Trailed, announced: u64) -> Result<SnapshotFacts, EtcdError> {
-        let size = trailed.size;
+    fn check_snapshot(&self, hasher: SnapshotHasher, announced: u64) -> Result<SnapshotFacts, EtcdError> {
+        let size = hasher.size;
         if size != announced {
-            return Err(self.not_whole(format!("{announced} bytes were announced, but {size} arrived")));
+            return Err(self.snapshot_error(format!("{announced} bytes were announced, but {size} arrived")));
         }
-        if size < SMALLEST || size % SECTOR != TRAILER as u64 {
-            return Err(self.not_whole(format!("{size} bytes cannot be a database and a digest")));
+        if size < MIN_SIZE || size % SECTOR != TRAILER_SIZE as u64 {
+            return Err(self.snapshot_error(format!("{size} bytes cannot be a database and a digest")));
         }
-        match trailed.finish() {
-            (Some(told), computed) if told == computed => Ok(SnapshotFacts { size: Bytes(size), sha256: told }),
-            (told, computed) => {
-                let told = told.map_or_else(|| "missing".to_owned(), |told| told.to_string());
-                Err(self
-                    .not_whole(format!("the digest that etcd sent is {told}, but the received data has {computed}")))
+        match hasher.finish() {
+            (Some(reported), computed) if reported == computed => {
+                Ok(SnapshotFacts { size: Bytes(size), sha256: reported })
+            }
+            (reported, computed) => {
+                let reported = reported.map_or_else(|| "missing".to_owned(), |reported| reported.to_string());
+                Err(self.snapshot_error(format!(
+                    "the digest that etcd sent is {reported}, but the received data has {computed}"
+                )))
             }
         }
     }
 
-    fn not_whole(&self, problem: String) -> EtcdError {
+    fn snapshot_error(&self, problem: String) -> EtcdError {
         let (endpoint, request) = (self.inner.endpoint.label.clone(), CALL.to_owned());
         EtcdError::Snapshot { endpoint, request, problem }
     }
@@ -208,41 +216,43 @@ pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFac
     let path = path.to_owned();
     let mut file = tokio::fs::File::open(&path).await.map_err(unreadable)?;
     let size = file.metadata().await.map_err(unreadable)?.len();
-    if size < SMALLEST {
+    if size < MIN_SIZE {
         return Err(SnapshotFileError::TooSmall { path, size });
     }
     match size % SECTOR {
         0 => return Err(SnapshotFileError::NoDigest { path, size }),
-        rest if rest == TRAILER as u64 => {}
+        rest if rest == TRAILER_SIZE as u64 => {}
         _ => return Err(SnapshotFileError::Cut { path, size }),
     }
-    let mut trailed = Trailed::default();
+    let mut hasher = SnapshotHasher::default();
     let mut head = Vec::new();
-    let mut piece = vec![0; 256 * 1024];
+    let mut chunk = vec![0; 256 * 1024];
     loop {
-        let read = file.read(&mut piece).await.map_err(unreadable)?;
+        let read = file.read(&mut chunk).await.map_err(unreadable)?;
         if read == 0 {
             break;
         }
         if head.is_empty() {
-            head.extend_from_slice(&piece[..read.min(64)]);
+            head.extend_from_slice(&chunk[..read.min(64)]);
         }
-        trailed.take(&piece[..read]);
+        hasher.update(&chunk[..read]);
     }
-    if trailed.size != size {
-        return Err(SnapshotFileError::Cut { path, size: trailed.size });
+    if hasher.size != size {
+        return Err(SnapshotFileError::Cut { path, size: hasher.size });
     }
-    let (told, computed) = trailed.finish();
-    let told = told.unwrap_or(Sha256([0; 32]));
-    if told != computed {
-        return Err(SnapshotFileError::Damaged { path, told, computed });
+    let (reported, computed) = hasher.finish();
+    let reported = reported.unwrap_or(Sha256([0; 32]));
+    if reported != computed {
+        return Err(SnapshotFileError::Damaged { path, told: reported, computed });
     }
     if !is_bbolt(&head) {
         return Err(SnapshotFileError::NotADatabase { path });
     }
     match expected {
-        Some(expected) if expected != told => Err(SnapshotFileError::AnotherSnapshot { path, found: told, expected }),
-        _ => Ok(SnapshotFacts { size: Bytes(size), sha256: told }),
+        Some(expected) if expected != reported => {
+            Err(SnapshotFileError::AnotherSnapshot { path, found: reported, expected })
+        }
+        _ => Ok(SnapshotFacts { size: Bytes(size), sha256: reported }),
     }
 }
 
@@ -267,7 +277,7 @@ mod tests {
         content
     }
 
-    async fn judge(content: &[u8], expected: Option<Sha256>) -> Result<SnapshotFacts, SnapshotFileError> {
+    async fn verify_content(content: &[u8], expected: Option<Sha256>) -> Result<SnapshotFacts, SnapshotFileError> {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("snapshot.db");
         std::fs::write(&path, content).unwrap();
@@ -277,52 +287,52 @@ mod tests {
     #[tokio::test]
     async fn each_kind_of_damage_has_its_own_error() {
         let good = whole_snapshot();
-        let facts = judge(&good, None).await.unwrap();
+        let facts = verify_content(&good, None).await.unwrap();
         assert_eq!(facts.size, Bytes(8192 + 32));
 
         let mut flipped = good.clone();
         flipped[5000] ^= 1;
-        assert!(matches!(judge(&flipped, None).await, Err(SnapshotFileError::Damaged { .. })));
+        assert!(matches!(verify_content(&flipped, None).await, Err(SnapshotFileError::Damaged { .. })));
         let mut wrong_digest = good.clone();
         wrong_digest[8192] ^= 1;
-        assert!(matches!(judge(&wrong_digest, None).await, Err(SnapshotFileError::Damaged { .. })));
-        assert!(matches!(judge(&good[..8000], None).await, Err(SnapshotFileError::Cut { .. })));
-        assert!(matches!(judge(&good[..8192], None).await, Err(SnapshotFileError::NoDigest { .. })));
-        assert!(matches!(judge(&good[..4096 + 32], None).await, Err(SnapshotFileError::Damaged { .. })));
-        assert!(matches!(judge(&[], None).await, Err(SnapshotFileError::TooSmall { .. })));
+        assert!(matches!(verify_content(&wrong_digest, None).await, Err(SnapshotFileError::Damaged { .. })));
+        assert!(matches!(verify_content(&good[..8000], None).await, Err(SnapshotFileError::Cut { .. })));
+        assert!(matches!(verify_content(&good[..8192], None).await, Err(SnapshotFileError::NoDigest { .. })));
+        assert!(matches!(verify_content(&good[..4096 + 32], None).await, Err(SnapshotFileError::Damaged { .. })));
+        assert!(matches!(verify_content(&[], None).await, Err(SnapshotFileError::TooSmall { .. })));
         let other = Some(Sha256([1; 32]));
-        assert!(matches!(judge(&good, other).await, Err(SnapshotFileError::AnotherSnapshot { .. })));
+        assert!(matches!(verify_content(&good, other).await, Err(SnapshotFileError::AnotherSnapshot { .. })));
 
         let mut text = vec![b'x'; 4096];
         let digest = sha2::Sha256::digest(&text);
         text.extend_from_slice(&digest);
-        assert!(matches!(judge(&text, None).await, Err(SnapshotFileError::NotADatabase { .. })));
+        assert!(matches!(verify_content(&text, None).await, Err(SnapshotFileError::NotADatabase { .. })));
         let nowhere = verify(Path::new("/nowhere/snapshot.db"), None).await;
         assert!(matches!(nowhere, Err(SnapshotFileError::Unreadable { .. })));
     }
 
     proptest! {
         #[test]
-        fn pieces_of_any_size_give_the_same_digest(
+        fn chunk_size_does_not_affect_the_digest(
             content in prop::collection::vec(any::<u8>(), 0..300),
             cuts in prop::collection::vec(1usize..50, 0..40),
         ) {
-            let mut trailed = Trailed::default();
+            let mut hasher = SnapshotHasher::default();
             let mut rest = content.as_slice();
             for cut in cuts {
-                let (piece, after) = rest.split_at(cut.min(rest.len()));
-                trailed.take(piece);
+                let (chunk, after) = rest.split_at(cut.min(rest.len()));
+                hasher.update(chunk);
                 rest = after;
             }
-            trailed.take(rest);
-            prop_assert_eq!(trailed.size, content.len() as u64);
-            let (told, computed) = trailed.finish();
-            let border = content.len().saturating_sub(TRAILER);
-            let digest: [u8; 32] = sha2::Sha256::digest(&content[..border]).into();
+            hasher.update(rest);
+            prop_assert_eq!(hasher.size, content.len() as u64);
+            let (reported, computed) = hasher.finish();
+            let boundary = content.len().saturating_sub(TRAILER_SIZE);
+            let digest: [u8; 32] = sha2::Sha256::digest(&content[..boundary]).into();
             prop_assert_eq!(computed, Sha256(digest));
-            prop_assert_eq!(told.is_some(), content.len() >= TRAILER);
-            if let Some(told) = told {
-                prop_assert_eq!(told.0.as_slice(), &content[border..]);
+            prop_assert_eq!(reported.is_some(), content.len() >= TRAILER_SIZE);
+            if let Some(reported) = reported {
+                prop_assert_eq!(reported.0.as_slice(), &content[boundary..]);
             }
         }
     }

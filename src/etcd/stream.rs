@@ -20,28 +20,28 @@ use crate::host::ByteStream;
 pub(super) struct Fault(Arc<OnceLock<EtcdError>>);
 
 /// An open stream that records the error that breaks it.
-pub(super) struct Watched {
+pub(super) struct MonitoredStream {
     stream: Box<dyn ByteStream>,
     endpoint: Endpoint,
     fault: Fault,
     /// At least one byte has been received.
-    heard: bool,
+    has_received: bool,
 }
 
 /// Dials and performs the TLS handshake. The caller applies the timeout.
-pub(super) async fn open(endpoint: &Endpoint, protocol: Protocol) -> Result<(Watched, Fault), EtcdError> {
+pub(super) async fn open(endpoint: &Endpoint, protocol: Protocol) -> Result<(MonitoredStream, Fault), EtcdError> {
     let label = || endpoint.label.clone();
     let mut stream =
         (endpoint.dial)().await.map_err(|error| EtcdError::Dial { endpoint: label(), reason: innermost(&error) })?;
     if let Some(access) = &endpoint.tls {
-        let refused = |wrong: TlsProblem| EtcdError::Tls { endpoint: label(), problem: wrong.problem, fix: wrong.fix };
+        let refused = |cause: TlsProblem| EtcdError::Tls { endpoint: label(), problem: cause.problem, fix: cause.fix };
         let name = tls::server_name(access).map_err(refused)?;
         let config = tls::client_config(access, protocol).map_err(refused)?;
-        let shaken = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
-        stream = Box::new(shaken.map_err(|error| explain(endpoint, "TLS handshake", &error))?);
+        let handshake = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
+        stream = Box::new(handshake.map_err(|error| explain(endpoint, "TLS handshake", &error))?);
     }
     let fault = Fault::default();
-    Ok((Watched { stream, endpoint: endpoint.clone(), fault: fault.clone(), heard: false }, fault))
+    Ok((MonitoredStream { stream, endpoint: endpoint.clone(), fault: fault.clone(), has_received: false }, fault))
 }
 
 /// Returns the error for an open connection that broke.
@@ -88,12 +88,14 @@ pub(super) fn innermost(error: &(dyn std::error::Error + 'static)) -> String {
     last.to_string()
 }
 
-impl Watched {
-    fn note(&self, error: &std::io::Error) {
+impl MonitoredStream {
+    fn record_fault(&self, error: &std::io::Error) {
         let mut fault = explain(&self.endpoint, "", error);
-        if let (EtcdError::Broken { endpoint, .. }, Some(access), false) = (&fault, &self.endpoint.tls, self.heard) {
+        if let (EtcdError::Broken { endpoint, .. }, Some(access), false) =
+            (&fault, &self.endpoint.tls, self.has_received)
+        {
             // The TLS alert is lost if the server's reset overtakes it.
-            let TlsProblem { problem, fix } = tls::explain_silence(access, error);
+            let TlsProblem { problem, fix } = tls::explain_reset(access, error);
             fault = EtcdError::Tls { endpoint: endpoint.clone(), problem, fix };
         }
         // Keep only the first error, because later ones follow from it.
@@ -101,34 +103,34 @@ impl Watched {
     }
 
     /// Records a failed write. The peer's last message may still be unread, and is more informative than a broken pipe.
-    fn note_failed_write(&mut self, cx: &mut Context<'_>, error: &std::io::Error) {
+    fn record_failed_write(&mut self, cx: &mut Context<'_>, error: &std::io::Error) {
         let mut scratch = [0; 1024];
         let mut into = ReadBuf::new(&mut scratch);
         match Pin::new(&mut self.stream).poll_read(cx, &mut into) {
-            Poll::Ready(Err(reason)) => self.note(&reason),
-            _ => self.note(error),
+            Poll::Ready(Err(reason)) => self.record_fault(&reason),
+            _ => self.record_fault(error),
         }
     }
 }
 
-impl AsyncRead for Watched {
+impl AsyncRead for MonitoredStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<std::io::Result<()>> {
         let before = into.filled().len();
         let result = ready!(Pin::new(&mut self.stream).poll_read(cx, into));
-        self.heard |= into.filled().len() > before;
-        Poll::Ready(result.inspect_err(|error| self.note(error)))
+        self.has_received |= into.filled().len() > before;
+        Poll::Ready(result.inspect_err(|error| self.record_fault(error)))
     }
 }
 
-impl AsyncWrite for Watched {
+impl AsyncWrite for MonitoredStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<std::io::Result<usize>> {
         let result = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
-        Poll::Ready(result.inspect_err(|error| self.note_failed_write(cx, error)))
+        Poll::Ready(result.inspect_err(|error| self.record_failed_write(cx, error)))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<std::io::Result<()>> {
         let result = ready!(Pin::new(&mut self.stream).poll_flush(cx));
-        Poll::Ready(result.inspect_err(|error| self.note_failed_write(cx, error)))
+        Poll::Ready(result.inspect_err(|error| self.record_failed_write(cx, error)))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<std::io::Result<()>> {

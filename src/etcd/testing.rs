@@ -79,11 +79,11 @@ pub(crate) fn release(version: &str) -> PathBuf {
 /// A real single-member cluster. It is killed on drop.
 pub(crate) struct RealMember {
     process: Child,
-    pub place: Place,
+    pub setup: MemberSetup,
 }
 
 /// Where and how a real member runs.
-pub(crate) struct Place {
+pub(crate) struct MemberSetup {
     release: PathBuf,
     scheme: &'static str,
     extra: Vec<String>,
@@ -108,10 +108,10 @@ pub(crate) fn free_port() -> u16 {
     const FIRST: u16 = 30_000;
     const PORTS: u16 = 2_700;
     // Different test processes start at different offsets.
-    let begin = u16::try_from(std::process::id().wrapping_mul(97) % u32::from(PORTS)).unwrap();
+    let offset = u16::try_from(std::process::id().wrapping_mul(97) % u32::from(PORTS)).unwrap();
     for _ in 0..PORTS {
         let step = NEXT.fetch_add(1, Ordering::Relaxed) % PORTS;
-        let port = FIRST + (begin + step) % PORTS;
+        let port = FIRST + (offset + step) % PORTS;
         if std::net::TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return port;
         }
@@ -134,21 +134,21 @@ impl RealMember {
         let (client_port, peer_port) = (free_port(), free_port());
         let extra: Vec<_> = extra.iter().map(|&arg| arg.to_owned()).collect();
         let release = release.to_owned();
-        let place = Place { release, client_port, peer_port, data_dir, scheme, extra, scratch };
-        Self { process: place.spawn(), place }
+        let setup = MemberSetup { release, client_port, peer_port, data_dir, scheme, extra, scratch };
+        Self { process: setup.spawn(), setup }
     }
 
     pub(crate) fn client(&self) -> Client {
-        client(self.place.client_port, None, Duration::from_secs(10))
+        client(self.setup.client_port, None, Duration::from_secs(10))
     }
 
     pub(crate) async fn await_healthy(&self) {
-        let client = client(self.place.client_port, None, Duration::from_secs(2));
+        let client = client(self.setup.client_port, None, Duration::from_secs(2));
         eventually("healthy", Duration::from_secs(60), || async {
             match client.health().await {
                 Ok(Health::Healthy) => Ok(()),
                 Ok(Health::Unhealthy { said }) => Err(said),
-                Err(error) => Err(format!("{error}; its log ends with: {}", self.place.end_of_log())),
+                Err(error) => Err(format!("{error}; its log ends with: {}", self.setup.log_tail())),
             }
         })
         .await;
@@ -156,26 +156,26 @@ impl RealMember {
     }
 
     /// Restarts the member after it was killed.
-    pub(crate) async fn start_again(&mut self) {
-        self.process = self.place.spawn();
+    pub(crate) async fn restart(&mut self) {
+        self.process = self.setup.spawn();
         self.await_healthy().await;
     }
 
     /// Stops the member with SIGTERM, and starts another release on its data without waiting for it.
     pub(crate) async fn replace(&mut self, release: &Path) {
-        let told = std::process::Command::new("kill").arg(self.process.id().to_string()).status().unwrap();
-        assert!(told.success());
-        assert!(self.ended(Duration::from_secs(30)).await.is_some(), "the member did not stop");
-        self.place.release = release.to_owned();
-        self.process = self.place.spawn();
+        let status = std::process::Command::new("kill").arg(self.process.id().to_string()).status().unwrap();
+        assert!(status.success());
+        assert!(self.wait_for_exit(Duration::from_secs(30)).await.is_some(), "the member did not stop");
+        self.setup.release = release.to_owned();
+        self.process = self.setup.spawn();
     }
 
     /// Returns the exit code and the log, if the member exits within this time.
-    pub(crate) async fn ended(&mut self, within: Duration) -> Option<(Option<i32>, String)> {
+    pub(crate) async fn wait_for_exit(&mut self, within: Duration) -> Option<(Option<i32>, String)> {
         let end = Instant::now() + within;
         while Instant::now() < end {
             if let Ok(Some(status)) = self.process.try_wait() {
-                let log = std::fs::read(self.place.scratch.path().join("etcd.log")).unwrap_or_default();
+                let log = std::fs::read(self.setup.scratch.path().join("etcd.log")).unwrap_or_default();
                 return Some((status.code(), String::from_utf8_lossy(&log).into_owned()));
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -190,8 +190,8 @@ impl RealMember {
     }
 }
 
-impl Place {
-    fn end_of_log(&self) -> String {
+impl MemberSetup {
+    fn log_tail(&self) -> String {
         let log = std::fs::read(self.scratch.path().join("etcd.log")).unwrap_or_default();
         String::from_utf8_lossy(&log[log.len().saturating_sub(1000)..]).into_owned()
     }

@@ -11,7 +11,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use super::TlsAccess;
-use super::error::shown;
+use super::error::quote_untrusted;
 use super::verify::Verifier;
 
 /// A TLS problem and its hint.
@@ -36,7 +36,7 @@ pub(super) fn server_name(access: &TlsAccess) -> Result<ServerName<'static>, Tls
     let bare = access.server_name.trim_start_matches('[').trim_end_matches(']');
     ServerName::try_from(bare.to_owned()).map_err(|_| {
         problem(
-            format!("{} is neither a host name nor an IP address", shown(access.server_name.as_bytes())),
+            format!("{} is neither a host name nor an IP address", quote_untrusted(access.server_name.as_bytes())),
             "give the member a client URL whose host is the name or address in its certificate",
         )
     })
@@ -86,8 +86,9 @@ fn verifier(access: &TlsAccess, provider: Arc<CryptoProvider>) -> Result<Verifie
     if store.is_empty() {
         return Err(problem("the CA file contains no certificate", FIX));
     }
-    let shown = access.shown_pem.as_ref().and_then(|pem| CertificateDer::pem_slice_iter(pem.as_bytes()).next()?.ok());
-    Verifier::new(store, trusted, shown, provider)
+    let presented =
+        access.shown_pem.as_ref().and_then(|pem| CertificateDer::pem_slice_iter(pem.as_bytes()).next()?.ok());
+    Verifier::new(store, trusted, presented, provider)
         .map_err(|error| problem(format!("the CA file cannot be used: {error}"), FIX))
 }
 
@@ -148,9 +149,9 @@ pub(super) fn tls_cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> Opt
 }
 
 pub(super) fn explain(error: &rustls::Error, access: &TlsAccess) -> TlsProblem {
-    let name = shown(access.server_name.as_bytes());
+    let name = quote_untrusted(access.server_name.as_bytes());
     match error {
-        rustls::Error::InvalidCertificate(wrong) => explain_certificate(wrong, &name),
+        rustls::Error::InvalidCertificate(cause) => explain_certificate(cause, &name),
         rustls::Error::AlertReceived(alert) => explain_alert(*alert, access.cert_pem.is_some()),
         rustls::Error::InvalidMessage(_) => problem(
             "the server does not speak TLS",
@@ -164,8 +165,8 @@ pub(super) fn explain(error: &rustls::Error, access: &TlsAccess) -> TlsProblem {
     }
 }
 
-fn explain_certificate(wrong: &CertificateError, name: &str) -> TlsProblem {
-    match wrong {
+fn explain_certificate(error: &CertificateError, name: &str) -> TlsProblem {
+    match error {
         CertificateError::NotValidForNameContext { presented, .. } if presented.is_empty() => problem(
             format!(
                 "the certificate has no subject alternative names, so it names {name} at most in its common name (CN)"
@@ -174,7 +175,8 @@ fn explain_certificate(wrong: &CertificateError, name: &str) -> TlsProblem {
              or later also refuses CN-only certificates",
         ),
         CertificateError::NotValidForNameContext { presented, .. } => {
-            let names = presented.iter().take(8).map(|name| shown(name.as_bytes())).collect::<Vec<_>>().join(", ");
+            let names =
+                presented.iter().take(8).map(|name| quote_untrusted(name.as_bytes())).collect::<Vec<_>>().join(", ");
             problem(
                 format!("the certificate is not valid for {name}, only for {names}"),
                 "use a client URL with one of those names, or reissue the certificate with this one",
@@ -191,15 +193,15 @@ fn explain_certificate(wrong: &CertificateError, name: &str) -> TlsProblem {
              replace the member's cert-file",
         ),
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => problem(
-            format!("the certificate has expired: {wrong}"),
+            format!("the certificate has expired: {error}"),
             "renew the member's certificate, and check the clock of this machine",
         ),
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => problem(
-            format!("the certificate is not valid yet: {wrong}"),
+            format!("the certificate is not valid yet: {error}"),
             "check the clock of this machine and when the certificate was issued",
         ),
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => problem(
-            format!("the certificate is not valid for servers: {wrong}"),
+            format!("the certificate is not valid for servers: {error}"),
             "reissue it with the extended key usage \"server authentication\"",
         ),
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
@@ -217,12 +219,12 @@ fn explain_certificate(wrong: &CertificateError, name: &str) -> TlsProblem {
 }
 
 /// The hint for a rejected client certificate. Without a `client` block, the member's own certificate is sent.
-const WANTED_OF_CLIENTS: &str = "set `ca`, `cert` and `key` in the `client` block, with a certificate that is currently valid, is signed by the \
+const CLIENT_CERTIFICATE_HINT: &str = "set `ca`, `cert` and `key` in the `client` block, with a certificate that is currently valid, is signed by the \
      member's `trusted-ca-file`, and allows \"client authentication\"; without that block the member's own is used. \
      See the member's log for details";
 
 /// Explains a connection that was reset right after the handshake, without an alert.
-pub(super) fn explain_silence(access: &TlsAccess, error: &std::io::Error) -> TlsProblem {
+pub(super) fn explain_reset(access: &TlsAccess, error: &std::io::Error) -> TlsProblem {
     if access.cert_pem.is_none() {
         return problem(
             format!(
@@ -236,7 +238,7 @@ pub(super) fn explain_silence(access: &TlsAccess, error: &std::io::Error) -> Tls
             "the member closed the connection right after the handshake ({error}): it probably refused the client \
              certificate"
         ),
-        WANTED_OF_CLIENTS,
+        CLIENT_CERTIFICATE_HINT,
     )
 }
 
@@ -258,7 +260,7 @@ fn explain_alert(alert: AlertDescription, have_certificate: bool) -> TlsProblem 
         | AlertDescription::UnsupportedCertificate
         | AlertDescription::CertificateExpired
         | AlertDescription::AccessDenied => {
-            problem(format!("the member refused the client certificate ({alert:?})"), WANTED_OF_CLIENTS)
+            problem(format!("the member refused the client certificate ({alert:?})"), CLIENT_CERTIFICATE_HINT)
         }
         other => {
             problem(format!("the member aborted the handshake ({other:?})"), "check the member's log for the reason")

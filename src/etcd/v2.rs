@@ -6,11 +6,11 @@ use http::{HeaderMap, Method, StatusCode};
 use http_body_util::BodyExt;
 use tokio::sync::mpsc;
 
-use super::answers::{self, header_hex, header_number};
 use super::client::Client;
-use super::error::{EtcdError, shown};
-use super::http::{Answer, Question, Streamed, unexpected_status};
-use super::snapshot::Pace;
+use super::error::{EtcdError, quote_untrusted};
+use super::http::{HttpRequest, HttpResponse, Streamed, unexpected_status};
+use super::responses::{self, header_hex, header_number};
+use super::snapshot::StallDetector;
 use super::v2tree::{self, ChunkReader, TREE_LIMIT, V2Tree};
 use super::{Consistency, KeyDigest, MemberList, V2Content, V2Status};
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm};
@@ -33,10 +33,10 @@ const ROLES: Accounts = Accounts("role");
 
 impl Client {
     pub async fn v2_members(&self) -> Result<MemberList, EtcdError> {
-        let question = Question::get("/v2/members");
-        let answer = self.ask_v2(&question).await?;
-        let members = self.read(&question, &answer.body, answers::v2_members)?;
-        let cluster_id = self.cluster_id(&question, &answer)?;
+        let request = HttpRequest::get("/v2/members");
+        let response = self.send_v2(&request).await?;
+        let members = self.read(&request, &response.body, responses::v2_members)?;
+        let cluster_id = self.cluster_id(&request, &response)?;
         let member_id = self.v2_self().await?.id;
         Ok(MemberList { cluster_id, member_id, members })
     }
@@ -44,15 +44,15 @@ impl Client {
     /// Returns the member's ID, its leader, and its raft index and term.
     pub async fn v2_status(&self) -> Result<V2Status, EtcdError> {
         let stats = self.v2_self().await?;
-        let question = Question { method: Method::HEAD, path: "/v2/keys/", form: None, json: None };
-        let answer = self.ask_v2(&question).await?;
+        let request = HttpRequest { method: Method::HEAD, path: "/v2/keys/", form: None, json: None };
+        let response = self.send_v2(&request).await?;
         let number = |name| {
-            header_number(&answer.headers, name)
-                .ok_or_else(|| self.malformed(&question, b"", "the headers X-Raft-Index and X-Raft-Term"))
+            header_number(&response.headers, name)
+                .ok_or_else(|| self.malformed(&request, b"", "the headers X-Raft-Index and X-Raft-Term"))
         };
         Ok(V2Status {
             member_id: stats.id,
-            cluster_id: self.cluster_id(&question, &answer)?,
+            cluster_id: self.cluster_id(&request, &response)?,
             leader: stats.leader,
             raft_index: RaftIndex(number("X-Raft-Index")?),
             raft_term: RaftTerm(number("X-Raft-Term")?),
@@ -61,17 +61,17 @@ impl Client {
 
     /// Whether the member serves the v2 API. The member responds from its own memory.
     pub async fn v2_is_served(&self) -> Result<bool, EtcdError> {
-        match self.ask_v2(&Question { method: Method::HEAD, path: "/v2/keys/", form: None, json: None }).await {
+        match self.send_v2(&HttpRequest { method: Method::HEAD, path: "/v2/keys/", form: None, json: None }).await {
             Ok(_) => Ok(true),
             Err(EtcdError::V2NotServed { .. }) => Ok(false),
             Err(error) => Err(error),
         }
     }
 
-    async fn v2_self(&self) -> Result<answers::SelfStats, EtcdError> {
-        let question = Question::get("/v2/stats/self");
-        let answer = self.ask_v2(&question).await?;
-        self.read(&question, &answer.body, answers::self_stats)
+    async fn v2_self(&self) -> Result<responses::SelfStats, EtcdError> {
+        let request = HttpRequest::get("/v2/stats/self");
+        let response = self.send_v2(&request).await?;
+        self.read(&request, &response.body, responses::self_stats)
     }
 
     /// Ensures that this member's WAL contains every write acknowledged before the call, and records it as committed.
@@ -92,17 +92,17 @@ impl Client {
     /// Makes a quorum read of one key. A missing key also counts as success. `path` starts with `/` and is not escaped.
     pub async fn v2_quorum_read(&self, path: &str) -> Result<(), EtcdError> {
         let path = format!("/v2/keys{path}?quorum=true");
-        let question = Question::get(&path);
-        let answer = self.ask(&question).await.map_err(EtcdError::of_quorum_read)?;
-        if is_there_or_not(&answer) { Ok(()) } else { Err(self.v2_refusal(&question, &answer)) }
+        let request = HttpRequest::get(&path);
+        let response = self.send(&request).await.map_err(EtcdError::for_quorum_read)?;
+        if was_looked_up(&response) { Ok(()) } else { Err(self.v2_refusal(&request, &response)) }
     }
 
     /// Removes one key, if it exists. `path` is as in [`Self::v2_put`].
     pub async fn v2_delete(&self, path: &str) -> Result<(), EtcdError> {
         let path = format!("/v2/keys{path}");
-        let question = Question { method: Method::DELETE, path: &path, form: None, json: None };
-        let answer = self.ask(&question).await?;
-        if is_there_or_not(&answer) { Ok(()) } else { Err(self.v2_refusal(&question, &answer)) }
+        let request = HttpRequest { method: Method::DELETE, path: &path, form: None, json: None };
+        let response = self.send(&request).await?;
+        if was_looked_up(&response) { Ok(()) } else { Err(self.v2_refusal(&request, &response)) }
     }
 
     /// Removes everything that can be listed, and returns the number of keys. Concurrent writes may remain.
@@ -152,18 +152,18 @@ impl Client {
             Consistency::Serializable => "",
         };
         let path = format!("/v2/keys{path}?recursive=true{quorum}");
-        let question = Question::get(&path);
-        let streamed = match self.ask_for_stream(&question).await {
+        let tree_request = HttpRequest::get(&path);
+        let streamed = match self.send_streaming(&tree_request).await {
             Err(EtcdError::HttpStatus { endpoint, request, status: 404, .. }) => {
                 return Err(EtcdError::V2NotServed { endpoint, request });
             }
             streamed => streamed?,
         };
         let index = header_number(&streamed.headers, "X-Etcd-Index")
-            .ok_or_else(|| self.malformed(&question, b"", "the header X-Etcd-Index"))?;
+            .ok_or_else(|| self.malformed(&tree_request, b"", "the header X-Etcd-Index"))?;
         let (sender, receiver) = mpsc::channel(CHUNKS);
         let parser = tokio::task::spawn_blocking(move || v2tree::parse(ChunkReader::new(receiver)));
-        let pumped = self.pump(&question, streamed, &sender).await;
+        let pumped = self.pump(&tree_request, streamed, &sender).await;
         if pumped.is_err() {
             // Signal a broken read to the parser, and report the real error here. The send fails harmlessly if the
             // parser has already stopped.
@@ -174,25 +174,25 @@ impl Client {
         let size = pumped?;
         match parsed {
             Ok(Ok(nodes)) => Ok((V2Tree { index, nodes }, size)),
-            Ok(Err(wrong)) => Err(self.malformed(&question, wrong.as_bytes(), "the whole v2 tree as JSON")),
-            Err(_) => Err(self.malformed(&question, b"", "the whole v2 tree as JSON")),
+            Ok(Err(problem)) => Err(self.malformed(&tree_request, problem.as_bytes(), "the whole v2 tree as JSON")),
+            Err(_) => Err(self.malformed(&tree_request, b"", "the whole v2 tree as JSON")),
         }
     }
 
     async fn pump(
         &self,
-        question: &Question<'_>,
+        sent: &HttpRequest<'_>,
         mut streamed: Streamed,
         parser: &mpsc::Sender<Result<bytes::Bytes, ()>>,
     ) -> Result<Bytes, EtcdError> {
         let endpoint = self.http_endpoint();
-        let request = question.label();
-        let mut pace = Pace::new(endpoint.deadline);
+        let request = sent.label();
+        let mut pace = StallDetector::new(endpoint.deadline);
         let mut total = 0u64;
-        while let Some(frame) = pace.bound(&endpoint.label, &request, streamed.body.frame()).await? {
+        while let Some(frame) = pace.wait_for(&endpoint.label, &request, streamed.body.frame()).await? {
             let frame = frame.map_err(|error| super::stream::broken(endpoint, &streamed.fault, &request, &error))?;
             let Ok(data) = frame.into_data() else { continue };
-            pace.took(data.len());
+            pace.record(data.len());
             total += data.len() as u64;
             if total > TREE_LIMIT.0 {
                 let endpoint = endpoint.label.clone();
@@ -215,7 +215,7 @@ impl Client {
     /// users, roles and empty directories. Users and roles are only included if the member allows listing them.
     pub async fn v2_content(&self) -> Result<V2Content, EtcdError> {
         /// The maximum number of names that are returned.
-        const MOST_OTHERS: usize = 20;
+        const MAX_OTHERS: usize = 20;
         let (tree, users, roles) = tokio::join!(
             self.v2_tree_below("/", Consistency::Serializable),
             self.v2_accounts(USERS),
@@ -223,22 +223,27 @@ impl Client {
         );
         let (tree, size) = tree?;
         let named = |kind: &'static str, names: Result<Vec<String>, EtcdError>| {
-            names.unwrap_or_default().into_iter().map(move |name| format!("{kind} {}", shown(name.as_bytes())))
+            names
+                .unwrap_or_default()
+                .into_iter()
+                .map(move |name| format!("{kind} {}", quote_untrusted(name.as_bytes())))
         };
-        let directories = tree.empty_directories().map(|path| format!("directory {}", shown(path.as_bytes())));
-        let others = named("user", users).chain(named("role", roles)).chain(directories).take(MOST_OTHERS).collect();
+        let directories =
+            tree.empty_directories().map(|path| format!("directory {}", quote_untrusted(path.as_bytes())));
+        let others = named("user", users).chain(named("role", roles)).chain(directories).take(MAX_OTHERS).collect();
         Ok(V2Content { keys: tree.keys(), size, others })
     }
 
     /// Returns the names of the v2 users or roles, without the built-in root role.
     async fn v2_accounts(&self, kind: Accounts) -> Result<Vec<String>, EtcdError> {
         let path = format!("/v2/auth/{}s", kind.0);
-        let question = Question::get(&path);
-        let answer = self.ask_v2(&question).await?;
-        let told: serde_json::Value = self
-            .read(&question, &answer.body, |body| serde_json::from_slice(body).map_err(|_| "users or roles as JSON"))?;
+        let request = HttpRequest::get(&path);
+        let response = self.send_v2(&request).await?;
+        let json: serde_json::Value = self.read(&request, &response.body, |body| {
+            serde_json::from_slice(body).map_err(|_| "users or roles as JSON")
+        })?;
         // Each entry is a name or, since 2.3, an object that contains the name.
-        let each = told[format!("{}s", kind.0)].as_array().into_iter().flatten();
+        let each = json[format!("{}s", kind.0)].as_array().into_iter().flatten();
         let names = each.filter_map(|one| one.as_str().or_else(|| one[kind.0].as_str()));
         Ok(names.filter(|name| kind != ROLES || *name != "root").map(str::to_owned).collect())
     }
@@ -246,11 +251,11 @@ impl Client {
     /// Disables v2 authentication, and removes its users and roles.
     pub async fn v2_delete_accounts(&self) -> Result<(), EtcdError> {
         let delete = async |path: &str| {
-            let question = Question { method: Method::DELETE, path, form: None, json: None };
-            let answer = self.ask(&question).await?;
+            let request = HttpRequest { method: Method::DELETE, path, form: None, json: None };
+            let response = self.send(&request).await?;
             // Authentication is already disabled, or another client was faster.
-            let is_gone = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&answer.status);
-            if answer.status.is_success() || is_gone { Ok(()) } else { Err(self.v2_refusal(&question, &answer)) }
+            let is_gone = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&response.status);
+            if response.status.is_success() || is_gone { Ok(()) } else { Err(self.v2_refusal(&request, &response)) }
         };
         let (users, roles) = (self.v2_accounts(USERS).await?, self.v2_accounts(ROLES).await?);
         if users.is_empty() && roles.is_empty() {
@@ -274,47 +279,47 @@ impl Client {
     pub async fn v2_put(&self, path: &str, value: &str) -> Result<(), EtcdError> {
         let path = format!("/v2/keys{path}");
         let form = Some(format!("value={}", form_encoded(value)));
-        let question = Question { method: Method::PUT, path: &path, form, json: None };
-        let answer = self.ask(&question).await?;
-        match answer.status {
+        let request = HttpRequest { method: Method::PUT, path: &path, form, json: None };
+        let response = self.send(&request).await?;
+        match response.status {
             StatusCode::OK | StatusCode::CREATED => Ok(()),
-            _ => Err(self.v2_refusal(&question, &answer)),
+            _ => Err(self.v2_refusal(&request, &response)),
         }
     }
 
-    async fn ask_v2(&self, question: &Question<'_>) -> Result<Answer, EtcdError> {
-        let answer = self.ask(question).await?;
-        if answer.status == StatusCode::OK { Ok(answer) } else { Err(self.v2_refusal(question, &answer)) }
+    async fn send_v2(&self, request: &HttpRequest<'_>) -> Result<HttpResponse, EtcdError> {
+        let response = self.send(request).await?;
+        if response.status == StatusCode::OK { Ok(response) } else { Err(self.v2_refusal(request, &response)) }
     }
 
-    pub(super) fn v2_refusal(&self, question: &Question<'_>, answer: &Answer) -> EtcdError {
-        let (endpoint, request) = (self.inner.endpoint.label.clone(), question.label());
-        match error_code(&answer.body) {
+    pub(super) fn v2_refusal(&self, sent: &HttpRequest<'_>, response: &HttpResponse) -> EtcdError {
+        let (endpoint, request) = (self.inner.endpoint.label.clone(), sent.label());
+        match error_code(&response.body) {
             // The error code is 110, but the status already identifies the denial.
-            _ if answer.status == StatusCode::UNAUTHORIZED => {
-                unexpected_status(self.http_endpoint(), question, answer.status, &answer.body)
+            _ if response.status == StatusCode::UNAUTHORIZED => {
+                unexpected_status(self.http_endpoint(), sent, response.status, &response.body)
             }
             Some(code) => {
-                let said = shown(&answer.body);
+                let said = quote_untrusted(&response.body);
                 EtcdError::Refused { endpoint, request, code: format!("v2 error {code}"), said }
             }
-            None if answer.status == StatusCode::NOT_FOUND => EtcdError::V2NotServed { endpoint, request },
-            None => unexpected_status(self.http_endpoint(), question, answer.status, &answer.body),
+            None if response.status == StatusCode::NOT_FOUND => EtcdError::V2NotServed { endpoint, request },
+            None => unexpected_status(self.http_endpoint(), sent, response.status, &response.body),
         }
     }
 
-    fn cluster_id(&self, question: &Question<'_>, answer: &Answer) -> Result<ClusterId, EtcdError> {
-        cluster_id(&answer.headers)
-            .ok_or_else(|| self.malformed(question, b"", "the header X-Etcd-Cluster-Id with a hexadecimal number"))
+    fn cluster_id(&self, request: &HttpRequest<'_>, response: &HttpResponse) -> Result<ClusterId, EtcdError> {
+        cluster_id(&response.headers)
+            .ok_or_else(|| self.malformed(request, b"", "the header X-Etcd-Cluster-Id with a hexadecimal number"))
     }
 }
 
 /// Whether etcd looked the key up, regardless of whether it exists.
-fn is_there_or_not(answer: &Answer) -> bool {
-    match answer.status {
+fn was_looked_up(response: &HttpResponse) -> bool {
+    match response.status {
         StatusCode::OK => true,
-        StatusCode::NOT_FOUND => error_code(&answer.body) == Some(KEY_NOT_FOUND),
-        StatusCode::BAD_REQUEST => error_code(&answer.body) == Some(NOT_A_DIRECTORY),
+        StatusCode::NOT_FOUND => error_code(&response.body) == Some(KEY_NOT_FOUND),
+        StatusCode::BAD_REQUEST => error_code(&response.body) == Some(NOT_A_DIRECTORY),
         _ => false,
     }
 }
@@ -324,8 +329,8 @@ fn cluster_id(headers: &HeaderMap) -> Option<ClusterId> {
 }
 
 pub(super) fn error_code(body: &[u8]) -> Option<u64> {
-    let told: serde_json::Value = serde_json::from_slice(body).ok()?;
-    told.get("errorCode")?.as_u64()
+    let json: serde_json::Value = serde_json::from_slice(body).ok()?;
+    json.get("errorCode")?.as_u64()
 }
 
 fn path_encoded(path: &str) -> String {
@@ -351,14 +356,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn etcds_own_404_is_told_from_a_missing_api() {
+    fn etcd_404_is_distinguished_from_a_missing_api() {
         assert_eq!(error_code(br#"{"errorCode":100,"message":"Key not found","cause":"/x","index":3}"#), Some(100));
         assert_eq!(error_code(b"404 page not found\n"), None);
         assert_eq!(error_code(br#"{"errorCode":"x"}"#), None);
     }
 
     #[test]
-    fn values_survive_a_form() {
+    fn values_are_form_encoded() {
         assert_eq!(form_encoded("a b&c=d\u{e9}"), "a%20b%26c%3Dd%C3%A9");
     }
 }

@@ -56,9 +56,9 @@ impl V2Tree {
 
     /// Returns the paths of the empty directories.
     pub fn empty_directories(&self) -> impl Iterator<Item = &str> {
-        let above = |node: &'_ V2Key| node.path.rsplit_once('/').map(|(above, _)| above.to_owned());
-        let full: HashSet<String> = self.nodes.iter().filter_map(above).collect();
-        let empty = move |node: &&V2Key| node.node == V2Node::Directory && !full.contains(&*node.path);
+        let parent = |node: &'_ V2Key| node.path.rsplit_once('/').map(|(parent, _)| parent.to_owned());
+        let non_empty: HashSet<String> = self.nodes.iter().filter_map(parent).collect();
+        let empty = move |node: &&V2Key| node.node == V2Node::Directory && !non_empty.contains(&*node.path);
         self.nodes.iter().filter(empty).map(|node| &*node.path)
     }
 
@@ -115,7 +115,7 @@ pub(super) fn parse(body: impl Read) -> Result<Vec<V2Key>, String> {
     Top { nodes: &mut nodes }.deserialize(&mut json).and_then(|()| json.end()).map_err(|error| error.to_string())?;
     nodes.sort_unstable_by(|one, other| one.path.cmp(&other.path));
     if let Some(twice) = nodes.windows(2).find(|pair| pair[0].path == pair[1].path) {
-        return Err(format!("the key {} twice", super::error::shown(twice[0].path.as_bytes())));
+        return Err(format!("the key {} twice", super::error::quote_untrusted(twice[0].path.as_bytes())));
     }
     Ok(nodes)
 }
@@ -289,9 +289,9 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_no_tree() {
+    fn rejects_invalid_trees() {
         let deep = format!("{{\"node\":{}{}}}", "{\"dir\":true,\"nodes\":[".repeat(10_000), "]}".repeat(10_000));
-        for wrong in [
+        for invalid in [
             "",
             "<html>",
             "{}",
@@ -302,7 +302,7 @@ mod tests {
             &deep,
             &TREE[..100],
         ] {
-            assert!(parse(wrong.as_bytes()).is_err(), "{}", wrong.chars().take(80).collect::<String>());
+            assert!(parse(invalid.as_bytes()).is_err(), "{}", invalid.chars().take(80).collect::<String>());
         }
     }
 
@@ -313,7 +313,7 @@ mod tests {
         }
 
         #[test]
-        fn any_cut_of_a_tree_is_refused(at in 0usize..TREE.len() - 1) {
+        fn truncated_tree_is_refused(at in 0usize..TREE.len() - 1) {
             prop_assert!(parse(&TREE.as_bytes()[..at]).is_err());
         }
     }

@@ -6,7 +6,7 @@ use http::Uri;
 use tonic::Status;
 
 use super::client::Client;
-use super::error::{EtcdError, shown};
+use super::error::{EtcdError, quote_untrusted};
 use super::grpc::{Channel, pb};
 use super::{Consistency, KeyValue, MemberList, StatusAnswer};
 use crate::etcd::{Alarm, HashKv, ListedMember};
@@ -23,56 +23,56 @@ const HASH_TIME: Duration = Duration::from_secs(8 * 1024 / 64);
 /// 3.1.20.
 const DROPPED_READ_TIME: Duration = Duration::from_secs(15);
 /// The maximum number of members or alarms in one response.
-const MOST_LISTED: usize = 1000;
+const MAX_LISTED: usize = 1000;
 /// The maximum number of errors that are kept from one status response.
-const MOST_ERRORS: usize = 32;
+const MAX_ERRORS: usize = 32;
 
 impl Client {
     pub async fn status(&self) -> Result<StatusAnswer, EtcdError> {
-        let told = self
-            .maintenance("Status", pb::StatusRequest {}, |mut api, ask| async move { api.status(ask).await })
+        let response = self
+            .maintenance("Status", pb::StatusRequest {}, |mut api, request| async move { api.status(request).await })
             .await?;
-        let header = self.header("Status", told.header)?;
+        let header = self.header("Status", response.header)?;
         let size = |bytes: i64| self.unsigned("Status", bytes).map(Bytes);
         Ok(StatusAnswer {
             member_id: MemberId(header.member_id),
             cluster_id: ClusterId(header.cluster_id),
             revision: self.revision("Status", header.revision)?,
-            version: bounded(&told.version),
-            db_size: size(told.db_size)?,
-            db_size_in_use: Some(size(told.db_size_in_use)?).filter(|size| size.0 != 0),
-            leader: Some(MemberId(told.leader)).filter(|leader| leader.0 != 0),
-            raft_index: RaftIndex(told.raft_index),
-            raft_term: RaftTerm(told.raft_term),
-            raft_applied_index: Some(RaftIndex(told.raft_applied_index)).filter(|index| index.0 != 0),
-            errors: told.errors.iter().take(MOST_ERRORS).map(|error| bounded(error)).collect(),
-            is_learner: told.is_learner,
-            storage_version: Some(bounded(&told.storage_version)).filter(|version| !version.is_empty()),
-            downgrade_to: self.downgrade_told(told.downgrade_info)?,
+            version: bounded(&response.version),
+            db_size: size(response.db_size)?,
+            db_size_in_use: Some(size(response.db_size_in_use)?).filter(|size| size.0 != 0),
+            leader: Some(MemberId(response.leader)).filter(|leader| leader.0 != 0),
+            raft_index: RaftIndex(response.raft_index),
+            raft_term: RaftTerm(response.raft_term),
+            raft_applied_index: Some(RaftIndex(response.raft_applied_index)).filter(|index| index.0 != 0),
+            errors: response.errors.iter().take(MAX_ERRORS).map(|error| bounded(error)).collect(),
+            is_learner: response.is_learner,
+            storage_version: Some(bounded(&response.storage_version)).filter(|version| !version.is_empty()),
+            downgrade_to: self.downgrade_target(response.downgrade_info)?,
         })
     }
 
     /// Parses the downgrade target. An unparsable target is an error, so that it is not mistaken for none.
-    fn downgrade_told(&self, told: Option<pb::DowngradeInfo>) -> Result<Option<Minor>, EtcdError> {
-        let Some(told) = told.filter(|told| told.enabled) else { return Ok(None) };
-        let unread = |_| self.unexpected("Status", "the target version of a downgrade", bounded(&told.target_version));
-        told.target_version.parse().map(Some).map_err(unread)
+    fn downgrade_target(&self, info: Option<pb::DowngradeInfo>) -> Result<Option<Minor>, EtcdError> {
+        let Some(info) = info.filter(|info| info.enabled) else { return Ok(None) };
+        let invalid = |_| self.unexpected("Status", "the target version of a downgrade", bounded(&info.target_version));
+        info.target_version.parse().map(Some).map_err(invalid)
     }
 
     /// Returns this member's own view of the member list. This works without a quorum.
     pub async fn member_list(&self) -> Result<MemberList, EtcdError> {
         const CALL: &str = "MemberList";
-        let told = self
+        let response = self
             .call(CALL, pb::MemberListRequest { linearizable: false }, |channel, request| async move {
                 pb::cluster_client::ClusterClient::with_origin(channel, origin()).member_list(request).await
             })
             .await?;
-        let header = self.header(CALL, told.header)?;
-        if told.members.is_empty() || told.members.len() > MOST_LISTED {
-            let seen = format!("{} members", told.members.len());
+        let header = self.header(CALL, response.header)?;
+        if response.members.is_empty() || response.members.len() > MAX_LISTED {
+            let seen = format!("{} members", response.members.len());
             return Err(self.unexpected(CALL, "1 to 1000 members", seen));
         }
-        let mut members: Vec<_> = told.members.into_iter().map(listed).collect();
+        let mut members: Vec<_> = response.members.into_iter().map(listed_member).collect();
         members.sort();
         Ok(MemberList { cluster_id: ClusterId(header.cluster_id), member_id: MemberId(header.member_id), members })
     }
@@ -82,11 +82,12 @@ impl Client {
         const CALL: &str = "Alarm";
         let request =
             pb::AlarmRequest { action: pb::alarm_request::AlarmAction::Get.into(), ..pb::AlarmRequest::default() };
-        let told = self.maintenance(CALL, request, |mut api, request| async move { api.alarm(request).await }).await?;
-        if told.alarms.len() > MOST_LISTED {
-            return Err(self.unexpected(CALL, "at most 1000 alarms", format!("{} alarms", told.alarms.len())));
+        let response =
+            self.maintenance(CALL, request, |mut api, request| async move { api.alarm(request).await }).await?;
+        if response.alarms.len() > MAX_LISTED {
+            return Err(self.unexpected(CALL, "at most 1000 alarms", format!("{} alarms", response.alarms.len())));
         }
-        let mut alarms: Vec<_> = told.alarms.into_iter().filter_map(alarm).collect();
+        let mut alarms: Vec<_> = response.alarms.into_iter().filter_map(alarm).collect();
         alarms.sort();
         Ok(alarms)
     }
@@ -110,17 +111,18 @@ impl Client {
         let call = |channel, request| async move {
             pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).hash_kv(request).await
         };
-        let (told, _) = self.begin(CALL, request, deadline, call).await.map_err(|error| error.about(revision))?;
+        let (response, _) =
+            self.call_with_login(CALL, request, deadline, call).await.map_err(|error| error.for_revision(revision))?;
         // Revision 0 means the newest. 3.6 reports which revision that was, and older versions have it in the header.
-        let newest = self.header(CALL, told.header)?.revision;
-        let hashed = match (revision.0, told.hash_revision) {
+        let newest = self.header(CALL, response.header)?.revision;
+        let hashed = match (revision.0, response.hash_revision) {
             (0, 0) => self.revision(CALL, newest)?,
-            (0, told) => self.revision(CALL, told)?,
+            (0, response) => self.revision(CALL, response)?,
             _ => revision,
         };
         // etcd reports -1 if the key space was never compacted.
-        let compact_revision = Revision(u64::try_from(told.compact_revision).unwrap_or(0));
-        Ok(HashKv { revision: hashed, hash: told.hash, compact_revision })
+        let compact_revision = Revision(u64::try_from(response.compact_revision).unwrap_or(0));
+        Ok(HashKv { revision: hashed, hash: response.hash, compact_revision })
     }
 
     /// Returns the current number of keys.
@@ -132,8 +134,8 @@ impl Client {
             serializable: consistency == Consistency::Serializable,
             ..pb::RangeRequest::default()
         };
-        let told = self.range("Range (count)", request, self.inner.endpoint.deadline).await?;
-        self.unsigned("Range (count)", told.count)
+        let response = self.range("Range (count)", request, self.inner.endpoint.deadline).await?;
+        self.unsigned("Range (count)", response.count)
     }
 
     /// Waits until this member has applied every write acknowledged before the call, and returns the revision.
@@ -149,17 +151,17 @@ impl Client {
     async fn read_through_quorum(&self, deadline: Duration) -> Result<Revision, EtcdError> {
         const CALL: &str = "Range (barrier)";
         let request = pb::RangeRequest { key: FIRST_KEY.to_vec(), ..pb::RangeRequest::default() };
-        let told = self.range(CALL, request, deadline).await.map_err(EtcdError::of_quorum_read)?;
-        let header = self.header(CALL, told.header)?;
+        let response = self.range(CALL, request, deadline).await.map_err(EtcdError::for_quorum_read)?;
+        let header = self.header(CALL, response.header)?;
         self.revision(CALL, header.revision)
     }
 
     /// Transfers leadership from this member, which must be the leader (3.3+).
     pub async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> {
         let request = pb::MoveLeaderRequest { target_id: to.0 };
-        let told =
+        let response =
             self.maintenance("MoveLeader", request, |mut api, request| async move { api.move_leader(request).await });
-        told.await.map(drop)
+        response.await.map(drop)
     }
 
     /// Checks that a downgrade to this minor version could be enabled now. It changes nothing.
@@ -191,20 +193,20 @@ impl Client {
     /// Sets one key, and returns the new revision.
     pub async fn put(&self, key: &[u8], value: &[u8]) -> Result<Revision, EtcdError> {
         let request = pb::PutRequest { key: key.to_vec(), value: value.to_vec(), lease: 0 };
-        let told = self
+        let response = self
             .call("Put", request, |channel, request| async move {
                 pb::kv_client::KvClient::with_origin(channel, origin()).put(request).await
             })
             .await?;
-        let header = self.header("Put", told.header)?;
+        let header = self.header("Put", response.header)?;
         self.revision("Put", header.revision)
     }
 
     /// Reads one key with a linearizable read.
     pub async fn get(&self, key: &[u8]) -> Result<Option<KeyValue>, EtcdError> {
         let request = pb::RangeRequest { key: key.to_vec(), ..pb::RangeRequest::default() };
-        let told = self.range("Range", request, self.inner.endpoint.deadline).await?;
-        let found = told.kvs.into_iter().next();
+        let response = self.range("Range", request, self.inner.endpoint.deadline).await?;
+        let found = response.kvs.into_iter().next();
         found
             .map(|kv| {
                 let modified = self.revision("Range", kv.mod_revision)?;
@@ -216,12 +218,12 @@ impl Client {
     /// Removes one key, and returns the resulting revision.
     pub async fn delete(&self, key: &[u8]) -> Result<Revision, EtcdError> {
         let request = pb::DeleteRangeRequest { key: key.to_vec(), range_end: Vec::new() };
-        let told = self
+        let response = self
             .call("DeleteRange", request, |channel, request| async move {
                 pb::kv_client::KvClient::with_origin(channel, origin()).delete_range(request).await
             })
             .await?;
-        let header = self.header("DeleteRange", told.header)?;
+        let header = self.header("DeleteRange", response.header)?;
         self.revision("DeleteRange", header.revision)
     }
 
@@ -241,14 +243,14 @@ impl Client {
         request: pb::RangeRequest,
         deadline: Duration,
     ) -> Result<pb::RangeResponse, EtcdError> {
-        self.begin(name, request, deadline, |channel, request| async move {
+        self.call_with_login(name, request, deadline, |channel, request| async move {
             pb::kv_client::KvClient::with_origin(channel, origin())
                 .max_decoding_message_size(super::pages::PAGE_LIMIT.0 as usize)
                 .range(request)
                 .await
         })
         .await
-        .map(|(told, _)| told)
+        .map(|(response, _)| response)
     }
 
     async fn maintenance<R, T, F>(
@@ -270,7 +272,7 @@ impl Client {
         R: Clone,
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
-        self.begin(name, request, self.inner.endpoint.deadline, call).await.map(|(told, _)| told)
+        self.call_with_login(name, request, self.inner.endpoint.deadline, call).await.map(|(response, _)| response)
     }
 
     pub(super) fn header(
@@ -304,7 +306,7 @@ pub(super) fn origin() -> Uri {
     Uri::from_static("http://etcd")
 }
 
-fn listed(member: pb::Member) -> ListedMember {
+fn listed_member(member: pb::Member) -> ListedMember {
     ListedMember {
         id: MemberId(member.id),
         name: member.name,
@@ -327,6 +329,6 @@ fn alarm(raised: pb::AlarmMember) -> Option<Alarm> {
 
 /// Truncates a string from a response, and escapes its control characters.
 fn bounded(text: &str) -> String {
-    let shown = shown(text.as_bytes());
+    let shown = quote_untrusted(text.as_bytes());
     if text.is_empty() { String::new() } else { shown.trim_matches('"').to_owned() }
 }

@@ -15,10 +15,10 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 #[derive(Debug)]
 pub(super) struct Verifier {
-    usual: Arc<WebPkiServerVerifier>,
+    standard: Arc<WebPkiServerVerifier>,
     trusted: Vec<CertificateDer<'static>>,
     /// The certificate that was read from the member's host.
-    shown: Option<CertificateDer<'static>>,
+    on_host: Option<CertificateDer<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -27,18 +27,18 @@ impl Verifier {
     pub(super) fn new(
         roots: RootCertStore,
         trusted: Vec<CertificateDer<'static>>,
-        shown: Option<CertificateDer<'static>>,
+        on_host: Option<CertificateDer<'static>>,
         provider: Arc<CryptoProvider>,
     ) -> Result<Self, VerifierBuilderError> {
         let algorithms = provider.signature_verification_algorithms;
-        let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build()?;
-        Ok(Self { usual, trusted, shown, algorithms })
+        let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build()?;
+        Ok(Self { standard, trusted, on_host, algorithms })
     }
 
     /// Returns the key of a certificate that rustls cannot parse, if it is the one from the member's host.
     fn key_of(&self, certificate: &CertificateDer<'_>, verdict: &Error) -> Option<SubjectPublicKeyInfoDer<'static>> {
-        let is_unread = matches!(verdict, Error::InvalidCertificate(CertificateError::Other(_)));
-        if !is_unread || self.shown.as_ref() != Some(certificate) {
+        let is_unparsed = matches!(verdict, Error::InvalidCertificate(CertificateError::Other(_)));
+        if !is_unparsed || self.on_host.as_ref() != Some(certificate) {
             return None;
         }
         let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
@@ -55,12 +55,12 @@ impl ServerCertVerifier for Verifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verdict = self.usual.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
+        let verdict = self.standard.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
         // rustls has no dedicated error for a CA certificate or a version 1 certificate.
         let is_other = matches!(verdict, Err(Error::InvalidCertificate(CertificateError::Other(_))));
-        let is_shown = self.shown.as_ref() == Some(end_entity);
-        let names_nobody = matches!(&verdict, Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. })) if presented.is_empty());
-        let is_known = (is_other && (is_shown || self.trusted.contains(end_entity))) || (names_nobody && is_shown);
+        let is_on_host = self.on_host.as_ref() == Some(end_entity);
+        let has_no_names = matches!(&verdict, Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. })) if presented.is_empty());
+        let is_known = (is_other && (is_on_host || self.trusted.contains(end_entity))) || (has_no_names && is_on_host);
         if !is_known {
             return verdict;
         }
@@ -72,7 +72,7 @@ impl ServerCertVerifier for Verifier {
         if now < parsed.validity().not_before.timestamp() {
             return Err(CertificateError::NotValidYet.into());
         }
-        if !is_shown {
+        if !is_on_host {
             verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
         }
         Ok(ServerCertVerified::assertion())
@@ -84,12 +84,12 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.usual.verify_tls12_signature(message, certificate, signed).or_else(|verdict| {
+        self.standard.verify_tls12_signature(message, certificate, signed).or_else(|verdict| {
             let key = self.key_of(certificate, &verdict).ok_or(verdict)?;
             let entity = webpki::RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
             let mapped = self.algorithms.mapping.iter().find(|(scheme, _)| *scheme == signed.scheme);
-            let mut fitting = mapped.iter().flat_map(|(_, algorithms)| algorithms.iter());
-            let is_good = fitting.any(|one| entity.verify_signature(*one, message, signed.signature()).is_ok());
+            let mut candidates = mapped.iter().flat_map(|(_, algorithms)| algorithms.iter());
+            let is_good = candidates.any(|one| entity.verify_signature(*one, message, signed.signature()).is_ok());
             if is_good { Ok(HandshakeSignatureValid::assertion()) } else { Err(CertificateError::BadSignature.into()) }
         })
     }
@@ -100,13 +100,13 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.usual.verify_tls13_signature(message, certificate, signed).or_else(|verdict| {
+        self.standard.verify_tls13_signature(message, certificate, signed).or_else(|verdict| {
             let key = self.key_of(certificate, &verdict).ok_or(verdict)?;
             verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
         })
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.usual.supported_verify_schemes()
+        self.standard.supported_verify_schemes()
     }
 }

@@ -89,20 +89,20 @@ mod tests {
     const CLOCK: &dyn Clock = &SystemClock;
 
     #[tokio::test]
-    async fn a_long_look_is_told_while_it_lasts() {
-        let (told, is_told_twice) = tokio::sync::oneshot::channel();
-        let (mut times, mut told) = (0, Some(told));
-        let tell = || {
+    async fn a_slow_observation_reports_progress() {
+        let (sender, reported_twice) = tokio::sync::oneshot::channel();
+        let (mut times, mut sender) = (0, Some(sender));
+        let report = || {
             times += 1;
             if times == 2 {
-                told.take().unwrap().send(()).unwrap();
+                sender.take().unwrap().send(()).unwrap();
             }
         };
-        CLOCK.report_while(Duration::from_millis(5), is_told_twice, tell).await.unwrap();
+        CLOCK.report_while(Duration::from_millis(5), reported_twice, report).await.unwrap();
     }
 
     #[tokio::test]
-    async fn a_short_look_is_not_told() {
+    async fn a_fast_observation_reports_no_progress() {
         CLOCK.report_while(Duration::ZERO, std::future::ready(()), || panic!("told")).await;
     }
 }

@@ -11,7 +11,7 @@ use crate::execute::compare_keys;
 use crate::execute::effects::{done, skipped};
 use crate::execute::environment::Environment;
 use crate::execute::event::Event;
-use crate::execute::outstanding::Outstanding;
+use crate::execute::pending::PendingResponses;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
 use crate::observe::inventory::HashKv;
@@ -19,19 +19,23 @@ use crate::plan::model::{Kind, Plan, StepId};
 use crate::units::{MemberName, Revision};
 
 /// The sink for progress events, and the step that they belong to.
-pub type Tell<'a> = (&'a (dyn Fn(Event) + Send + Sync), StepId);
+pub type ProgressSink<'a> = (&'a (dyn Fn(Event) + Send + Sync), StepId);
 
 /// How often to try. A compaction between two members' responses makes their hashes incomparable.
-const MOST_TRIES: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 /// The delay before retrying after a compaction.
-const PAUSE: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Compares all members at the lowest current revision among them.
-pub async fn compare(world: &Environment<'_>, tell: Tell<'_>, plan: &Plan) -> Result<EffectResult, ExecuteError> {
+pub async fn compare(
+    world: &Environment<'_>,
+    progress: ProgressSink<'_>,
+    plan: &Plan,
+) -> Result<EffectResult, ExecuteError> {
     // Replaced data is from an earlier time, and so are its users and passwords.
-    let is_put_back = plan.replacement().is_some();
-    match compared(world, tell, plan.kind).await {
-        Err(ExecuteError::Etcd(EtcdError::Denied { .. })) if is_put_back => Ok(skipped(
+    let is_data_replaced = plan.replacement().is_some();
+    match compare_data(world, progress, plan.kind).await {
+        Err(ExecuteError::Etcd(EtcdError::Denied { .. })) if is_data_replaced => Ok(skipped(
             "the members were not compared, because authentication is enabled and these credentials cannot read all \
              keys",
         )),
@@ -39,7 +43,11 @@ pub async fn compare(world: &Environment<'_>, tell: Tell<'_>, plan: &Plan) -> Re
     }
 }
 
-async fn compared(world: &Environment<'_>, tell: Tell<'_>, kind: Kind) -> Result<EffectResult, ExecuteError> {
+async fn compare_data(
+    world: &Environment<'_>,
+    progress: ProgressSink<'_>,
+    kind: Kind,
+) -> Result<EffectResult, ExecuteError> {
     let versions = join_all(world.members.values().map(|member| member.client.version())).await;
     let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
     let Some(oldest) = versions.iter().min() else {
@@ -47,14 +55,14 @@ async fn compared(world: &Environment<'_>, tell: Tell<'_>, kind: Kind) -> Result
     };
     let features = world.knowledge.features(oldest);
     // The hash covers only v3 keys, but a rollback must end by verifying all data.
-    let v2_counts = kind == Kind::Rollback && features.has(Feature::V2Api);
-    if !features.has(Feature::HashKv) || (v2_counts && has_v2_keys(world).await?) {
-        return compare_keys::compare(world, tell, oldest).await;
+    let includes_v2 = kind == Kind::Rollback && features.has(Feature::V2Api);
+    if !features.has(Feature::HashKv) || (includes_v2 && has_v2_keys(world).await?) {
+        return compare_keys::compare(world, progress, oldest).await;
     }
-    match by_hash(world, tell).await {
+    match by_hash(world, progress).await {
         // Up to 3.4, HashKV fails at exactly the compacted revision, although the keys can be read there.
         Ok(None) | Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => {
-            compare_keys::compare(world, tell, oldest).await
+            compare_keys::compare(world, progress, oldest).await
         }
         Ok(Some(verdict)) => Ok(verdict),
         Err(error) => Err(error),
@@ -74,8 +82,8 @@ async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
 }
 
 /// Returns `None` if a compaction came between the members' responses in every attempt.
-async fn by_hash(world: &Environment<'_>, tell: Tell<'_>) -> Result<Option<EffectResult>, ExecuteError> {
-    for _ in 0..MOST_TRIES {
+async fn by_hash(world: &Environment<'_>, progress: ProgressSink<'_>) -> Result<Option<EffectResult>, ExecuteError> {
+    for _ in 0..MAX_ATTEMPTS {
         let statuses = join_all(world.members.values().map(|member| member.client.status())).await;
         let mut lowest: Option<Revision> = None;
         for status in statuses {
@@ -86,29 +94,29 @@ async fn by_hash(world: &Environment<'_>, tell: Tell<'_>) -> Result<Option<Effec
             return Ok(Some(skipped("there are no members")));
         };
         let longest = world.members.values().map(|member| member.client.hash_deadline()).max().unwrap_or_default();
-        let asked = Outstanding::new(tell, ("the hash of all data", longest), world.members.keys());
-        let each = world.members.iter().map(|(name, member)| asked.of(name, member.client.hash_kv(revision)));
-        let answers = join_all(each).await;
+        let pending = PendingResponses::new(progress, ("the hash of all data", longest), world.members.keys());
+        let each = world.members.iter().map(|(name, member)| pending.track(name, member.client.hash_kv(revision)));
+        let responses = join_all(each).await;
         let mut hashes = Vec::new();
-        for (name, answer) in world.members.keys().zip(answers) {
-            hashes.push((name, answer?));
+        for (name, response) in world.members.keys().zip(responses) {
+            hashes.push((name, response?));
         }
         if let Some(verdict) = verdict(revision, &hashes) {
             return Ok(Some(verdict));
         }
-        world.clock.sleep(PAUSE).await;
+        world.clock.sleep(RETRY_DELAY).await;
     }
     Ok(None)
 }
 
 /// Returns `None` if the responses are not comparable.
-fn verdict(revision: Revision, answers: &[(&MemberName, HashKv)]) -> Option<EffectResult> {
-    let (_, first) = answers.first()?;
-    if answers.iter().any(|(_, answer)| answer.compact_revision != first.compact_revision) {
+fn verdict(revision: Revision, responses: &[(&MemberName, HashKv)]) -> Option<EffectResult> {
+    let (_, first) = responses.first()?;
+    if responses.iter().any(|(_, response)| response.compact_revision != first.compact_revision) {
         return None;
     }
-    if answers.iter().all(|(_, answer)| answer.hash == first.hash) {
-        let members = u32::try_from(answers.len()).unwrap_or(u32::MAX);
+    if responses.iter().all(|(_, response)| response.hash == first.hash) {
+        let members = u32::try_from(responses.len()).unwrap_or(u32::MAX);
         return Some(done(Detail::DataEqual { revision, hash: first.hash, members }));
     }
     Some(EffectResult::Failed {
@@ -117,17 +125,17 @@ fn verdict(revision: Revision, answers: &[(&MemberName, HashKv)]) -> Option<Effe
              corruption)"
                 .to_owned(),
         ],
-        reason: format!("members have different data at revision {revision}: {}", list(answers)),
+        reason: format!("members have different data at revision {revision}: {}", list(responses)),
         log: Vec::new(),
         cause: None,
     })
 }
 
-fn list(answers: &[(&MemberName, HashKv)]) -> String {
-    let one = |(name, answer): &(&MemberName, HashKv)| {
-        format!("{name} {:08x} (compacted at {})", answer.hash, answer.compact_revision)
+fn list(responses: &[(&MemberName, HashKv)]) -> String {
+    let one = |(name, response): &(&MemberName, HashKv)| {
+        format!("{name} {:08x} (compacted at {})", response.hash, response.compact_revision)
     };
-    answers.iter().map(one).collect::<Vec<_>>().join(", ")
+    responses.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]
@@ -135,20 +143,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_hashes_are_equal_data_and_others_are_not() {
+    fn data_is_equal_only_if_all_hashes_match() {
         let names: [MemberName; 3] = ["m1", "m2", "m3"].map(|name| name.parse().unwrap());
         let revision = Revision(7);
-        let said = |hashes: [u32; 3], compacted: [u64; 3]| {
-            let answers = hashes.into_iter().zip(compacted);
-            let answers = answers
+        let verdict_for = |hashes: [u32; 3], compacted: [u64; 3]| {
+            let responses = hashes.into_iter().zip(compacted);
+            let responses = responses
                 .map(|(hash, compacted)| HashKv { revision, hash, compact_revision: Revision(compacted) })
                 .collect::<Vec<_>>();
-            verdict(revision, &names.iter().zip(answers).collect::<Vec<_>>())
+            verdict(revision, &names.iter().zip(responses).collect::<Vec<_>>())
         };
         let equal = done(Detail::DataEqual { revision, hash: 5, members: 3 });
-        assert_eq!(said([5, 5, 5], [1, 1, 1]), Some(equal));
-        let Some(EffectResult::Failed { reason, .. }) = said([5, 5, 6], [1, 1, 1]) else { panic!("they differ") };
+        assert_eq!(verdict_for([5, 5, 5], [1, 1, 1]), Some(equal));
+        let Some(EffectResult::Failed { reason, .. }) = verdict_for([5, 5, 6], [1, 1, 1]) else {
+            panic!("they differ")
+        };
         assert!(reason.contains("different data at revision 7") && reason.contains("m3 00000006"), "{reason}");
-        assert_eq!(said([5, 5, 6], [1, 1, 2]), None, "hashes with different compact revisions are not comparable");
+        assert_eq!(
+            verdict_for([5, 5, 6], [1, 1, 2]),
+            None,
+            "hashes with different compact revisions are not comparable"
+        );
     }
 }

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use crate::backup::v2_compare;
 use crate::etcd::{Comparison, Consistency, EtcdAdmin, EtcdError, KeyDigest, V2Tree};
 use crate::execute::ExecuteError;
-use crate::execute::compare::Tell;
+use crate::execute::compare::ProgressSink;
 use crate::execute::effects::{done, skipped};
 use crate::execute::environment::Environment;
 use crate::execute::event::Event;
@@ -28,7 +28,7 @@ enum Compared {
 /// Reads and compares all keys of all members. `version` is the oldest version that any member runs.
 pub async fn compare(
     world: &Environment<'_>,
-    (events, step): Tell<'_>,
+    (events, step): ProgressSink<'_>,
     version: &Version,
 ) -> Result<EffectResult, ExecuteError> {
     let features = world.knowledge.features(version);
@@ -47,7 +47,7 @@ pub async fn compare(
     let v3 = if features.has(Feature::V3Api) { v3(world, &members).await? } else { Compared::Nothing };
     let v2 = if features.has(Feature::V2Api) { v2(&members).await? } else { Compared::Nothing };
     let mut differences = Vec::new();
-    let mut equal = |compared: Compared| match compared {
+    let mut equal = |key_space: Compared| match key_space {
         Compared::Nothing => None,
         Compared::Equal(keys) => Some(keys),
         Compared::Differs(why) => {

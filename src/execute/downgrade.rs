@@ -18,48 +18,48 @@ use crate::plan::model::{Action, DowngradeOrder, Step};
 use crate::units::{Advised, Hinted, MemberName, Minor, Version};
 
 /// The interval between polls of the members' status.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// How long to wait for a call to show in the members' status before trying another member.
-const SHOWS_WITHIN: Duration = Duration::from_secs(3);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The versions and downgrade target that one member reports.
-struct Told {
+struct DowngradeStatus {
     server: Version,
     cluster: Option<Version>,
-    down_to: Option<Minor>,
+    target: Option<Minor>,
 }
 
 pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::EnableDowngrade(order) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let answers = look(performer).await?;
-    match told(&answers) {
+    let responses = poll_status(performer).await?;
+    match enabled_target(&responses) {
         Some(to) if to == order.to => return Ok(skipped(&format!("the downgrade to {to} is already enabled"))),
         // All members have completed the previous downgrade. The leader would cancel it within seconds, so it is safe
         // to cancel here.
-        Some(before) if is_over(&answers, before, performer.world.members.len()) => {
-            if let Err(failed) = cancel_at_last(performer, before, order).await? {
+        Some(before) if is_over(&responses, before, performer.world.members.len()) => {
+            if let Err(failed) = cancel_and_confirm(performer, before, order).await? {
                 return Ok(failed);
             }
         }
-        Some(other) => return Ok(told_elsewhere(other, order)),
+        Some(other) => return Ok(conflicting_downgrade(other, order)),
         None => {}
     }
-    let begun = performer.world.clock.stopwatch();
+    let started = performer.world.clock.stopwatch();
     let mut last: Option<EtcdError> = None;
-    for client in callers(performer, &answers) {
+    for client in callers(performer, &responses) {
         let called = async {
             client.downgrade_validate(order.to).await?;
             client.downgrade_enable(order.to).await
         };
         // The call may have succeeded even if its response was lost.
         last = called.await.err();
-        if shows(performer, Some(order.to)).await? {
+        if await_target(performer, Some(order.to)).await? {
             return Ok(done(Detail::DowngradeEnabled { to: order.to }));
         }
-        if begun.elapsed() > order.within.duration() {
+        if started.elapsed() > order.within.duration() {
             break;
         }
     }
@@ -86,12 +86,12 @@ pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     let Action::CancelDowngrade(order) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    match told(&look(performer).await?) {
+    match enabled_target(&poll_status(performer).await?) {
         None => return Ok(skipped("no downgrade is enabled any more")),
         Some(to) if to == order.to => {}
-        Some(other) => return Ok(told_elsewhere(other, order)),
+        Some(other) => return Ok(conflicting_downgrade(other, order)),
     }
-    Ok(match cancel_at_last(performer, order.to, order).await? {
+    Ok(match cancel_and_confirm(performer, order.to, order).await? {
         Ok(()) => done(Detail::DowngradeCancelled { to: order.to }),
         Err(failed) => failed,
     })
@@ -99,26 +99,26 @@ pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
 
 /// Cancels the downgrade and waits until the members' status confirms it, because etcd reports success even if the
 /// cancel failed.
-async fn cancel_at_last(
+async fn cancel_and_confirm(
     performer: &Performer<'_>,
     to: Minor,
     order: &DowngradeOrder,
 ) -> Result<Result<(), EffectResult>, ExecuteError> {
-    let begun = performer.world.clock.stopwatch();
+    let started = performer.world.clock.stopwatch();
     let mut last = None;
-    while begun.elapsed() < order.within.duration() {
-        let answers = look(performer).await?;
-        for client in callers(performer, &answers) {
+    while started.elapsed() < order.within.duration() {
+        let responses = poll_status(performer).await?;
+        for client in callers(performer, &responses) {
             last = client.downgrade_cancel().await.err();
-            if shows(performer, None).await? {
+            if await_target(performer, None).await? {
                 return Ok(Ok(()));
             }
         }
-        performer.world.clock.sleep(PAUSE).await;
+        performer.world.clock.sleep(RETRY_DELAY).await;
     }
-    let said = last.map_or_else(|| "etcd reports success".to_owned(), |error| error.to_string());
+    let last_response = last.map_or_else(|| "etcd reports success".to_owned(), |error| error.to_string());
     let reason = format!(
-        "cannot cancel the downgrade to {to}: after {}, members still report it as enabled ({said})",
+        "cannot cancel the downgrade to {to}: after {}, members still report it as enabled ({last_response})",
         order.within
     );
     let todo = vec![
@@ -129,7 +129,7 @@ async fn cancel_at_last(
     Ok(Err(EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }))
 }
 
-fn told_elsewhere(other: Minor, order: &DowngradeOrder) -> EffectResult {
+fn conflicting_downgrade(other: Minor, order: &DowngradeOrder) -> EffectResult {
     EffectResult::Refused {
         reason: format!("another client has enabled a downgrade to {other}, but this plan is for {}", order.to),
         todo: vec!["find out who enabled it and why, then run `quorate plan` to see the options".to_owned()],
@@ -137,61 +137,68 @@ fn told_elsewhere(other: Minor, order: &DowngradeOrder) -> EffectResult {
 }
 
 /// Returns the status of every member that responds. Fails if none does.
-async fn look(performer: &Performer<'_>) -> Result<BTreeMap<MemberName, Told>, ExecuteError> {
+async fn poll_status(performer: &Performer<'_>) -> Result<BTreeMap<MemberName, DowngradeStatus>, ExecuteError> {
     let each = performer.world.clients().into_iter().map(async |(name, client)| {
         let both = async { Ok::<_, EtcdError>((client.version().await?, client.status().await?)) };
-        let answer = both.await.map(|(version, status)| Told {
+        let response = both.await.map(|(version, status)| DowngradeStatus {
             server: version.server,
             cluster: version.cluster,
-            down_to: status.downgrade_to,
+            target: status.downgrade_to,
         });
-        (name, answer)
+        (name, response)
     });
-    let (mut answers, mut why) = (BTreeMap::new(), None);
-    for (name, answer) in join_all(each).await {
-        match answer {
-            Ok(told) => {
-                answers.insert(name, told);
+    let (mut responses, mut why) = (BTreeMap::new(), None);
+    for (name, response) in join_all(each).await {
+        match response {
+            Ok(state) => {
+                responses.insert(name, state);
             }
             Err(error) => why = Some(error),
         }
     }
     match why {
-        Some(error) if answers.is_empty() => Err(error.into()),
-        _ => Ok(answers),
+        Some(error) if responses.is_empty() => Err(error.into()),
+        _ => Ok(responses),
     }
 }
 
-fn told(answers: &BTreeMap<MemberName, Told>) -> Option<Minor> {
-    answers.values().find_map(|state| state.down_to)
+fn enabled_target(responses: &BTreeMap<MemberName, DowngradeStatus>) -> Option<Minor> {
+    responses.values().find_map(|state| state.target)
 }
 
 /// Returns whether all members and the cluster version have reached the downgrade target.
-fn is_over(answers: &BTreeMap<MemberName, Told>, to: Minor, members: usize) -> bool {
-    let is_there = |told: &Told| told.server.minor() == to && told.cluster.as_ref().map(Version::minor) == Some(to);
-    answers.len() == members && answers.values().all(is_there)
+fn is_over(responses: &BTreeMap<MemberName, DowngradeStatus>, to: Minor, members: usize) -> bool {
+    let is_at_target =
+        |state: &DowngradeStatus| state.server.minor() == to && state.cluster.as_ref().map(Version::minor) == Some(to);
+    responses.len() == members && responses.values().all(is_at_target)
 }
 
 /// Returns clients for the members that support the Downgrade RPC.
-fn callers<'a>(performer: &Performer<'a>, answers: &BTreeMap<MemberName, Told>) -> Vec<&'a dyn EtcdAdmin> {
-    let knows = |told: &Told| performer.world.knowledge.features(&told.server).has(Feature::DowngradeApi);
+fn callers<'a>(performer: &Performer<'a>, responses: &BTreeMap<MemberName, DowngradeStatus>) -> Vec<&'a dyn EtcdAdmin> {
+    let supports_downgrade =
+        |state: &DowngradeStatus| performer.world.knowledge.features(&state.server).has(Feature::DowngradeApi);
     let mut clients = performer.world.clients();
-    answers.iter().filter(|(_, told)| knows(told)).filter_map(|(name, _)| clients.remove(name)).collect()
+    responses
+        .iter()
+        .filter(|(_, state)| supports_downgrade(state))
+        .filter_map(|(name, _)| clients.remove(name))
+        .collect()
 }
 
 /// Waits until all responding members report `wanted` as the downgrade target. Returns false on timeout.
-async fn shows(performer: &Performer<'_>, wanted: Option<Minor>) -> Result<bool, ExecuteError> {
-    let begun = performer.world.clock.stopwatch();
+async fn await_target(performer: &Performer<'_>, wanted: Option<Minor>) -> Result<bool, ExecuteError> {
+    let started = performer.world.clock.stopwatch();
     loop {
-        let answers = look(performer).await?;
-        let tell = |told: &&Told| performer.world.knowledge.features(&told.server).has(Feature::DowngradeApi);
-        let mut telling = answers.values().filter(tell).peekable();
-        if telling.peek().is_some() && telling.all(|told| told.down_to == wanted) {
+        let responses = poll_status(performer).await?;
+        let supports_downgrade =
+            |state: &&DowngradeStatus| performer.world.knowledge.features(&state.server).has(Feature::DowngradeApi);
+        let mut supporting = responses.values().filter(supports_downgrade).peekable();
+        if supporting.peek().is_some() && supporting.all(|state| state.target == wanted) {
             return Ok(true);
         }
-        if begun.elapsed() > SHOWS_WITHIN {
+        if started.elapsed() > STATUS_TIMEOUT {
             return Ok(false);
         }
-        performer.world.clock.sleep(PAUSE).await;
+        performer.world.clock.sleep(RETRY_DELAY).await;
     }
 }

@@ -6,25 +6,25 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::execute::ExecuteError;
-use crate::execute::availability::probe::Seen;
+use crate::execute::availability::probe::FinalStats;
 use crate::execute::clock::{Clock, Stopwatch};
 use crate::execute::effects::Performer;
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::environment::{AvailabilityProbe, Environment, Events, JournalWriter};
 use crate::execute::event::Event;
-use crate::execute::gates::{Look, judge};
+use crate::execute::gates::{GateObservation, judge};
 use crate::execute::logs::Logs;
-use crate::execute::looks::Looks;
-use crate::execute::wait::{Verdict, Wait, held, is_stale, millis, not_held};
+use crate::execute::observer::Observer;
+use crate::execute::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale, millis};
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Action, Gate, Kind, Plan, Step, StepId};
 use crate::units::{MemberName, Span};
 
 /// If an observation takes longer than this, the driver reports what it is waiting for.
-const LONG_LOOK: Duration = Duration::from_secs(1);
+const SLOW_OBSERVATION: Duration = Duration::from_secs(1);
 
 /// The interval between checks for a client stall while an effect runs.
-const STALL_PAUSE: Duration = Duration::from_millis(200);
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Holds the name of the signal once a stop has been requested.
 pub type StopSignal = watch::Receiver<Option<String>>;
@@ -51,13 +51,13 @@ pub(crate) async fn drive(
         engine: Engine::new(plan),
         world,
         journal,
-        looks: Looks::new(world),
+        observer: Observer::new(world),
         performer: Performer::new(plan, world, id, events),
         clock: world.clock.stopwatch(),
         ready_at: None,
         watcher,
         stall_written: false,
-        broken_off: None,
+        suspended_wait: None,
         events,
     };
     driver.write(started)?;
@@ -65,18 +65,18 @@ pub(crate) async fn drive(
     // Keep probing availability until the very end, because the disks are busiest right after the last step.
     let performed = tokio::select! {
         biased;
-        performed = driver.perform_and_tidy(&mut stop) => performed,
+        performed = driver.perform_and_clean_up(&mut stop) => performed,
         never = reporting => match never {},
     };
-    let seen = driver.watcher.end(events).await;
+    let availability = driver.watcher.end(events).await;
     let ending = match performed {
         Ok(ending) => ending,
         Err(error) => {
-            driver.tell_who_is_down();
+            driver.warn_member_down();
             return Err(error);
         }
     };
-    driver.write_seen(seen)?;
+    driver.write_availability(availability)?;
     driver.write(Entry::RunEnded { ending: ending.clone() })?;
     Ok(ending)
 }
@@ -85,7 +85,7 @@ struct Driver<'a> {
     engine: Engine<'a>,
     world: &'a Environment<'a>,
     journal: &'a mut dyn JournalWriter,
-    looks: Looks<'a>,
+    observer: Observer<'a>,
     performer: Performer<'a>,
     /// All times are measured from this instant.
     clock: Stopwatch<'a>,
@@ -94,42 +94,44 @@ struct Driver<'a> {
     watcher: &'a mut dyn AvailabilityProbe,
     stall_written: bool,
     /// A wait that was interrupted to journal a stop request or a stall.
-    broken_off: Option<(StepId, GateStage, Wait)>,
+    suspended_wait: Option<(StepId, GateStage, Wait)>,
     events: &'a (dyn Fn(Event) + Send + Sync),
 }
 
 impl<'a> Driver<'a> {
     /// Performs all steps, then the cleanup that belongs to no step.
-    async fn perform_and_tidy(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
+    async fn perform_and_clean_up(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
         let ending = self.perform_all(stop).await?;
         self.performer.begin_flush();
         self.performer.finish_flush().await;
-        self.performer.tidy().await;
-        self.performer.tell_unexpected_log_lines().await;
+        self.performer.clean_up().await;
+        self.performer.report_unexpected_log_lines().await;
         if ending == Ending::Succeeded {
-            self.tell_what_came_after().await?;
+            self.report_late_problems().await?;
         }
         Ok(ending)
     }
 
     /// Reports stalls and unresponsive members that appeared after the last step. They need no rollback, but the user
     /// must hear about them.
-    async fn tell_what_came_after(&mut self) -> Result<(), ExecuteError> {
-        if let Some((_, longest, bound)) = self.watcher.stalled().filter(|_| !self.stall_written) {
+    async fn report_late_problems(&mut self) -> Result<(), ExecuteError> {
+        if let Some((_, longest, limit)) = self.watcher.stalled().filter(|_| !self.stall_written) {
             self.performer.notice(format!(
                 "no member responded for {} ms after the last step, while the disks were busy; the spec allows {} \
                  (rollout.slo.max_stall)",
                 millis(longest),
-                Span::from_millis(millis(bound))
+                Span::from_millis(millis(limit))
             ));
         }
-        let looks = self.looks.look(&[], false).await.members;
+        let observations = self.observer.observation(&[], false).await.members;
         let plan = self.performer.plan;
-        let answered = |name: &MemberName| plan.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
+        let was_responding =
+            |name: &MemberName| plan.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
         // A backup is not expected to start members that were already down.
-        let looks = looks.into_iter().filter(|(member, _)| plan.kind != Kind::Backup || answered(member));
-        let silent = looks.filter_map(|(member, seen)| Some((member, seen.why()?.to_owned())));
-        let members: BTreeMap<_, _> = silent.collect();
+        let observations =
+            observations.into_iter().filter(|(member, _)| plan.kind != Kind::Backup || was_responding(member));
+        let unresponsive = observations.filter_map(|(member, observed)| Some((member, observed.why()?.to_owned())));
+        let members: BTreeMap<_, _> = unresponsive.collect();
         if members.is_empty() { Ok(()) } else { self.write(Entry::FellSilent { members }) }
     }
 
@@ -138,8 +140,8 @@ impl<'a> Driver<'a> {
         let mut lock_lost = false;
         loop {
             self.write_stall()?;
-            let asked = stop.borrow().clone();
-            if let Some(signal) = asked
+            let requested = stop.borrow().clone();
+            if let Some(signal) = requested
                 && !stop_written
             {
                 self.write(Entry::StopRequested { signal })?;
@@ -157,7 +159,7 @@ impl<'a> Driver<'a> {
                         let is_over = matches!(entry, Entry::StepDone { .. } | Entry::StepUndone { .. });
                         self.write(entry)?;
                         if is_over {
-                            self.write_step_seen(step.id)?;
+                            self.write_step_availability(step.id)?;
                         }
                     }
                 }
@@ -168,7 +170,7 @@ impl<'a> Driver<'a> {
                         self.write(Entry::LockLost { reason })?;
                         continue;
                     }
-                    if self.look_is_too_old() {
+                    if self.observation_is_stale() {
                         let entry = self.await_gates(step, GateStage::Before, &step.before, stop, stop_written).await;
                         if let Some(entry) = entry {
                             self.write(entry)?;
@@ -176,9 +178,9 @@ impl<'a> Driver<'a> {
                         continue;
                     }
                     self.write(Entry::Intent { step: step.id, effect: effect.clone() })?;
-                    let begun = self.world.clock.stopwatch();
+                    let started = self.world.clock.stopwatch();
                     let result = self.perform(step, &effect, stop, &mut stop_written).await;
-                    self.write(Entry::Outcome { step: step.id, effect, result, took_ms: millis(begun.elapsed()) })?;
+                    self.write(Entry::Outcome { step: step.id, effect, result, took_ms: millis(started.elapsed()) })?;
                 }
             }
         }
@@ -193,13 +195,13 @@ impl<'a> Driver<'a> {
         stop: &mut StopSignal,
         stop_written: &mut bool,
     ) -> EffectResult {
-        let Self { world, performer, looks, journal, engine, events, watcher, stall_written, .. } = self;
-        let mut performing = std::pin::pin!(performer.perform(step, effect, looks));
+        let Self { world, performer, observer, journal, engine, events, watcher, stall_written, .. } = self;
+        let mut performing = std::pin::pin!(performer.perform(step, effect, observer));
         loop {
             let entry = tokio::select! {
                 biased;
                 result = &mut performing => return result,
-                signal = asked_for(stop), if !*stop_written => Entry::StopRequested { signal },
+                signal = stop_requested(stop), if !*stop_written => Entry::StopRequested { signal },
                 entry = until_stalled(&**watcher, world.clock), if !*stall_written => entry,
             };
             // If the journal cannot be written now, finish the effect first and report the error afterwards.
@@ -210,7 +212,7 @@ impl<'a> Driver<'a> {
             }
             engine.record(&line.entry);
             events(Event::Journal(line));
-            if effect.may_be_left_off() {
+            if effect.can_be_abandoned() {
                 return EffectResult::LeftOff;
             }
         }
@@ -228,7 +230,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Journals the availability during a finished step. For the step that ends the run, it is journaled at the end.
-    fn write_step_seen(&mut self, step: StepId) -> Result<(), ExecuteError> {
+    fn write_step_availability(&mut self, step: StepId) -> Result<(), ExecuteError> {
         match self.watcher.end_step(step) {
             Some(answers) => self.write(Entry::Availability { step: Some(step), answers }),
             None => Ok(()),
@@ -236,19 +238,19 @@ impl<'a> Driver<'a> {
     }
 
     /// Journals the remaining availability data at the end of the run.
-    fn write_seen(&mut self, seen: Seen) -> Result<(), ExecuteError> {
-        for (step, answers) in seen.steps {
+    fn write_availability(&mut self, availability: FinalStats) -> Result<(), ExecuteError> {
+        for (step, answers) in availability.steps {
             self.write(Entry::Availability { step: Some(step), answers })?;
         }
-        match seen.whole {
+        match availability.whole {
             Some(answers) => self.write(Entry::Availability { step: None, answers }),
             None => Ok(()),
         }
     }
 
     /// Warns about a member that is left stopped when the run aborts because the journal cannot be written.
-    fn tell_who_is_down(&self) {
-        if let Some(member) = self.engine.member_that_is_down() {
+    fn warn_member_down(&self) {
+        if let Some(member) = self.engine.stopped_member() {
             (self.events)(Event::Notice {
                 text: format!(
                     "{member} was stopped and has not been restarted; once the journal is writable, run `quorate \
@@ -260,7 +262,7 @@ impl<'a> Driver<'a> {
 
     /// Returns whether the current member is about to be stopped on an outdated observation, which happens if the
     /// controller was suspended.
-    fn look_is_too_old(&self) -> bool {
+    fn observation_is_stale(&self) -> bool {
         self.engine.is_before_a_stop()
             && self.ready_at.is_some_and(|at| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default()))
     }
@@ -283,63 +285,71 @@ impl<'a> Driver<'a> {
         stop_known: bool,
     ) -> Option<Entry> {
         if gates.is_empty() {
-            return Some(held(stage, step, &Look::default(), None, Duration::ZERO));
+            return Some(gates_passed_entry(stage, step, &GateObservation::default(), None, Duration::ZERO));
         }
-        let mut wait = match self.broken_off.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
-            Some((_, _, wait)) => wait.go_on(gates, self.clock.elapsed()),
+        let mut wait = match self.suspended_wait.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
+            Some((_, _, wait)) => wait.resume(gates, self.clock.elapsed()),
             None => Wait::new(gates, self.clock.elapsed()),
         };
-        let moves_version = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { .. }));
+        let awaits_cluster_version = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { .. }));
         let mut logs: Option<Logs> = None;
         loop {
-            let ask_health = wait.asks_health(self.clock.elapsed());
-            let looked_at = self.world.clock.stopwatch();
+            let ask_health = wait.should_check_health(self.clock.elapsed());
+            let observed_at = self.world.clock.stopwatch();
             // A step's preceding gates are often the same as the previous step's final gates.
             let first = ask_health && stage == GateStage::Before;
-            let silent = self.looks.silent();
-            let (began, bound) = (self.clock.elapsed(), wait.bound());
-            let looks = &mut self.looks;
-            let looking = async { if first { looks.fresh(true).await } else { looks.look(gates, ask_health).await } };
-            let look = self
+            let unresponsive = self.observer.pending_host();
+            let (poll_started, timeout) = (self.clock.elapsed(), wait.timeout());
+            let observer = &mut self.observer;
+            let observing = async {
+                if first { observer.fresh(true).await } else { observer.observation(gates, ask_health).await }
+            };
+            let observation = self
                 .world
                 .clock
-                .report_while(LONG_LOOK, looking, || {
-                    let (for_what, bound) = match silent.now() {
+                .report_while(SLOW_OBSERVATION, observing, || {
+                    let (for_what, timeout) = match unresponsive.now() {
                         Some((member, within)) => {
-                            (format!("the host of {member} to respond"), wait.elapsed(began) + within)
+                            (format!("the host of {member} to respond"), wait.elapsed(poll_started) + within)
                         }
-                        None if wait.has_told() => return,
-                        None => ("the members to respond".to_owned(), bound),
+                        None if wait.has_reported() => return,
+                        None => ("the members to respond".to_owned(), timeout),
                     };
                     (self.events)(Event::Waiting {
                         step: step.id,
                         for_what: vec![for_what],
                         waited_ms: millis(wait.elapsed(self.clock.elapsed())),
-                        bound_ms: millis(bound),
+                        bound_ms: millis(timeout),
                         soaking: false,
                     });
                 })
                 .await;
             let now = self.clock.elapsed();
-            let judgement = judge(gates, &look, wait.steady(now));
+            let judgement = judge(gates, &observation, wait.steady(now));
             let soaking = judgement.soaking;
-            match wait.take(judgement, ask_health, now) {
+            match wait.update(judgement, ask_health, now) {
                 Verdict::Holds => {
                     if stage == GateStage::Before {
-                        self.ready_at = Some(looked_at);
+                        self.ready_at = Some(observed_at);
                     }
-                    return Some(held(stage, step, &look, look.leader().cloned(), wait.elapsed(now)));
+                    return Some(gates_passed_entry(
+                        stage,
+                        step,
+                        &observation,
+                        observation.leader().cloned(),
+                        wait.elapsed(now),
+                    ));
                 }
                 Verdict::Failed(mut judgement) => {
                     if let Some(logs) = &logs {
-                        judgement.waiting.extend(logs.versions_not_told(self.world, &look).await);
+                        judgement.waiting.extend(logs.unreachable_peers(self.world, &observation).await);
                     }
-                    return Some(not_held(stage, step.id, judgement, wait.elapsed(now)));
+                    return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(now)));
                 }
-                Verdict::Wait { tell } => {
-                    if let Some(for_what) = tell {
+                Verdict::Wait { tell: report } => {
+                    if let Some(for_what) = report {
                         // If the cluster version does not change, the leader's log from this point on will say why.
-                        if moves_version && logs.is_none() {
+                        if awaits_cluster_version && logs.is_none() {
                             let mut from_here = Logs::default();
                             from_here.mark(self.world).await;
                             logs = Some(from_here);
@@ -348,14 +358,14 @@ impl<'a> Driver<'a> {
                             step: step.id,
                             for_what,
                             waited_ms: millis(wait.elapsed(now)),
-                            bound_ms: millis(wait.bound()),
+                            bound_ms: millis(wait.timeout()),
                             soaking,
                         });
                     }
                 }
             }
             if !self.stall_written && self.watcher.stalled().is_some() {
-                self.broken_off = Some((step.id, stage, wait));
+                self.suspended_wait = Some((step.id, stage, wait));
                 return None;
             }
             let pause = wait.pause();
@@ -365,7 +375,7 @@ impl<'a> Driver<'a> {
                 tokio::select! {
                     biased;
                     _ = stop.changed() => {
-                        self.broken_off = Some((step.id, stage, wait));
+                        self.suspended_wait = Some((step.id, stage, wait));
                         return None;
                     }
                     () = self.world.clock.sleep(pause) => {}
@@ -376,7 +386,7 @@ impl<'a> Driver<'a> {
 }
 
 /// Waits for a stop request and returns the name of its signal.
-async fn asked_for(stop: &mut StopSignal) -> String {
+async fn stop_requested(stop: &mut StopSignal) -> String {
     match stop.wait_for(Option::is_some).await {
         Ok(signal) => signal.clone().unwrap_or_default(),
         Err(_) => std::future::pending().await,
@@ -385,8 +395,8 @@ async fn asked_for(stop: &mut StopSignal) -> String {
 
 /// Returns the journal entry for a stall that exceeded the spec's limit, if there is one.
 fn stall(watcher: &dyn AvailabilityProbe) -> Option<Entry> {
-    let (stalled, longest, bound) = watcher.stalled()?;
-    Some(Entry::StallTooLong { step: stalled.step, stalled_ms: millis(longest), bound_ms: millis(bound) })
+    let (stalled, longest, limit) = watcher.stalled()?;
+    Some(Entry::StallTooLong { step: stalled.step, stalled_ms: millis(longest), bound_ms: millis(limit) })
 }
 
 async fn until_stalled(watcher: &dyn AvailabilityProbe, clock: &dyn Clock) -> Entry {
@@ -394,6 +404,6 @@ async fn until_stalled(watcher: &dyn AvailabilityProbe, clock: &dyn Clock) -> En
         if let Some(entry) = stall(watcher) {
             return entry;
         }
-        clock.sleep(STALL_PAUSE).await;
+        clock.sleep(STALL_POLL_INTERVAL).await;
     }
 }

@@ -39,7 +39,7 @@ enum Phase {
     GatesAfter {
         step: StepId,
     },
-    PuttingBack {
+    RollingBack {
         step: StepId,
         failure: Failure,
     },
@@ -58,16 +58,16 @@ struct Failure {
 }
 
 /// The details of a gate failure, apart from its reasons.
-struct Found<'e> {
+struct GateFailureDetails<'e> {
     culprits: &'e [MemberName],
-    unwell: &'e [MemberName],
+    unhealthy: &'e [MemberName],
     dead: &'e [MemberName],
     cluster_version: Option<Minor>,
 }
 
 /// How often in one run a member may be postponed because it has just become leader. If leadership changes more often
 /// than this, waiting for a better moment is pointless.
-const MOST_DEFERRALS: u32 = 16;
+const MAX_DEFERRALS: u32 = 16;
 
 pub struct Engine<'p> {
     plan: &'p Plan,
@@ -101,7 +101,7 @@ impl<'p> Engine<'p> {
             Phase::Between => self.between(),
             Phase::Effects { step, next } => self.effect(*step, *next),
             Phase::GatesAfter { step } => self.await_after(*step),
-            Phase::PuttingBack { step, .. } => self.with_member(*step, |step, action| Directive::Perform {
+            Phase::RollingBack { step, .. } => self.with_member(*step, |step, action| Directive::Perform {
                 step,
                 effect: Effect::PutBack { member: action.member.clone() },
             }),
@@ -132,11 +132,11 @@ impl<'p> Engine<'p> {
             Entry::ReadyFor { step, leader, at_target, .. } => self.ready(*step, leader.clone(), at_target),
             Entry::Outcome { step, result, .. } => self.outcome(*step, result),
             Entry::StepDone { step, leader, .. } | Entry::StepUndone { step, leader, .. } => {
-                self.gates_held(*step, leader.clone());
+                self.gates_passed(*step, leader.clone());
             }
-            Entry::GateFailed { step, stage, reasons, culprits, unwell, dead, cluster_version, .. } => {
-                let found = Found { culprits, unwell, dead, cluster_version: *cluster_version };
-                self.gate_failed(*step, *stage, &reasons.join("; "), &found);
+            Entry::GateFailed { step, stage, reasons, culprits, unwell: unhealthy, dead, cluster_version, .. } => {
+                let details = GateFailureDetails { culprits, unhealthy, dead, cluster_version: *cluster_version };
+                self.gate_failed(*step, *stage, &reasons.join("; "), &details);
             }
             Entry::StopRequested { signal } => self.stop_requested = Some(signal.clone()),
             Entry::LockLost { reason } => self.lock_lost = Some(reason.clone()),
@@ -158,7 +158,7 @@ impl<'p> Engine<'p> {
         {
             return Directive::End(ending);
         }
-        if self.holds_before(step, &[]) {
+        if self.pauses_before(step, &[]) {
             return Directive::End(Ending::Held { before: step.id });
         }
         Directive::Await { step, stage: GateStage::Before, gates: step.before.clone() }
@@ -167,25 +167,25 @@ impl<'p> Engine<'p> {
     /// Returns whether all members were stopped, by this plan or by one that this plan finishes, and are not all back
     /// yet. Ctrl-C must not leave a cluster in that state.
     fn cluster_is_down(&self) -> bool {
-        let begun = self.plan.steps().any(|step| {
+        let started = self.plan.steps().any(|step| {
             self.done.contains(&step.id)
                 && matches!(step.action, Action::StopAll { .. } | Action::MarkReplacement(_) | Action::ReplaceData(_))
         });
         let ends = |step: &Step| matches!(step.action, Action::EndReplacement { .. });
-        begun && self.plan.steps().any(|step| ends(step) && !self.done.contains(&step.id))
+        started && self.plan.steps().any(|step| ends(step) && !self.done.contains(&step.id))
     }
 
     /// Returns the next step in plan order, except that the leader waits until the other members of its rung are done.
     fn pick(&self) -> Option<&'p Step> {
         let next = self.plan.steps().find(|step| !self.done.contains(&step.id))?;
-        if self.leads(next) {
+        if self.stops_leader(next) {
             return self.other_members_of_rung(next).next().or(Some(next));
         }
         Some(next)
     }
 
     /// Returns whether the step stops the last observed leader.
-    fn leads(&self, step: &Step) -> bool {
+    fn stops_leader(&self, step: &Step) -> bool {
         match &step.action {
             Action::Member(action) => self.leader.as_ref() == Some(&action.member),
             _ => false,
@@ -218,33 +218,39 @@ impl<'p> Engine<'p> {
     }
 
     /// Returns the member that was stopped and has not been restarted, if there is one.
-    pub fn member_that_is_down(&self) -> Option<MemberName> {
+    pub fn stopped_member(&self) -> Option<MemberName> {
         match self.phase {
             Phase::Effects { step, next } if !self.plan.step(step).is_none_or(|step| stop_is_safe(step, next)) => {
                 self.member_of(step)
             }
-            Phase::PuttingBack { step, .. } => self.member_of(step),
+            Phase::RollingBack { step, .. } => self.member_of(step),
             _ => None,
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `stopped_member`"]
+    pub fn member_that_is_down(&self) -> Option<MemberName> {
+        self.stopped_member()
     }
 
     /// Returns whether the run must pause before this step. It pauses before the last member of a rung if the spec asks
     /// for that, unless the plan records that it has already paused there. Members that already run the new minor
     /// version, for whatever reason, count as done.
-    fn holds_before(&self, step: &Step, at_target: &[MemberName]) -> bool {
+    fn pauses_before(&self, step: &Step, at_target: &[MemberName]) -> bool {
         let is_left = |other: &Step| self.member_of(other.id).is_some_and(|member| !at_target.contains(&member));
         let is_last = matches!(step.action, Action::Member(_)) && !self.other_members_of_rung(step).any(is_left);
         is_last
             && self.plan.rungs.iter().any(|rung| {
-                let holds =
+                let passes =
                     rung.no_return.as_ref().is_some_and(|point| point.hold.is_some() && point.goes_on.is_none());
-                holds && rung.steps.iter().any(|other| other.id == step.id)
+                passes && rung.steps.iter().any(|other| other.id == step.id)
             })
     }
 
     fn effect(&self, id: StepId, next: usize) -> Directive<'p> {
         let Some(step) = self.plan.step(id) else {
-            return lost_step(id);
+            return unknown_step(id);
         };
         // A stop request is honored as long as the current member is still running.
         if let Some(ending) = self.early_ending(Some(id))
@@ -261,11 +267,11 @@ impl<'p> Engine<'p> {
 
     fn await_after(&self, id: StepId) -> Directive<'p> {
         let Some(step) = self.plan.step(id) else {
-            return lost_step(id);
+            return unknown_step(id);
         };
         let waits_for_time = |gate: &Gate| matches!(gate, Gate::Soak { .. } | Gate::V2Settle { .. });
-        let in_a_hurry = self.early_ending(None).is_some();
-        let keep = |gate: &&Gate| !in_a_hurry || !waits_for_time(gate);
+        let is_ending_early = self.early_ending(None).is_some();
+        let keep = |gate: &&Gate| !is_ending_early || !waits_for_time(gate);
         Directive::Await { step, stage: GateStage::After, gates: step.after.iter().filter(keep).cloned().collect() }
     }
 
@@ -273,9 +279,9 @@ impl<'p> Engine<'p> {
         match self.plan.step(id) {
             Some(step) => match &step.action {
                 Action::Member(action) => then(step, action),
-                _ => lost_step(id),
+                _ => unknown_step(id),
             },
-            None => lost_step(id),
+            None => unknown_step(id),
         }
     }
 
@@ -285,13 +291,16 @@ impl<'p> Engine<'p> {
         let Some(step) = self.plan.step(id) else {
             return;
         };
-        if self.leads(step) && self.deferrals < MOST_DEFERRALS && self.other_members_of_rung(step).next().is_some() {
+        if self.stops_leader(step)
+            && self.deferrals < MAX_DEFERRALS
+            && self.other_members_of_rung(step).next().is_some()
+        {
             self.deferrals += 1;
             // This also applies if the gates were being rechecked just before the stop.
             self.phase = Phase::Between;
             return;
         }
-        self.phase = if self.holds_before(step, at_target) {
+        self.phase = if self.pauses_before(step, at_target) {
             Phase::Ended(Ending::Held { before: id })
         } else {
             self.after_effect(id, 0)
@@ -315,7 +324,7 @@ impl<'p> Engine<'p> {
             && *step == id
             && self.plan.step(id).is_some_and(|step| stop_is_safe(step, *next))
         {
-            let todo = [todo.clone(), vec![self.again()]].concat();
+            let todo = [todo.clone(), vec![self.rerun_hint()]].concat();
             self.phase = self.ended(id, Failure { reason: reason.clone(), todo }, None);
             return;
         }
@@ -331,15 +340,16 @@ impl<'p> Engine<'p> {
         self.phase = match (&self.phase, failed) {
             (Phase::Effects { step, next }, None) if *step == id => self.after_effect(id, next + 1),
             (Phase::Effects { step, next }, Some(failure)) if *step == id => self.effect_failed(id, *next, failure),
-            (Phase::PuttingBack { step, failure }, None) if *step == id => {
+            (Phase::RollingBack { step, failure }, None) if *step == id => {
                 Phase::GatesUndo { step: id, failure: failure.clone() }
             }
-            (Phase::PuttingBack { step, failure }, Some(worse)) if *step == id => {
-                let reason = format!("{}; rolling back the member also failed: {}", failure.reason, worse.reason);
+            (Phase::RollingBack { step, failure }, Some(rollback_failure)) if *step == id => {
+                let reason =
+                    format!("{}; rolling back the member also failed: {}", failure.reason, rollback_failure.reason);
                 // If another party changed the files, it is up to the user what happens to them.
                 let is_refused = matches!(result, EffectResult::Refused { .. });
-                let rest = if is_refused { vec![self.again()] } else { self.by_hand(id) };
-                let todo = [failure.todo.clone(), worse.todo, rest].concat();
+                let rest = if is_refused { vec![self.rerun_hint()] } else { self.manual_recovery_hints(id) };
+                let todo = [failure.todo.clone(), rollback_failure.todo, rest].concat();
                 self.ended(id, Failure { reason, todo }, None)
             }
             (phase, _) => phase.clone(),
@@ -380,30 +390,30 @@ impl<'p> Engine<'p> {
         match action {
             Some(action) if was_down(action) => {
                 failure.todo.push("fix the cause of this error".to_owned());
-                failure.todo.push(self.again());
+                failure.todo.push(self.rerun_hint());
             }
             // Without a swap, the old binary is still in place, so the member is restarted whatever the failure policy.
             Some(action)
                 if stopped(action)
-                    && has_way_back(action)
+                    && can_roll_back(action)
                     && (action.on_failure == OnFailure::RollbackMember || !swapped(action)) =>
             {
-                return Phase::PuttingBack { step: id, failure };
+                return Phase::RollingBack { step: id, failure };
             }
-            Some(action) if stopped(action) => failure.todo.extend(self.by_hand(id)),
-            _ if self.cluster_is_down() => failure.todo = [self.while_down(), failure.todo].concat(),
+            Some(action) if stopped(action) => failure.todo.extend(self.manual_recovery_hints(id)),
+            _ if self.cluster_is_down() => failure.todo = [self.hints_while_down(), failure.todo].concat(),
             // No member was stopped.
             _ => {
                 if failure.todo.is_empty() {
                     failure.todo.push("fix the cause of this error".to_owned());
                 }
-                failure.todo.push(self.again());
+                failure.todo.push(self.rerun_hint());
             }
         }
         self.ended(id, failure, None)
     }
 
-    fn gates_held(&mut self, id: StepId, leader: Option<MemberName>) {
+    fn gates_passed(&mut self, id: StepId, leader: Option<MemberName>) {
         // If no observation was needed, keep the last observed leader.
         self.leader = leader.or(self.leader.take());
         self.phase = match &self.phase {
@@ -414,35 +424,35 @@ impl<'p> Engine<'p> {
             Phase::GatesUndo { step, failure } if *step == id => {
                 let mut failure = failure.clone();
                 failure.todo.push("find the cause in the error and the log lines, and fix it".to_owned());
-                failure.todo.push(self.again());
+                failure.todo.push(self.rerun_hint());
                 self.ended(id, failure, self.member_of(id))
             }
             phase => phase.clone(),
         };
     }
 
-    fn gate_failed(&mut self, id: StepId, stage: GateStage, why: &str, found: &Found<'_>) {
+    fn gate_failed(&mut self, id: StepId, stage: GateStage, why: &str, details: &GateFailureDetails<'_>) {
         let reason = match stage {
             GateStage::Before => format!("not ready for the step: {why}"),
             GateStage::After => format!("after the step: {why}"),
             GateStage::Undo => format!("after the rollback: {why}"),
         };
         self.phase = match (&self.phase, stage) {
-            (Phase::GatesAfter { .. }, GateStage::After) if self.putting_back_helps(id, found) => {
-                Phase::PuttingBack { step: id, failure: Failure { reason, todo: Vec::new() } }
+            (Phase::GatesAfter { .. }, GateStage::After) if self.should_roll_back(id, details) => {
+                Phase::RollingBack { step: id, failure: Failure { reason, todo: Vec::new() } }
             }
             (Phase::GatesUndo { failure, .. }, GateStage::Undo) => {
                 let reason = format!("{}; {reason}", failure.reason);
-                let todo = [failure.todo.clone(), self.by_hand(id)].concat();
+                let todo = [failure.todo.clone(), self.manual_recovery_hints(id)].concat();
                 self.ended(id, Failure { reason, todo }, None)
             }
             (Phase::GatesAfter { .. }, _)
-                if self.member_of(id).is_some_and(|member| found.unwell.contains(&member)) =>
+                if self.member_of(id).is_some_and(|member| details.unhealthy.contains(&member)) =>
             {
-                self.ended(id, Failure { reason, todo: self.by_hand(id) }, None)
+                self.ended(id, Failure { reason, todo: self.manual_recovery_hints(id) }, None)
             }
-            _ if self.cluster_is_down() => self.ended(id, Failure { reason, todo: self.while_down() }, None),
-            _ => self.ended(id, Failure { reason, todo: self.bring_back(found.culprits) }, None),
+            _ if self.cluster_is_down() => self.ended(id, Failure { reason, todo: self.hints_while_down() }, None),
+            _ => self.ended(id, Failure { reason, todo: self.hints_for_culprits(details.culprits) }, None),
         };
     }
 
@@ -450,15 +460,18 @@ impl<'p> Engine<'p> {
     /// observed to be (faults E2 and E3, as opposed to E5). A member whose process has died needs no stop, so whatever
     /// else is wrong, it is better to start it on a binary that works. Once the cluster version has changed, a running
     /// member cannot be rolled back, because the old binary would exit.
-    fn putting_back_helps(&self, id: StepId, found: &Found<'_>) -> bool {
-        let sees_all = |step: &Step| step.after.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
-        let moved = |action: &MemberAction| found.cluster_version.is_some_and(|minor| minor > action.from.minor());
+    fn should_roll_back(&self, id: StepId, details: &GateFailureDetails<'_>) -> bool {
+        let checks_all_members = |step: &Step| step.after.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
+        let version_advanced =
+            |action: &MemberAction| details.cluster_version.is_some_and(|minor| minor > action.from.minor());
         self.plan.step(id).is_some_and(|step| match &step.action {
             Action::Member(action) => {
                 action.on_failure == OnFailure::RollbackMember
-                    && has_way_back(action)
-                    && (found.dead.contains(&action.member)
-                        || (!moved(action) && sees_all(step) && found.unwell == [action.member.clone()]))
+                    && can_roll_back(action)
+                    && (details.dead.contains(&action.member)
+                        || (!version_advanced(action)
+                            && checks_all_members(step)
+                            && details.unhealthy == [action.member.clone()]))
             }
             _ => false,
         })
@@ -466,7 +479,7 @@ impl<'p> Engine<'p> {
 
     fn ended(&self, id: StepId, failure: Failure, rolled_back: Option<MemberName>) -> Phase {
         let Failure { reason, mut todo } = failure;
-        todo.extend(self.on_the_way_down(id));
+        todo.extend(self.downgrade_hint(id));
         Phase::Ended(Ending::Failed { step: Some(id), reason, rolled_back, todo })
     }
 
@@ -478,7 +491,7 @@ impl<'p> Engine<'p> {
     }
 }
 
-fn has_way_back(action: &MemberAction) -> bool {
+fn can_roll_back(action: &MemberAction) -> bool {
     action.binary.old_sha256.is_some() || (action.keeps_its_binary() && action.settings.is_some())
 }
 
@@ -550,7 +563,7 @@ fn stop_is_safe(step: &Step, next: usize) -> bool {
 }
 
 /// Fails the run. A journal that refers to a step that is not in the plan belongs to another plan.
-fn lost_step<'p>(id: StepId) -> Directive<'p> {
+fn unknown_step<'p>(id: StepId) -> Directive<'p> {
     Directive::End(Ending::Failed {
         step: Some(id),
         reason: format!("the journal refers to step {}, which is not in this plan", id.0),

@@ -18,7 +18,7 @@ use crate::execute::event::Event;
 use crate::journal::{Detail, Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
-use crate::observe::inventory::{EtcdFacts, MemberFacts, Seen};
+use crate::observe::inventory::{EtcdFacts, MemberFacts, Observed};
 use crate::plan::model::{BackupAction, Plan, ReleasePin, RestoreAction, StepId};
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
@@ -53,9 +53,9 @@ pub(crate) struct MemberHandle<'a> {
 impl MemberHandle<'_> {
     /// Closes all of quorate's connections to a member that is about to be stopped, because an open connection delays
     /// newer versions by a second. The availability probe does not reconnect until the returned guard is dropped.
-    pub async fn let_go(&self) -> Away {
+    pub async fn disconnect(&self) -> Away {
         self.client.close().await;
-        self.quiet.keep_away().await
+        self.quiet.suspend().await
     }
 }
 
@@ -79,7 +79,7 @@ impl<'a> Environment<'a> {
 #[async_trait]
 pub(crate) trait Observer: Send + Sync {
     /// What each member reports about itself.
-    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Seen<EtcdFacts>)>;
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)>;
     /// Compares the v3 keys of `others` with those of `reference`, each page at its own revision.
     async fn compare_pages(
         &self,
@@ -140,7 +140,7 @@ pub(crate) trait AvailabilityProbe: Send + Sync {
     fn stalled(&self) -> Option<(Stalled, Duration, Duration)>;
     /// Sends live figures to the view until the future is dropped.
     fn report<'e>(&self, events: Events<'e>) -> LocalBoxFuture<'e, Infallible>;
-    async fn end(&mut self, events: Events<'_>) -> probe::Seen;
+    async fn end(&mut self, events: Events<'_>) -> probe::FinalStats;
 }
 
 pub(crate) type Events<'a> = &'a (dyn Fn(Event) + Send + Sync);

@@ -62,9 +62,9 @@ pub enum ExecuteError {
          version and {minor} could no longer join, so the new binary was restarted"
     )]
     NotHeldBack { member: MemberName, minor: Minor },
-    #[error("{member} is still in the member list {waited:?} after its removal was requested{}", told(.said))]
+    #[error("{member} is still in the member list {waited:?} after its removal was requested{}", detail_suffix(.said))]
     StillListed { member: MemberName, waited: Duration, said: Option<String> },
-    #[error("{member} is not in every other member's member list {waited:?} after its addition was requested{}", told(.said))]
+    #[error("{member} is not in every other member's member list {waited:?} after its addition was requested{}", detail_suffix(.said))]
     NotListed { member: MemberName, waited: Duration, said: Option<String> },
     #[error("{member} was added and started, but is not serving as a new member after {waited:.0?}")]
     NotJoined { member: MemberName, waited: Duration },
@@ -90,8 +90,8 @@ impl Hinted for ExecuteError {
     }
 }
 
-fn told(said: &Option<String>) -> String {
-    said.as_ref().map_or_else(String::new, |said| format!(": {said}"))
+fn detail_suffix(detail: &Option<String>) -> String {
+    detail.as_ref().map_or_else(String::new, |detail| format!(": {detail}"))
 }
 
 impl ExecuteError {

@@ -51,9 +51,15 @@ pub enum Event {
 
 impl Event {
     /// Returns a progress event for a slow operation that transfers no countable bytes, with an optional timeout.
-    pub fn takes_time(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
+    pub fn slow_operation(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
         let (bound_ms, stall_ms) = (bound.map(millis), None);
         Self::Progress { step, member: None, what: what.into(), done: Bytes(0), total: None, bound_ms, stall_ms }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `slow_operation`"]
+    pub fn takes_time(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
+        Self::slow_operation(step, what, bound)
     }
 }
 

@@ -11,13 +11,13 @@ use crate::plan::model::{Action, FIRST_KEY, Step};
 use crate::units::{MemberName, Revision};
 
 /// The delay between attempts, each of which goes through the next member.
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::FirstWrite(wanted) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let begun = performer.world.clock.stopwatch();
+    let started = performer.world.clock.stopwatch();
     // Rotate through the members, so that one failing member does not block the write.
     let mut error = None;
     for through in wanted.members.iter().cycle() {
@@ -25,10 +25,10 @@ pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResul
             Ok(revision) => return Ok(done(Detail::FirstWrite { revision })),
             Err(failed) => error = Some(failed),
         }
-        if begun.elapsed() > wanted.within.duration() {
+        if started.elapsed() > wanted.within.duration() {
             break;
         }
-        performer.world.clock.sleep(PAUSE).await;
+        performer.world.clock.sleep(RETRY_DELAY).await;
     }
     Err(error.unwrap_or(ExecuteError::WrongStep { step: step.id }))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::execute::ExecuteError;
-use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, Seen};
+use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
 use crate::plan::model::{Gate, MemberAction};
 use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
 
@@ -13,8 +13,8 @@ pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);
 
 /// An observation of all members at one time.
 #[derive(Debug, Clone, Default)]
-pub struct Look {
-    pub members: BTreeMap<MemberName, Seen<EtcdFacts>>,
+pub struct GateObservation {
+    pub members: BTreeMap<MemberName, Observed<EtcdFacts>>,
     /// The digest of each member's running binary, if it was checked.
     pub running: BTreeMap<MemberName, Sha256>,
     /// The members whose process is known not to be running.
@@ -52,8 +52,14 @@ pub struct Judgement {
 }
 
 impl Judgement {
-    pub fn holds(&self) -> bool {
+    pub fn passes(&self) -> bool {
         self.waiting.is_empty()
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `passes`"]
+    pub fn holds(&self) -> bool {
+        self.passes()
     }
 
     fn blame(&mut self, member: &MemberName, what: String) {
@@ -62,10 +68,10 @@ impl Judgement {
     }
 }
 
-impl Look {
+impl GateObservation {
     /// Returns the leader, if all responding members agree on it and it is a declared member.
     pub fn leader(&self) -> Option<&MemberName> {
-        let mut leaders = self.answering().map(|(_, facts)| facts.leader);
+        let mut leaders = self.responding().map(|(_, facts)| facts.leader);
         let first = leaders.next()??;
         leaders.all(|leader| leader == Some(first)).then_some(())?;
         self.name_of(first)
@@ -73,7 +79,7 @@ impl Look {
 
     /// Returns the leader according to all members except this one.
     pub fn leader_of_others(&self, member: &MemberName) -> Option<&MemberName> {
-        let mut leaders = self.answering().filter(|(name, _)| *name != member).map(|(_, facts)| facts.leader);
+        let mut leaders = self.responding().filter(|(name, _)| *name != member).map(|(_, facts)| facts.leader);
         let first = leaders.next()??;
         leaders.all(|leader| leader == Some(first)).then_some(())?;
         self.name_of(first).filter(|name| *name != member)
@@ -81,30 +87,36 @@ impl Look {
 
     /// Returns the highest cluster version that any member reports.
     pub fn cluster_version(&self) -> Option<Minor> {
-        self.answering().filter_map(|(_, facts)| facts.cluster_version.as_ref().map(Version::minor)).max()
+        self.responding().filter_map(|(_, facts)| facts.cluster_version.as_ref().map(Version::minor)).max()
     }
 
     /// Returns the other responding members that have reached or passed this member's target minor version.
     pub fn others_at(&self, action: &MemberAction) -> impl Iterator<Item = &MemberName> {
-        let (goes_down, to) = (action.to < action.from, action.to.minor());
-        let is_there = move |minor: Minor| if goes_down { minor <= to } else { minor >= to };
-        self.answering()
-            .filter(move |(name, facts)| **name != action.member && is_there(facts.server_version.minor()))
+        let (is_downgrade, to) = (action.to < action.from, action.to.minor());
+        let is_at_target = move |minor: Minor| if is_downgrade { minor <= to } else { minor >= to };
+        self.responding()
+            .filter(move |(name, facts)| **name != action.member && is_at_target(facts.server_version.minor()))
             .map(|(name, _)| name)
     }
 
     /// Returns whether all other members may be running `minor` or newer. An unresponsive member is assumed to.
     pub fn others_may_all_run(&self, member: &MemberName, minor: Minor) -> bool {
         let others = self.members.iter().filter(|(name, _)| *name != member);
-        others.filter_map(|(_, seen)| seen.known()).all(|facts| facts.server_version.minor() >= minor)
+        others.filter_map(|(_, observed)| observed.known()).all(|facts| facts.server_version.minor() >= minor)
     }
 
+    pub fn responding(&self) -> impl Iterator<Item = (&MemberName, &EtcdFacts)> {
+        self.members.iter().filter_map(|(name, observed)| Some((name, observed.known()?)))
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `responding`"]
     pub fn answering(&self) -> impl Iterator<Item = (&MemberName, &EtcdFacts)> {
-        self.members.iter().filter_map(|(name, seen)| Some((name, seen.known()?)))
+        self.responding()
     }
 
     fn name_of(&self, id: MemberId) -> Option<&MemberName> {
-        self.answering().find(|(_, facts)| facts.member_id == id).map(|(name, _)| name)
+        self.responding().find(|(_, facts)| facts.member_id == id).map(|(name, _)| name)
     }
 
     fn facts(&self, name: &MemberName) -> Option<&EtcdFacts> {
@@ -113,24 +125,24 @@ impl Look {
 }
 
 /// Evaluates all gates. `steady` is how long all gates other than the timed waits have passed without interruption.
-pub fn judge(gates: &[Gate], look: &Look, steady: Duration) -> Judgement {
+pub fn judge(gates: &[Gate], observation: &GateObservation, steady: Duration) -> Judgement {
     let mut judgement = Judgement::default();
-    let mut besides = Judgement::default();
-    for (place, gate) in gates.iter().enumerate() {
-        let one = judge_one(gate, look);
-        if !one.holds() {
-            judgement.unmet.insert(place);
+    let mut non_disruptive = Judgement::default();
+    for (index, gate) in gates.iter().enumerate() {
+        let one = judge_one(gate, observation);
+        if !one.passes() {
+            judgement.unmet.insert(index);
         }
         judgement.not_up |= one.not_up;
         judgement.hopeless |= one.hopeless;
-        let told = if one.serves { &mut besides } else { &mut judgement };
-        told.culprits.extend(one.culprits);
-        told.waiting.extend(one.waiting);
+        let target = if one.serves { &mut non_disruptive } else { &mut judgement };
+        target.culprits.extend(one.culprits);
+        target.waiting.extend(one.waiting);
     }
     judgement.unwell = judgement.culprits.clone();
-    judgement.waiting.extend(besides.waiting);
-    judgement.culprits.extend(besides.culprits);
-    if judgement.holds() {
+    judgement.waiting.extend(non_disruptive.waiting);
+    judgement.culprits.extend(non_disruptive.culprits);
+    if judgement.passes() {
         for gate in gates {
             if let Gate::Soak { span } | Gate::V2Settle { span, .. } = gate
                 && steady < span.duration()
@@ -148,50 +160,50 @@ pub fn judge(gates: &[Gate], look: &Look, steady: Duration) -> Judgement {
         }
     }
     // Two gates may wait for the same condition, so report it only once.
-    let mut said = BTreeSet::new();
-    judgement.waiting.retain(|sentence| said.insert(sentence.clone()));
-    judgement.dead = look.dead.intersection(&judgement.culprits).cloned().collect();
+    let mut reported = BTreeSet::new();
+    judgement.waiting.retain(|sentence| reported.insert(sentence.clone()));
+    judgement.dead = observation.dead.intersection(&judgement.culprits).cloned().collect();
     judgement.hopeless |= !judgement.dead.is_empty();
-    judgement.cluster_version = look.cluster_version();
-    judgement.term = look.answering().filter_map(|(_, facts)| facts.raft_term).max();
+    judgement.cluster_version = observation.cluster_version();
+    judgement.term = observation.responding().filter_map(|(_, facts)| facts.raft_term).max();
     judgement
 }
 
 /// Evaluates one gate in isolation. Timed waits always pass here.
-fn judge_one(gate: &Gate, look: &Look) -> Judgement {
+fn judge_one(gate: &Gate, observation: &GateObservation) -> Judgement {
     let mut judgement = Judgement::default();
     match gate {
-        Gate::AllHealthy { .. } => all_healthy(look, &mut judgement),
-        Gate::AllServe { .. } => all_serve(look, &mut judgement),
-        Gate::OneLeader { .. } => one_leader(look, &mut judgement),
+        Gate::AllHealthy { .. } => all_healthy(observation, &mut judgement),
+        Gate::AllServe { .. } => all_serve(observation, &mut judgement),
+        Gate::OneLeader { .. } => one_leader(observation, &mut judgement),
         Gate::MemberList { members, .. } => {
-            member_list(look, members, &mut judgement);
+            member_list(observation, members, &mut judgement);
             judgement.serves = true;
         }
-        Gate::QuorumWithout { member, .. } => quorum_without(look, member, &mut judgement),
+        Gate::QuorumWithout { member, .. } => quorum_without(observation, member, &mut judgement),
         Gate::RunsVersion { member, version, sha256, .. } => {
-            runs_version(look, member, &version.to_string(), *sha256, &mut judgement);
-            judgement.not_up = !judgement.holds();
+            runs_version(observation, member, &version.to_string(), *sha256, &mut judgement);
+            judgement.not_up = !judgement.passes();
         }
-        Gate::CaughtUp { member, entries, .. } => caught_up(look, member, *entries, &mut judgement),
+        Gate::CaughtUp { member, entries, .. } => caught_up(observation, member, *entries, &mut judgement),
         Gate::ClusterVersion { minor, .. } => {
-            cluster_version(look, *minor, &mut judgement);
+            cluster_version(observation, *minor, &mut judgement);
             judgement.serves = true;
         }
         Gate::StorageReadable { minor, .. } => {
-            storage_version(look, *minor, &mut judgement);
+            storage_version(observation, *minor, &mut judgement);
             judgement.serves = true;
         }
-        Gate::Serving { members, .. } => serving(look, members, &mut judgement),
-        Gate::DeclaredMembers { names, .. } => declared_members(look, names, &mut judgement),
+        Gate::Serving { members, .. } => serving(observation, members, &mut judgement),
+        Gate::DeclaredMembers { names, .. } => declared_members(observation, names, &mut judgement),
         Gate::Soak { .. } | Gate::V2Settle { .. } => {}
     }
     judgement
 }
 
-fn cluster_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
+fn cluster_version(observation: &GateObservation, minor: Minor, judgement: &mut Judgement) {
     // The cluster version never exceeds that of the oldest member.
-    let older: Vec<_> = look.answering().filter(|(_, facts)| facts.server_version.minor() < minor).collect();
+    let older: Vec<_> = observation.responding().filter(|(_, facts)| facts.server_version.minor() < minor).collect();
     for (name, facts) in &older {
         judgement.blame(name, runs_older(name, &facts.server_version));
         judgement.hopeless = true;
@@ -199,17 +211,18 @@ fn cluster_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
     if !older.is_empty() {
         return;
     }
-    for (name, facts) in look.answering() {
-        let shown = facts.cluster_version.as_ref().map(Version::minor);
-        if shown != Some(minor) {
-            let shown = shown.map_or_else(|| "no cluster version".to_owned(), |minor| minor.to_string());
-            let held = facts.downgrade_to.filter(|to| *to < minor).map_or_else(String::new, |to| {
+    for (name, facts) in observation.responding() {
+        let reported = facts.cluster_version.as_ref().map(Version::minor);
+        if reported != Some(minor) {
+            let reported = reported.map_or_else(|| "no cluster version".to_owned(), |minor| minor.to_string());
+            let downgrade_note = facts.downgrade_to.filter(|to| *to < minor).map_or_else(String::new, |to| {
                 format!(" (a downgrade to {to} is enabled, which keeps the version there until it is canceled)")
             });
-            judgement.blame(name, format!("{name} is at cluster version {shown}, not yet at {minor}{held}"));
+            judgement
+                .blame(name, format!("{name} is at cluster version {reported}, not yet at {minor}{downgrade_note}"));
         }
     }
-    unanswered(look, judgement);
+    blame_unresponsive(observation, judgement);
 }
 
 /// Describes a member that runs an older version again after it was upgraded.
@@ -219,22 +232,22 @@ pub fn runs_older(name: &MemberName, version: &Version) -> String {
 
 /// Checks the storage version of members above `minor`, because the older binary will have to read that storage. A
 /// member already at `minor` need not report one.
-fn storage_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
-    for (name, facts) in look.answering() {
+fn storage_version(observation: &GateObservation, minor: Minor, judgement: &mut Judgement) {
+    for (name, facts) in observation.responding() {
         let is_above = facts.server_version.minor() > minor;
         match facts.storage_version.as_ref().map(Version::minor) {
-            Some(shown) if shown == minor => {}
+            Some(reported) if reported == minor => {}
             None if !is_above => {}
-            Some(shown) => judgement.blame(name, format!("{name} has storage version {shown}, not yet {minor}")),
+            Some(reported) => judgement.blame(name, format!("{name} has storage version {reported}, not yet {minor}")),
             None => judgement.blame(name, format!("{name} does not report its storage version")),
         }
     }
-    unanswered(look, judgement);
+    blame_unresponsive(observation, judgement);
 }
 
-fn unanswered(look: &Look, judgement: &mut Judgement) {
-    for (name, seen) in &look.members {
-        if let Seen::Unknown { why } = seen {
+fn blame_unresponsive(observation: &GateObservation, judgement: &mut Judgement) {
+    for (name, observed) in &observation.members {
+        if let Observed::Unknown { why } = observed {
             let sentence = format!("{name} does not answer: {why}");
             if !judgement.waiting.contains(&sentence) {
                 judgement.blame(name, sentence);
@@ -243,39 +256,39 @@ fn unanswered(look: &Look, judgement: &mut Judgement) {
     }
 }
 
-fn all_healthy(look: &Look, judgement: &mut Judgement) {
-    well(look, |_| false, judgement);
+fn all_healthy(observation: &GateObservation, judgement: &mut Judgement) {
+    check_health(observation, |_| false, judgement);
 }
 
 /// Checks health but tolerates NOSPACE. etcd reports itself unhealthy while any alarm is active.
-fn all_serve(look: &Look, judgement: &mut Judgement) {
-    well(look, |alarm| alarm.kind == Alarm::NO_SPACE, judgement);
+fn all_serve(observation: &GateObservation, judgement: &mut Judgement) {
+    check_health(observation, |alarm| alarm.kind == Alarm::NO_SPACE, judgement);
 }
 
-fn well(look: &Look, passes: impl Fn(&Alarm) -> bool, judgement: &mut Judgement) {
-    unanswered(look, judgement);
-    for (name, facts) in look.answering() {
-        if let Some(said) = facts.unhealthy.as_ref().filter(|_| !facts.alarms.iter().any(&passes)) {
-            judgement.blame(name, format!("{name} reports that it is unhealthy: {said}"));
+fn check_health(observation: &GateObservation, is_tolerated: impl Fn(&Alarm) -> bool, judgement: &mut Judgement) {
+    blame_unresponsive(observation, judgement);
+    for (name, facts) in observation.responding() {
+        if let Some(reason) = facts.unhealthy.as_ref().filter(|_| !facts.alarms.iter().any(&is_tolerated)) {
+            judgement.blame(name, format!("{name} reports that it is unhealthy: {reason}"));
         }
-        for alarm in facts.alarms.iter().filter(|alarm| !passes(alarm)) {
+        for alarm in facts.alarms.iter().filter(|alarm| !is_tolerated(alarm)) {
             // Every member lists all of the cluster's alarms, so blame only the member that the alarm is about.
-            let about = look.name_of(alarm.member).unwrap_or(name);
-            let sentence = format!("alarm {} on {about}", alarm.kind);
+            let affected = observation.name_of(alarm.member).unwrap_or(name);
+            let sentence = format!("alarm {} on {affected}", alarm.kind);
             if !judgement.waiting.contains(&sentence) {
-                judgement.blame(about, sentence);
+                judgement.blame(affected, sentence);
             }
         }
     }
 }
 
-fn one_leader(look: &Look, judgement: &mut Judgement) {
-    unanswered(look, judgement);
-    if look.leader().is_some() {
+fn one_leader(observation: &GateObservation, judgement: &mut Judgement) {
+    blame_unresponsive(observation, judgement);
+    if observation.leader().is_some() {
         return;
     }
-    let agreed = agreed_leader(look);
-    for (name, facts) in look.answering() {
+    let agreed = agreed_leader(observation);
+    for (name, facts) in observation.responding() {
         let sees = facts.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("{leader} as leader"));
         if agreed.is_some() && facts.leader == agreed {
             judgement.waiting.push(format!("{name} sees {sees}"));
@@ -286,47 +299,47 @@ fn one_leader(look: &Look, judgement: &mut Judgement) {
 }
 
 /// Returns the responding leader that a quorum of members agrees on. Only the members that disagree are at fault.
-fn agreed_leader(look: &Look) -> Option<MemberId> {
-    let sees = |id: MemberId| look.answering().filter(|(_, facts)| facts.leader == Some(id)).count();
-    let quorum = look.members.len() / 2 + 1;
-    look.answering().map(|(_, facts)| facts.member_id).find(|&id| sees(id) >= quorum)
+fn agreed_leader(observation: &GateObservation) -> Option<MemberId> {
+    let sees = |id: MemberId| observation.responding().filter(|(_, facts)| facts.leader == Some(id)).count();
+    let quorum = observation.members.len() / 2 + 1;
+    observation.responding().map(|(_, facts)| facts.member_id).find(|&id| sees(id) >= quorum)
 }
 
-fn member_list(look: &Look, expected: &[ListedMember], judgement: &mut Judgement) {
-    unanswered(look, judgement);
+fn member_list(observation: &GateObservation, expected: &[ListedMember], judgement: &mut Judgement) {
+    blame_unresponsive(observation, judgement);
     // Ignore client URLs. Each member announces them when it starts, so they may lag, unlike the membership itself.
     let identity = |members: &[ListedMember]| -> BTreeSet<(MemberId, Vec<String>, bool)> {
         members.iter().map(|member| (member.id, member.peer_urls.clone(), member.is_learner)).collect()
     };
     let wanted = identity(expected);
-    for (name, facts) in look.answering() {
-        let seen = identity(&facts.members);
+    for (name, facts) in observation.responding() {
+        let observed = identity(&facts.members);
         let describe = |(id, urls, learner): &(MemberId, Vec<String>, bool)| {
             format!("{id} at {}{}", urls.join(","), if *learner { " (learner)" } else { "" })
         };
-        let added: Vec<String> = seen.difference(&wanted).map(describe).collect();
-        let gone: Vec<String> = wanted.difference(&seen).map(describe).collect();
-        if !added.is_empty() || !gone.is_empty() {
+        let added: Vec<String> = observed.difference(&wanted).map(describe).collect();
+        let removed: Vec<String> = wanted.difference(&observed).map(describe).collect();
+        if !added.is_empty() || !removed.is_empty() {
             let difference = format!(
                 "{name} reports a member list that differs from the plan: added [{}], removed [{}]",
                 added.join("; "),
-                gone.join("; ")
+                removed.join("; ")
             );
             judgement.blame(name, difference);
         }
     }
 }
 
-fn quorum_without(look: &Look, stopped: &MemberName, judgement: &mut Judgement) {
-    let voters: BTreeSet<MemberId> = look
-        .answering()
+fn quorum_without(observation: &GateObservation, stopped: &MemberName, judgement: &mut Judgement) {
+    let voters: BTreeSet<MemberId> = observation
+        .responding()
         .flat_map(|(_, facts)| &facts.members)
         .filter(|member| !member.is_learner)
         .map(|member| member.id)
         .collect();
-    let leader_index = look.leader().and_then(|leader| look.facts(leader)).and_then(applied);
+    let leader_index = observation.leader().and_then(|leader| observation.facts(leader)).and_then(applied);
     let mut ready = 0;
-    for (name, facts) in look.answering().filter(|(name, _)| *name != stopped) {
+    for (name, facts) in observation.responding().filter(|(name, _)| *name != stopped) {
         if !voters.contains(&facts.member_id) || facts.unhealthy.is_some() || facts.leader.is_none() {
             continue;
         }
@@ -349,19 +362,25 @@ fn quorum_without(look: &Look, stopped: &MemberName, judgement: &mut Judgement) 
     }
 }
 
-fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256, judgement: &mut Judgement) {
-    if look.dead.contains(member) {
+fn runs_version(
+    observation: &GateObservation,
+    member: &MemberName,
+    version: &str,
+    sha256: Sha256,
+    judgement: &mut Judgement,
+) {
+    if observation.dead.contains(member) {
         judgement.blame(member, format!("{member}: its process has exited"));
         return;
     }
-    match look.facts(member) {
-        None => unanswered_one(look, member, judgement),
+    match observation.facts(member) {
+        None => blame_unresponsive_member(observation, member, judgement),
         Some(facts) if facts.server_version.to_string() != version => {
-            let seen = &facts.server_version;
+            let observed = &facts.server_version;
             judgement.blame(
                 member,
                 format!(
-                    "{member} reports version {seen}, not {version}: its unit or start script runs another file, or \
+                    "{member} reports version {observed}, not {version}: its unit or start script runs another file, or \
                      has replaced the binary"
                 ),
             );
@@ -370,7 +389,7 @@ fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256,
         }
         Some(_) => {}
     }
-    match look.running.get(member) {
+    match observation.running.get(member) {
         Some(running) if *running == sha256 => {}
         Some(running) => judgement
             .blame(member, format!("{member} runs a binary with sha256 {}, not {}", running.short(), sha256.short())),
@@ -378,17 +397,17 @@ fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256,
     }
 }
 
-fn unanswered_one(look: &Look, member: &MemberName, judgement: &mut Judgement) {
-    let why = look.members.get(member).and_then(Seen::why).unwrap_or("it was not queried");
+fn blame_unresponsive_member(observation: &GateObservation, member: &MemberName, judgement: &mut Judgement) {
+    let why = observation.members.get(member).and_then(Observed::why).unwrap_or("it was not queried");
     let sentence = format!("{member} does not answer: {why}");
     if !judgement.waiting.contains(&sentence) {
         judgement.blame(member, sentence);
     }
 }
 
-fn caught_up(look: &Look, member: &MemberName, entries: RaftIndex, judgement: &mut Judgement) {
-    let leader = look.leader().and_then(|leader| look.facts(leader)).and_then(applied);
-    let own = look.facts(member).and_then(applied);
+fn caught_up(observation: &GateObservation, member: &MemberName, entries: RaftIndex, judgement: &mut Judgement) {
+    let leader = observation.leader().and_then(|leader| observation.facts(leader)).and_then(applied);
+    let own = observation.facts(member).and_then(applied);
     match (leader, own) {
         (Some(leader), Some(own)) if leader.0.saturating_sub(own.0) <= entries.0 => {}
         (Some(leader), Some(own)) => {
@@ -405,17 +424,17 @@ fn applied(facts: &EtcdFacts) -> Option<RaftIndex> {
 }
 
 /// Checks only these members. The others may be down, and are ignored.
-fn serving(look: &Look, members: &[MemberName], judgement: &mut Judgement) {
+fn serving(observation: &GateObservation, members: &[MemberName], judgement: &mut Judgement) {
     let mut leaders = BTreeSet::new();
     for name in members {
-        let Some(facts) = look.facts(name) else {
-            unanswered_one(look, name, judgement);
+        let Some(facts) = observation.facts(name) else {
+            blame_unresponsive_member(observation, name, judgement);
             continue;
         };
-        if let Some(said) = &facts.unhealthy {
-            judgement.blame(name, format!("{name} reports that it is unhealthy: {said}"));
+        if let Some(reason) = &facts.unhealthy {
+            judgement.blame(name, format!("{name} reports that it is unhealthy: {reason}"));
         }
-        match facts.leader.and_then(|leader| look.name_of(leader)) {
+        match facts.leader.and_then(|leader| observation.name_of(leader)) {
             Some(leader) if members.contains(leader) => {
                 leaders.insert(leader);
             }
@@ -433,10 +452,10 @@ fn list(members: &[MemberName]) -> String {
     members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
 }
 
-fn declared_members(look: &Look, names: &[MemberName], judgement: &mut Judgement) {
-    unanswered(look, judgement);
+fn declared_members(observation: &GateObservation, names: &[MemberName], judgement: &mut Judgement) {
+    blame_unresponsive(observation, judgement);
     let wanted: BTreeSet<&str> = names.iter().map(MemberName::as_str).collect();
-    for (name, facts) in look.answering() {
+    for (name, facts) in observation.responding() {
         let listed: BTreeSet<&str> = facts.members.iter().map(|member| member.name.as_str()).collect();
         if listed != wanted {
             let listed = listed.into_iter().collect::<Vec<_>>().join(", ");
@@ -447,15 +466,19 @@ fn declared_members(look: &Look, names: &[MemberName], judgement: &mut Judgement
 
 /// Returns an error if the old binary would exit after a rollback, or if that cannot be ruled out. The leader raises
 /// the cluster version once all members run the new one, and a lagging follower may still report the old version.
-pub fn no_way_back(action: &MemberAction, look: &Look) -> Option<ExecuteError> {
+pub fn rollback_blocker(action: &MemberAction, observation: &GateObservation) -> Option<ExecuteError> {
     // A newer binary starts in a cluster of either version.
     if action.from.minor() > action.to.minor() {
         return None;
     }
     let (member, from) = (action.member.clone(), action.from.clone());
-    if let Some(minor) = look.cluster_version().filter(|minor| *minor > action.from.minor()) {
+    if let Some(minor) = observation.cluster_version().filter(|minor| *minor > action.from.minor()) {
         return Some(ExecuteError::NoWayBack { member, minor, from });
     }
-    (look.leader().is_none() && look.others_may_all_run(&member, action.to.minor()))
+    (observation.leader().is_none() && observation.others_may_all_run(&member, action.to.minor()))
         .then_some(ExecuteError::WayBackNotKnown { member, from })
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{GateObservation as Look, rollback_blocker as no_way_back};

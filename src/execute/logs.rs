@@ -6,17 +6,17 @@ use futures_util::future::join_all;
 
 use crate::execute::environment::Environment;
 use crate::execute::event::{Event, KnownCause, LogLine, UnexpectedLines};
-use crate::execute::gates::Look;
+use crate::execute::gates::GateObservation;
 use crate::knowledge::{Knowledge, LogVerdict};
-use crate::observe::inventory::{ListedMember, Seen};
+use crate::observe::inventory::{ListedMember, Observed};
 use crate::plan::model::{Plan, StepId};
 use crate::runtime::{LOG_DEADLINE, LogCursor};
 use crate::units::MemberName;
 
 /// The maximum number of lines that are read from each member at the end of a run.
-const MOST_READ: u32 = 2000;
+const MAX_LINES_READ: u32 = 2000;
 /// The maximum number of groups of unexpected lines that are reported for each member.
-const MOST_SHOWN: usize = 20;
+const MAX_GROUPS_SHOWN: usize = 20;
 
 /// The position of each member's log at the start of the run.
 #[derive(Default)]
@@ -45,12 +45,17 @@ impl Logs {
         self.started.insert(member.clone());
     }
 
-    pub async fn tell_unexpected(&self, world: &Environment<'_>, plan: &Plan, events: &(dyn Fn(Event) + Send + Sync)) {
+    pub async fn report_unexpected(
+        &self,
+        world: &Environment<'_>,
+        plan: &Plan,
+        events: &(dyn Fn(Event) + Send + Sync),
+    ) {
         let each =
             self.cursors.iter().flatten().map(async |(name, cursor)| (name, self.read(world, name, cursor).await));
-        events(Event::takes_time(StepId(0), "reading the members' logs", Some(LOG_DEADLINE)));
+        events(Event::slow_operation(StepId(0), "reading the members' logs", Some(LOG_DEADLINE)));
         for (name, read) in join_all(each).await {
-            let told = |lines, left_out, unread, causes| {
+            let report = |lines, left_out, unread, causes| {
                 events(Event::UnexpectedLog(UnexpectedLines { member: name.clone(), lines, left_out, unread, causes }));
             };
             match read {
@@ -59,12 +64,12 @@ impl Logs {
                         lines.into_iter().filter(|line| is_unexpected(world, plan, line)).collect();
                     if !unexpected.is_empty() {
                         let causes = known_causes(world.knowledge, plan, &unexpected);
-                        let mut kinds = alike(unexpected);
-                        let others = kinds.split_off(kinds.len().min(MOST_SHOWN));
-                        told(kinds, others.iter().map(|line| line.times).sum(), None, causes);
+                        let mut groups = group_similar(unexpected);
+                        let others = groups.split_off(groups.len().min(MAX_GROUPS_SHOWN));
+                        report(groups, others.iter().map(|line| line.times).sum(), None, causes);
                     }
                 }
-                Err(why) => told(Vec::new(), 0, Some(why), Vec::new()),
+                Err(why) => report(Vec::new(), 0, Some(why), Vec::new()),
             }
         }
     }
@@ -77,7 +82,7 @@ impl Logs {
     ) -> Result<Vec<String>, String> {
         let cursor = cursor.as_ref().map_err(Clone::clone)?;
         let member = world.member(name).map_err(|error| error.to_string())?;
-        let read = member.runtime.log_lines_since(cursor, MOST_READ).await;
+        let read = member.runtime.log_lines_since(cursor, MAX_LINES_READ).await;
         let lines = read.map_err(|error| error.to_string())?.lines;
         if lines.is_empty() && self.started.contains(name) {
             return Err("it was started, but its service's log has no new lines, so it must log elsewhere".to_owned());
@@ -88,29 +93,29 @@ impl Logs {
 
 /// The log pattern with which a leader reports that it could not get a member's version. The leader asks at the peer
 /// URL every few seconds.
-const VERSION_NOT_TOLD: &str = "peer-version-not-reached";
+const VERSION_UNREACHABLE_PATTERN: &str = "peer-version-not-reached";
 
 impl Logs {
     /// Explains why the cluster version does not change, using the leader's log since the mark. Returns one sentence
     /// for each member that does not respond on its peer URL.
-    pub async fn versions_not_told(&self, world: &Environment<'_>, look: &Look) -> Vec<String> {
-        let Some(leader) = look.leader() else { return Vec::new() };
+    pub async fn unreachable_peers(&self, world: &Environment<'_>, observation: &GateObservation) -> Vec<String> {
+        let Some(leader) = observation.leader() else { return Vec::new() };
         let Some(Ok(cursor)) = self.cursors.as_ref().and_then(|cursors| cursors.get(leader)) else { return Vec::new() };
         let Ok(member) = world.member(leader) else { return Vec::new() };
         // If the log is unreadable, the cause stays unknown.
-        let Ok(read) = member.runtime.log_lines_since(cursor, MOST_READ).await else { return Vec::new() };
-        let Some(facts) = look.members.get(leader).and_then(Seen::known) else { return Vec::new() };
-        let is_one = |line: &&String| {
+        let Ok(read) = member.runtime.log_lines_since(cursor, MAX_LINES_READ).await else { return Vec::new() };
+        let Some(facts) = observation.members.get(leader).and_then(Observed::known) else { return Vec::new() };
+        let is_version_failure = |line: &&String| {
             let verdict = world.knowledge.classify_log_line(&facts.server_version, line);
-            matches!(verdict, LogVerdict::Expected(pattern) if pattern.fact.name == VERSION_NOT_TOLD)
+            matches!(verdict, LogVerdict::Expected(pattern) if pattern.fact.name == VERSION_UNREACHABLE_PATTERN)
         };
-        let lines: Vec<&String> = read.lines.iter().filter(is_one).collect();
-        facts.members.iter().filter_map(|listed| not_told(leader, listed, &lines)).collect()
+        let lines: Vec<&String> = read.lines.iter().filter(is_version_failure).collect();
+        facts.members.iter().filter_map(|listed| describe_unreachable_peer(leader, listed, &lines)).collect()
     }
 }
 
 /// Describes the latest log line about this member.
-fn not_told(leader: &MemberName, listed: &ListedMember, lines: &[&String]) -> Option<String> {
+fn describe_unreachable_peer(leader: &MemberName, listed: &ListedMember, lines: &[&String]) -> Option<String> {
     let id = listed.id.to_string();
     let is_about = |line: &str| line.contains(&id) || listed.peer_urls.iter().any(|url| line.contains(url));
     let line = lines.iter().rev().find(|line| is_about(line))?;
@@ -119,32 +124,32 @@ fn not_told(leader: &MemberName, listed: &ListedMember, lines: &[&String]) -> Op
 }
 
 /// Groups similar lines, in order of first appearance.
-fn alike(lines: Vec<String>) -> Vec<LogLine> {
-    let (mut kinds, mut places) = (Vec::<LogLine>::new(), BTreeMap::new());
+fn group_similar(lines: Vec<String>) -> Vec<LogLine> {
+    let (mut groups, mut indexes) = (Vec::<LogLine>::new(), BTreeMap::new());
     for text in lines {
-        let place = *places.entry(gist(&text)).or_insert(kinds.len());
-        match kinds.get_mut(place) {
+        let index = *indexes.entry(grouping_key(&text)).or_insert(groups.len());
+        match groups.get_mut(index) {
             Some(kind) => kind.times += 1,
             None => {
                 // This placeholder replaces the timestamp when journald records it.
                 let text = text.strip_prefix("- - ").map(str::to_owned).unwrap_or(text);
-                kinds.push(LogLine { text, times: 1 });
+                groups.push(LogLine { text, times: 1 });
             }
         }
     }
-    kinds
+    groups
 }
 
 /// Returns a grouping key that omits times, counts and IDs. For a JSON line, that is its level, message and error. For
 /// other lines, it is the words that contain no digits.
-fn gist(line: &str) -> String {
+fn grouping_key(line: &str) -> String {
     if let Ok(fields) = serde_json::from_str::<BTreeMap<String, serde_json::Value>>(line) {
         return ["level", "msg", "error"]
             .map(|name| fields.get(name).map(ToString::to_string).unwrap_or_default())
             .join(" ");
     }
-    let is_said = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
-    line.split_whitespace().filter(is_said).collect::<Vec<_>>().join(" ")
+    let has_no_digits = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
+    line.split_whitespace().filter(has_no_digits).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the distinct known causes of these lines.
@@ -175,8 +180,8 @@ mod tests {
     use crate::units::MemberId;
 
     #[test]
-    fn lines_that_say_the_same_are_one() {
-        let text = |lines: &[&str]| alike(lines.iter().map(|line| (*line).to_owned()).collect());
+    fn similar_lines_are_grouped() {
+        let text = |lines: &[&str]| group_similar(lines.iter().map(|line| (*line).to_owned()).collect());
         let full = |ts: &str, id: &str| {
             format!(r#"{{"level":"warn","ts":"{ts}","msg":"dropped message","remote-peer-id":"{id}"}}"#)
         };
@@ -185,13 +190,13 @@ mod tests {
             "2026-01-02 03:04:05.1 W | rafthttp: health of 8e9e is bad",
             "2026-01-02 03:04:06.2 W | rafthttp: health of 77aa0 is bad",
         ];
-        let kinds = text(&[&one, old[0], &other, old[1], &one, "another"]);
-        let told: Vec<(&str, u64)> = kinds.iter().map(|line| (line.text.as_str(), line.times)).collect();
-        assert_eq!(told, [(one.as_str(), 3), (old[0], 2), ("another", 1)]);
+        let groups = text(&[&one, old[0], &other, old[1], &one, "another"]);
+        let counts: Vec<(&str, u64)> = groups.iter().map(|line| (line.text.as_str(), line.times)).collect();
+        assert_eq!(counts, [(one.as_str(), 3), (old[0], 2), ("another", 1)]);
     }
 
     #[test]
-    fn who_does_not_tell_its_version_is_named_by_the_newest_line() {
+    fn an_unreachable_peer_is_reported_with_its_latest_log_line() {
         let listed = ListedMember {
             id: MemberId(0x5ac2_83d7),
             name: "m2".to_owned(),
@@ -203,12 +208,12 @@ mod tests {
         let new = "cannot get the version of member 5ac283d7 (timeout)".to_owned();
         let other = "cannot get the version of member 77 (timeout)".to_owned();
         let leader = "m1".parse().unwrap();
-        let said = not_told(&leader, &listed, &[&old, &new, &other]).unwrap();
+        let reason = describe_unreachable_peer(&leader, &listed, &[&old, &new, &other]).unwrap();
         assert!(
-            said.starts_with("m2 does not respond to the leader m1 on its peer URL (http://10.0.0.12:2380): "),
-            "{said}"
+            reason.starts_with("m2 does not respond to the leader m1 on its peer URL (http://10.0.0.12:2380): "),
+            "{reason}"
         );
-        assert!(said.ends_with("(timeout)") && said.contains("5ac283d7"), "{said}");
-        assert_eq!(not_told(&leader, &listed, &[&other]), None);
+        assert!(reason.ends_with("(timeout)") && reason.contains("5ac283d7"), "{reason}");
+        assert_eq!(describe_unreachable_peer(&leader, &listed, &[&other]), None);
     }
 }

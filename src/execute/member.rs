@@ -9,9 +9,9 @@ use futures_util::future::join_all;
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::environment::MemberHandle;
-use crate::execute::gates::{Look, QUORUM_LAG, runs_older};
-use crate::execute::looks::Looks;
-use crate::execute::outstanding::Outstanding;
+use crate::execute::gates::{GateObservation, QUORUM_LAG, runs_older};
+use crate::execute::observer::Observer;
+use crate::execute::pending::PendingResponses;
 use crate::execute::settings;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::SettingsChange;
@@ -23,15 +23,15 @@ use crate::runtime::{
 use crate::units::{Bytes, MemberId, MemberName, Span, Version};
 
 /// The timeout for a leadership transfer.
-pub const HAND_OVER_BOUND: Duration = Duration::from_secs(10);
+pub const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The slowest copy rate that is waited for, in bytes per second, and the minimum copy timeout.
-const SLOW_COPY: u64 = 5 * 1024 * 1024;
-const LEAST_COPY_BOUND: Duration = Duration::from_secs(60);
+const MIN_COPY_RATE: u64 = 5 * 1024 * 1024;
+const MIN_COPY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns the timeout for copying this many bytes on one disk.
-pub fn copy_bound(size: Bytes) -> Duration {
-    LEAST_COPY_BOUND.saturating_add(Duration::from_secs(size.0 / SLOW_COPY))
+pub fn copy_timeout(size: Bytes) -> Duration {
+    MIN_COPY_TIMEOUT.saturating_add(Duration::from_secs(size.0 / MIN_COPY_RATE))
 }
 
 /// Saves the old binaries and stages the new ones next to them, on all members in parallel.
@@ -40,12 +40,13 @@ pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Resul
         return Err(ExecuteError::WrongStep { step: step.id });
     };
     let changes: Vec<Change<'_>> =
-        performer.plan.steps().filter_map(Change::of).filter(|change| members.contains(change.member)).collect();
+        performer.plan.steps().filter_map(Change::from_step).filter(|change| members.contains(change.member)).collect();
     let shared: &Performer<'_> = performer;
-    let asked = ("binaries to be saved and staged", COPY_DEADLINE);
-    let asked = Outstanding::new((shared.events, step.id), asked, changes.iter().map(|change| change.member));
-    let each =
-        changes.into_iter().map(async |change| (change, asked.of(change.member, prepare_one(shared, change)).await));
+    let pending = ("binaries to be saved and staged", COPY_DEADLINE);
+    let pending = PendingResponses::new((shared.events, step.id), pending, changes.iter().map(|change| change.member));
+    let each = changes
+        .into_iter()
+        .map(async |change| (change, pending.track(change.member, prepare_one(shared, change)).await));
     let each = join_all(each).await;
     let mut kept = Vec::new();
     for (change, prepared) in each {
@@ -76,7 +77,7 @@ struct Change<'p> {
 }
 
 impl<'p> Change<'p> {
-    fn of(step: &'p Step) -> Option<Self> {
+    fn from_step(step: &'p Step) -> Option<Self> {
         match &step.action {
             Action::Member(action) if action.from != action.to => Some(Self {
                 member: &action.member,
@@ -100,17 +101,17 @@ async fn prepare_one(
     change: Change<'_>,
 ) -> Result<(String, Option<PreparedSwap>), ExecuteError> {
     let member = performer.world.member(change.member)?;
-    if let Some(change_of_files) = change.settings {
-        settings::ready(performer, change.member, (change.from, change.to), change_of_files).await?;
+    if let Some(settings_change) = change.settings {
+        settings::stage(performer, change.member, (change.from, change.to), settings_change).await?;
     }
     let old = change.binary.old_sha256.ok_or_else(|| ExecuteError::OldBinaryGone { member: change.member.clone() })?;
     let store = performer.world.cluster.runtime.store();
     let file = member.facts.map(|facts| &facts.binary);
     if file.is_some_and(|file| file.sha256 == Some(old)) {
-        let print = file.and_then(|file| file.print.as_deref());
+        let fingerprint = file.and_then(|file| file.print.as_deref());
         let staged = performer.staged.get(&(change.member.clone(), change.to.clone()));
         let swap = Swap::to_staged(&change.binary.path, &change.binary.staged, old, change.binary.new_sha256)
-            .knowing(print, staged.map(String::as_str));
+            .with_fingerprints(fingerprint, staged.map(String::as_str));
         let keep = Keep { store: &store, version: change.from };
         let prepared = member.runtime.installer().prepare_swap(&swap, Some(&keep)).await?;
         if let Some(kept) = prepared.kept.clone() {
@@ -132,14 +133,14 @@ async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<St
 }
 
 /// Transfers leadership away from the member, if it is the leader and its version supports that.
-pub(super) async fn hand_over(
+pub(super) async fn transfer_leadership(
     performer: &Performer<'_>,
     action: &MemberAction,
     how: HandOver,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     if how != HandOver::MoveLeader {
-        let leads = looks.fresh(false).await.leader() == Some(&action.member);
+        let leads = observer.fresh(false).await.leader() == Some(&action.member);
         return Ok(skipped(match how {
             _ if !leads => "it is not the leader",
             HandOver::AtStop => "it transfers leadership by itself when it is stopped",
@@ -148,16 +149,16 @@ pub(super) async fn hand_over(
             }
         }));
     }
-    let begun = performer.world.clock.stopwatch();
+    let started = performer.world.clock.stopwatch();
     let mut pause = Duration::from_millis(5);
-    let mut asked: Option<MemberName> = None;
-    while begun.elapsed() < HAND_OVER_BOUND {
-        let look = looks.look(&[], false).await;
-        match (look.leader(), &asked) {
+    let mut requested: Option<MemberName> = None;
+    while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
+        let observation = observer.observation(&[], false).await;
+        match (observation.leader(), &requested) {
             (Some(leader), None) if *leader == action.member => {
-                let (heir, id) = heir(action, &look, looks)?;
+                let (heir, id) = transferee(action, &observation, observer)?;
                 performer.world.member(&action.member)?.client.move_leader(id).await?;
-                asked = Some(heir);
+                requested = Some(heir);
                 continue;
             }
             (Some(leader), Some(heir)) if *leader != action.member => {
@@ -170,8 +171,8 @@ pub(super) async fn hand_over(
         performer.world.clock.sleep(pause).await;
         pause = (pause * 2).min(Duration::from_millis(200));
     }
-    let (member, waited) = (action.member.clone(), HAND_OVER_BOUND);
-    Err(if asked.is_some() {
+    let (member, waited) = (action.member.clone(), LEADER_TRANSFER_TIMEOUT);
+    Err(if requested.is_some() {
         ExecuteError::StillLeads { member, waited }
     } else {
         ExecuteError::LeaderNotSeen { member, waited }
@@ -179,16 +180,20 @@ pub(super) async fn hand_over(
 }
 
 /// Picks the transferee: a healthy voter that is close enough to the leader.
-fn heir(action: &MemberAction, look: &Look, looks: &Looks<'_>) -> Result<(MemberName, MemberId), ExecuteError> {
-    let leader_index = looks.raft_index(&action.member).unwrap_or_default();
-    let able = look.members.iter().find_map(|(name, seen)| {
-        let facts = seen.known()?;
+fn transferee(
+    action: &MemberAction,
+    observation: &GateObservation,
+    observer: &Observer<'_>,
+) -> Result<(MemberName, MemberId), ExecuteError> {
+    let leader_index = observer.raft_index(&action.member).unwrap_or_default();
+    let candidate = observation.members.iter().find_map(|(name, observed)| {
+        let facts = observed.known()?;
         let index = facts.raft_applied_index.or(facts.raft_index)?;
         let near = leader_index.0.saturating_sub(index.0) <= QUORUM_LAG.0;
         (*name != action.member && near && !facts.is_learner && facts.unhealthy.is_none())
             .then_some((name.clone(), facts.member_id))
     });
-    able.ok_or_else(|| ExecuteError::NoHeir { member: action.member.clone() })
+    candidate.ok_or_else(|| ExecuteError::NoHeir { member: action.member.clone() })
 }
 
 /// Stops a member with SIGTERM, after closing quorate's own connections to it.
@@ -196,24 +201,24 @@ pub(super) async fn stop_member(
     performer: &mut Performer<'_>,
     action: &MemberAction,
     timeout: Span,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
-    looks.fresh(false).await;
-    if let Some(runs) = looks.version(&action.member) {
-        if *runs == action.to && !action.keeps_its_binary() && runs_what_is_declared(member, action).await? {
+    observer.fresh(false).await;
+    if let Some(runs) = observer.version(&action.member) {
+        if *runs == action.to && !action.keeps_its_binary() && runs_target_binary(member, action).await? {
             let why = format!("{} already runs {} from the declared binary", action.member, action.to);
             return Ok(EffectResult::AlreadyDone { why });
         }
-        if let Some(refused) = runs_another(action, runs) {
+        if let Some(refused) = refuse_if_unexpected_version(action, runs) {
             return Ok(refused);
         }
     }
-    if let Some(refused) = changed_meanwhile(&performer.taken, &action.member, |member| looks.version(member)) {
+    if let Some(refused) = refuse_if_reverted(&performer.swapped, &action.member, |member| observer.version(member)) {
         return Ok(refused);
     }
-    let away = member.let_go().await;
-    looks.forget(&action.member);
+    let away = member.disconnect().await;
+    observer.forget(&action.member);
     performer.stopped_at.insert(action.member.clone(), performer.timestamp());
     let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
     let room = if copies { Room::ForCopy } else { Room::ForStart };
@@ -235,12 +240,12 @@ pub(super) async fn stop_member(
 
 /// Refuses to stop the next member if one that this run has already changed now runs another version, for example
 /// because a configuration management tool reverted it. Continuing might make a rollback impossible.
-fn changed_meanwhile<'v>(
-    taken: &BTreeMap<MemberName, Version>,
+fn refuse_if_reverted<'v>(
+    changed: &BTreeMap<MemberName, Version>,
     next: &MemberName,
     version: impl Fn(&MemberName) -> Option<&'v Version>,
 ) -> Option<EffectResult> {
-    let mut others = taken.iter().filter(|(member, _)| *member != next);
+    let mut others = changed.iter().filter(|(member, _)| *member != next);
     let (member, to, runs) = others.find_map(|(member, to)| {
         let runs = version(member)?;
         (runs != to).then_some((member, to, runs))
@@ -256,7 +261,7 @@ fn changed_meanwhile<'v>(
 
 /// Refuses to stop a member whose binary was replaced since the plan was made. Its old binary may not have been saved,
 /// and the planned version may no longer be the next rung for it.
-pub fn runs_another(action: &MemberAction, runs: &Version) -> Option<EffectResult> {
+pub fn refuse_if_unexpected_version(action: &MemberAction, runs: &Version) -> Option<EffectResult> {
     let MemberAction { member, from, to, .. } = action;
     (runs != from && runs != to).then(|| EffectResult::Refused {
         reason: format!(
@@ -272,7 +277,7 @@ pub fn runs_another(action: &MemberAction, runs: &Version) -> Option<EffectResul
 
 /// Returns whether both the process and its file on disk are already the new binary, because another party or a reboot
 /// has completed the change since the plan was made.
-async fn runs_what_is_declared(member: &MemberHandle<'_>, action: &MemberAction) -> Result<bool, ExecuteError> {
+async fn runs_target_binary(member: &MemberHandle<'_>, action: &MemberAction) -> Result<bool, ExecuteError> {
     let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await? else {
         return Ok(false);
     };
@@ -286,7 +291,7 @@ pub(super) async fn copy_data(
     step: StepId,
     action: &MemberAction,
     size: Bytes,
-    looks: &Looks<'_>,
+    observer: &Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     let basis = &performer.plan.basis;
@@ -295,16 +300,16 @@ pub(super) async fn copy_data(
         member: action.member.clone(),
         run: performer.run.to_owned(),
         version: action.from.clone(),
-        raft_index: looks.raft_index(&action.member),
+        raft_index: observer.raft_index(&action.member),
         cluster_id: basis.cluster_id,
         member_id: basis.members.get(&action.member).and_then(|member| member.member_id),
         listed: basis.member_list.iter().map(|listed| listed.id).collect(),
         peer_urls: listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default(),
         taken_at: performer.stopped_at.get(&action.member).cloned().unwrap_or_else(|| performer.timestamp()),
     };
-    let bound = copy_bound(size);
-    let progress = performer.copy_progress(step, &action.member, "copying its data", size, bound);
-    let point = member.host.copy_data_dir(member.site, &request, bound, &progress).await?;
+    let timeout = copy_timeout(size);
+    let progress = performer.copy_progress(step, &action.member, "copying its data", size, timeout);
+    let point = member.host.copy_data_dir(member.site, &request, timeout, &progress).await?;
     let detail = Detail::RollbackPoint { path: point.path.clone(), size: point.size, raft_index: request.raft_index };
     performer.keep_unflushed(&action.member, point);
     Ok(done(detail))
@@ -314,7 +319,7 @@ pub(super) async fn copy_data(
 pub(super) async fn swap(
     performer: &mut Performer<'_>,
     action: &MemberAction,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     let state = match performer.prepared.remove(&action.member) {
@@ -325,8 +330,8 @@ pub(super) async fn swap(
             member.runtime.installer().swap_binary(&swap).await?
         }
     };
-    looks.note_file(&action.member, action.binary.new_sha256);
-    performer.taken.insert(action.member.clone(), action.to.clone());
+    observer.record_binary(&action.member, action.binary.new_sha256);
+    performer.swapped.insert(action.member.clone(), action.to.clone());
     match state {
         SwapState::Swapped => {
             Ok(done(Detail::Swapped { path: action.binary.path.clone(), version: action.to.clone() }))
@@ -340,10 +345,10 @@ pub(super) async fn start_member(
     performer: &Performer<'_>,
     action: &MemberAction,
     timeout: Span,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
-    looks.forget(&action.member);
+    observer.forget(&action.member);
     let watch = member.runtime.start_watch(timeout.duration());
     match member.runtime.start(watch).await? {
         StartOutcome::Running(started) => {
@@ -356,15 +361,15 @@ pub(super) async fn start_member(
                 );
                 return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new(), cause: None });
             }
-            looks.note_started(&action.member, &started);
+            observer.record_started(&action.member, &started);
             Ok(done(Detail::Started { pid: started.pid }))
         }
-        StartOutcome::Died(death) => Ok(EffectResult::failed(&obituary(&action.member, &death), death.log)),
+        StartOutcome::Died(death) => Ok(EffectResult::failed(&describe_death(&action.member, &death), death.log)),
     }
 }
 
 /// Describes in one sentence how a member died.
-pub fn obituary(member: &MemberName, death: &Death) -> String {
+pub fn describe_death(member: &MemberName, death: &Death) -> String {
     let exit = death.exit.map_or_else(
         // It may have been waiting for something that never happened.
         || "did not start".to_owned(),
@@ -374,9 +379,16 @@ pub fn obituary(member: &MemberName, death: &Death) -> String {
         "success" => format!(" (systemd: {}, {})", unit.active, unit.sub),
         result => format!(" (systemd: {result})"),
     });
-    let said = if death.said.is_empty() { String::new() } else { format!("; {}", death.said.join("; ")) };
-    format!("{member} {exit}{unit}{said}")
+    let details = if death.said.is_empty() { String::new() } else { format!("; {}", death.said.join("; ")) };
+    format!("{member} {exit}{unit}{details}")
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{
+    LEADER_TRANSFER_TIMEOUT as HAND_OVER_BOUND, copy_timeout as copy_bound, describe_death as obituary,
+    refuse_if_unexpected_version as runs_another,
+};
 
 #[cfg(test)]
 mod tests {
@@ -384,16 +396,16 @@ mod tests {
 
     /// Simulates a configuration management tool that restored the old binary and restarted the member.
     #[test]
-    fn a_member_that_was_done_and_runs_another_version_holds_the_next_one() {
+    fn a_reverted_member_blocks_the_next_one() {
         let name = |text: &str| text.parse::<MemberName>().unwrap();
         let (old, new) = (Version::new(3, 1, 20), Version::new(3, 2, 32));
         let taken = BTreeMap::from([(name("m2"), new.clone())]);
-        let held = |version: Option<&Version>| changed_meanwhile(&taken, &name("m1"), |_| version);
-        assert!(held(Some(&new)).is_none());
-        assert!(held(None).is_none(), "an unresponsive member is handled elsewhere");
-        let Some(EffectResult::Refused { reason, .. }) = held(Some(&old)) else { panic!() };
+        let refusal = |version: Option<&Version>| refuse_if_reverted(&taken, &name("m1"), |_| version);
+        assert!(refusal(Some(&new)).is_none());
+        assert!(refusal(None).is_none(), "an unresponsive member is handled elsewhere");
+        let Some(EffectResult::Refused { reason, .. }) = refusal(Some(&old)) else { panic!() };
         assert_eq!(reason, format!("{}, so m1 was not stopped", runs_older(&name("m2"), &old)));
         // The current member may still run its old version.
-        assert!(changed_meanwhile(&taken, &name("m2"), |_| Some(&old)).is_none());
+        assert!(refuse_if_reverted(&taken, &name("m2"), |_| Some(&old)).is_none());
     }
 }

@@ -6,7 +6,6 @@
 //! journals the intent, acts, evaluates gates on fresh observations, journals the outcome, and reports to the view.
 
 pub mod availability;
-mod by_hand;
 pub(crate) mod clock;
 mod compare;
 mod compare_keys;
@@ -22,15 +21,16 @@ pub mod gates;
 mod live;
 pub mod locks;
 mod logs;
-mod looks;
+mod manual_recovery;
 pub mod member;
-mod outstanding;
-mod put_back;
+mod observer;
+mod pending;
 mod raft_snapshots;
 mod readd;
 mod repair;
 pub(crate) mod replace;
 mod restore;
+mod rollback;
 mod settings;
 mod take_backup;
 #[cfg(test)]

@@ -16,7 +16,7 @@ use crate::observe::inventory::V2Entries;
 use crate::observe::wal::WalTail;
 use crate::plan::checks::advice;
 use crate::plan::model::{Action, RaftSnapshots, Step, V2KeysInSnapshot};
-use crate::plan::steps::raft_snapshots::{MOST_NO_OPS, until_next};
+use crate::plan::steps::raft_snapshots::{MAX_NO_OPS, until_next};
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, MemberName, RaftIndex};
 
@@ -25,20 +25,20 @@ const BATCH: u64 = 1_000;
 
 /// Sending pauses while a member lags by this many entries. A member that lags by more than 5,000 would be sent the
 /// whole database.
-const FARTHEST_BEHIND: u64 = 2_000;
+const MAX_LAG: u64 = 2_000;
 
 /// How often a failed batch is retried through another member, or a failed check of the members is repeated.
-const MOST_FAILURES: u32 = 10;
+const MAX_FAILURES: u32 = 10;
 /// The interval between progress reports.
-const TELL_EVERY: Duration = Duration::from_secs(2);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval between checks for a new raft snapshot.
-const PAUSE: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The minimum batch size.
-const LEAST_BATCH: u64 = 100;
+const MIN_BATCH: u64 = 100;
 
 /// The timeout for writing a snapshot file once it is due. The file contains the whole v2 store.
-const WRITE_BOUND: Duration = Duration::from_secs(120);
+const SNAPSHOT_WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Reading more of a member's WAL than this would take longer than the no-ops.
 const MAX_WAL_READ: Bytes = Bytes::mebi(2048);
@@ -63,30 +63,35 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let Action::TakeRaftSnapshots(wanted) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let begun = performer.world.clock.stopwatch();
+    let started_at = performer.world.clock.stopwatch();
     let mut due_since: Option<Stopwatch<'_>> = None;
     let (mut sent, mut failures) = (0_u64, 0_u32);
     let mut start: Option<RaftIndex> = None;
     let mut clean: Option<Vec<MemberName>> = None;
-    let waits = |for_what: String| {
+    let report_waiting = |for_what: String| {
         (performer.events)(Event::Waiting {
             step: step.id,
             for_what: vec![for_what],
-            waited_ms: millis(begun.elapsed()),
+            waited_ms: millis(started_at.elapsed()),
             bound_ms: millis(wanted.within.duration()),
             soaking: false,
         });
     };
     loop {
-        let no_answer = || waits("all members to respond; one of them is slow or hanging".to_owned());
-        let members = match performer.world.clock.report_while(TELL_EVERY, look(performer, wanted), no_answer).await {
+        let report_slow = || report_waiting("all members to respond; one of them is slow or hanging".to_owned());
+        let members = match performer
+            .world
+            .clock
+            .report_while(PROGRESS_INTERVAL, poll_progress(performer, wanted), report_slow)
+            .await
+        {
             Ok(members) => members,
             Err(error) => {
                 failures += 1;
-                if failures >= MOST_FAILURES {
+                if failures >= MAX_FAILURES {
                     return Err(error);
                 }
-                performer.world.clock.sleep(PAUSE).await;
+                performer.world.clock.sleep(POLL_INTERVAL).await;
                 continue;
             }
         };
@@ -94,12 +99,12 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         let clean = match &mut clean {
             Some(clean) => clean,
             None => {
-                let reading = || waits("the WAL of each member to be read".to_owned());
+                let reading = || report_waiting("the WAL of each member to be read".to_owned());
                 clean.insert(
                     performer
                         .world
                         .clock
-                        .report_while(TELL_EVERY, clean_members(performer, &members, wanted.accepted), reading)
+                        .report_while(PROGRESS_INTERVAL, clean_members(performer, &members, wanted.accepted), reading)
                         .await,
                 )
             }
@@ -115,14 +120,14 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
                 .filter_map(|one| Some(format!("{} (such as {})", one.name, one.v2_key.as_ref()?)))
                 .collect();
             if !holders.is_empty() && wanted.v2_keys == V2KeysInSnapshot::Refused {
-                return Ok(holds_v2_keys(&holders, &performer.plan.declared));
+                return Ok(v2_keys_found(&holders, &performer.plan.declared));
             }
             let reached = members.iter().map(|one| (one.name.clone(), one.newest.unwrap_or_default())).collect();
             return Ok(done(Detail::RaftSnapshots { no_ops: sent, reached }));
         }
         let needed = pending.iter().map(|member| member.needed).max().unwrap_or_default();
         let names: Vec<&str> = pending.iter().map(|member| member.name.as_str()).collect();
-        if needed > MOST_NO_OPS + 1 {
+        if needed > MAX_NO_OPS + 1 {
             return Ok(EffectResult::Refused {
                 reason: format!("clearing the WAL of {} would take {needed} raft no-ops", names.join(", ")),
                 todo: vec!["set snapshot-count to 10000 and apply that first; no member was stopped".to_owned()],
@@ -130,43 +135,47 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         }
         let progress =
             || format!("a raft snapshot of {}: {sent} raft no-ops done, about {needed} to go", names.join(", "));
-        waits(progress());
-        if begun.elapsed() > wanted.within.duration() {
-            return Ok(not_taken(&names, start, &format!("within {}, after {sent} raft no-ops", wanted.within)));
+        report_waiting(progress());
+        if started_at.elapsed() > wanted.within.duration() {
+            return Ok(snapshot_not_taken(
+                &names,
+                start,
+                &format!("within {}, after {sent} raft no-ops", wanted.within),
+            ));
         }
         let slowest = members.iter().map(|one| one.applied).min().unwrap_or_default();
-        let farthest = members.iter().map(|one| one.applied).max().unwrap_or_default();
-        if farthest.0.saturating_sub(slowest.0) > FARTHEST_BEHIND {
-            performer.world.clock.sleep(PAUSE).await;
+        let fastest = members.iter().map(|one| one.applied).max().unwrap_or_default();
+        if fastest.0.saturating_sub(slowest.0) > MAX_LAG {
+            performer.world.clock.sleep(POLL_INTERVAL).await;
             continue;
         }
         if needed == 0 {
             // The snapshot is due. Either its file is being written, or the member is stuck.
             let since = *due_since.get_or_insert_with(|| performer.world.clock.stopwatch());
-            if since.elapsed() > WRITE_BOUND {
-                let why = format!("{WRITE_BOUND:?} after its log grew by snapshot-count entries");
-                return Ok(not_taken(&names, start, &why));
+            if since.elapsed() > SNAPSHOT_WRITE_TIMEOUT {
+                let why = format!("{SNAPSHOT_WRITE_TIMEOUT:?} after its log grew by snapshot-count entries");
+                return Ok(snapshot_not_taken(&names, start, &why));
             }
-            performer.world.clock.sleep(PAUSE).await;
+            performer.world.clock.sleep(POLL_INTERVAL).await;
         } else {
             due_since = None;
         }
         // A member checks whether a snapshot is due only when it applies an entry.
-        let batch = needed.clamp(LEAST_BATCH, BATCH);
+        let batch = needed.clamp(MIN_BATCH, BATCH);
         let (acknowledged, error) = performer
             .world
             .clock
-            .report_while(TELL_EVERY, send(performer, batch, failures), || waits(progress()))
+            .report_while(PROGRESS_INTERVAL, send(performer, batch, failures), || report_waiting(progress()))
             .await;
         sent += acknowledged;
         match error {
             None => failures = 0,
             Some(error) if acknowledged == 0 => {
                 failures += 1;
-                if failures >= MOST_FAILURES {
+                if failures >= MAX_FAILURES {
                     return Err(error.into());
                 }
-                performer.world.clock.sleep(PAUSE).await;
+                performer.world.clock.sleep(POLL_INTERVAL).await;
             }
             Some(_) => {}
         }
@@ -192,7 +201,7 @@ async fn clean_members(
     join_all(each).await.into_iter().flatten().collect()
 }
 
-fn not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
+fn snapshot_not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
     EffectResult::Failed {
         reason: format!("{}: no raft snapshot at index {start} or later {when}", names.join(", ")),
         log: Vec::new(),
@@ -207,7 +216,7 @@ fn not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
 
 /// Reports v2 content in a snapshot, which would make 3.6 exit at startup. Querying the members does not reveal it,
 /// because from 3.4 they do not serve it.
-fn holds_v2_keys(names: &[String], cluster: &Cluster) -> EffectResult {
+fn v2_keys_found(names: &[String], cluster: &Cluster) -> EffectResult {
     let delete =
         advice::missing_to_delete_v2_keys(cluster).map(|missing| format!(", with {missing}")).unwrap_or_default();
     EffectResult::Failed {
@@ -236,14 +245,14 @@ async fn poll_progress(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Res
         let status = member.client.status().await?;
         let applied = status.raft_applied_index.unwrap_or(status.raft_index);
         // A snapshot received from the leader is on disk before the member has applied it to its database.
-        let has = newest.filter(|snapshot| snapshot.index <= applied);
-        let newest = has.as_ref().map(|snapshot| snapshot.index);
+        let applied_snapshot = newest.filter(|snapshot| snapshot.index <= applied);
+        let newest = applied_snapshot.as_ref().map(|snapshot| snapshot.index);
         Ok(Progress {
             name: name.clone(),
             applied,
             newest,
             needed: until_next(newest, *count, applied),
-            v2_key: has.and_then(|snapshot| snapshot.v2_key),
+            v2_key: applied_snapshot.and_then(|snapshot| snapshot.v2_key),
         })
     }))
     .await

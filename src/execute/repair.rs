@@ -2,7 +2,7 @@
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::looks::Looks;
+use crate::execute::observer::Observer;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, BinaryRepair, Step};
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState};
@@ -10,7 +10,7 @@ use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState};
 pub async fn repair_binary(
     performer: &Performer<'_>,
     step: &Step,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let Action::RepairBinary(repair) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -20,7 +20,7 @@ pub async fn repair_binary(
     }
     let swap = Swap::to_staged(&repair.path, &repair.staged, repair.old_sha256, repair.new_sha256);
     let state = performer.world.member(&repair.member)?.runtime.installer().swap_binary(&swap).await?;
-    looks.note_file(&repair.member, repair.new_sha256);
+    observer.record_binary(&repair.member, repair.new_sha256);
     Ok(match state {
         SwapState::Swapped => done(Detail::Swapped { path: repair.path.clone(), version: repair.to.clone() }),
         SwapState::Already => skipped("the binary has already been repaired"),

@@ -7,51 +7,51 @@ use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::looks::Looks;
-use crate::execute::member::copy_bound;
+use crate::execute::member::copy_timeout;
+use crate::execute::observer::Observer;
 use crate::execute::settings;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{
     Action, Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId,
 };
 use crate::plan::rules::PlanRule;
-use crate::runtime::{DataPaths, Digest, Laid, MemberNow, Room, START_WATCH, StopOutcome, Swap, SwapState};
+use crate::runtime::{DataPaths, Digest, MemberNow, Room, START_WATCH, StagedCopy, StopOutcome, Swap, SwapState};
 use crate::units::{Bytes, Hinted, MemberName, Span};
 
 /// Stages copies of the rollback points on all hosts in parallel, while the members are running.
-pub async fn lay_all_ready(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn stage_all_data(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::ReadyData { id, members } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let id = id_of(performer, id.as_deref());
-    let each = members.iter().map(async |(name, member)| lay_one_ready(performer, step.id, id, name, member).await);
+    let id = replacement_id(performer, id.as_deref());
+    let each = members.iter().map(async |(name, member)| stage_data(performer, step.id, id, name, member).await);
     let (mut size, mut already) = (0, 0);
-    for laid in join_all(each).await {
-        let Some(laid) = laid? else { continue };
-        size += laid.size.0;
-        already += u32::from(!laid.copied);
+    for staged in join_all(each).await {
+        let Some(staged) = staged? else { continue };
+        size += staged.size.0;
+        already += u32::from(!staged.copied);
     }
     Ok(done(Detail::DataReady { size: Bytes(size), already }))
 }
 
-async fn lay_one_ready(
+async fn stage_data(
     performer: &Performer<'_>,
     step: StepId,
     id: &str,
     name: &MemberName,
     replacement: &MemberReplacement,
-) -> Result<Option<Laid>, ExecuteError> {
+) -> Result<Option<StagedCopy>, ExecuteError> {
     let Some(point) = &replacement.copy_of else { return Ok(None) };
     let point = DataPaths { data: &point.data, wal: point.wal.as_deref() };
     let host = performer.world.member(name)?.host;
-    let bound = copy_bound(replacement.size);
-    let progress = performer.copy_progress(step, name, "copying its rollback point", replacement.size, bound);
-    Ok(Some(host.lay_ready(paths(replacement), id, point, bound, &progress).await?))
+    let timeout = copy_timeout(replacement.size);
+    let progress = performer.copy_progress(step, name, "copying its rollback point", replacement.size, timeout);
+    Ok(Some(host.stage_rollback_point(paths(replacement), id, point, timeout, &progress).await?))
 }
 
 /// How long the leader is given to notice that its peers are gone. If it still considers them connected, it tries for
 /// seven seconds to transfer leadership to one of them (`TransferLeadership`, 3.1 and later).
-const PEERS_MISSED: Duration = Duration::from_millis(300);
+const PEER_LOSS_DELAY: Duration = Duration::from_millis(300);
 
 /// Stops the followers in parallel, and the leader a moment later. If it were stopped with them, it would try for
 /// seconds to transfer leadership. If any member does not stop, the others are restarted, because no data has been
@@ -59,7 +59,7 @@ const PEERS_MISSED: Duration = Duration::from_millis(300);
 pub async fn stop_all(
     performer: &Performer<'_>,
     step: &Step,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let Action::StopAll { members, timeout } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -68,15 +68,15 @@ pub async fn stop_all(
         return Err(ExecuteError::MayNotStopAll);
     }
     let finishes = performer.plan.replacement().is_some_and(|replacement| replacement.id.is_some());
-    if finishes && let Some(reason) = came_up_since(performer.plan, running(performer, members).await?) {
-        return Ok(EffectResult::Refused { reason, todo: vec![WHAT_MAY_BE_LOST.to_owned()] });
+    if finishes && let Some(reason) = quorum_started_since_plan(performer.plan, running(performer, members).await?) {
+        return Ok(EffectResult::Refused { reason, todo: vec![DATA_LOSS_HINT.to_owned()] });
     }
-    let leader = looks.look(&[], false).await.leader().cloned();
+    let leader = observer.observation(&[], false).await.leader().cloned();
     for name in members {
         performer.world.member(name)?.client.close().await;
-        looks.forget(name);
+        observer.forget(name);
     }
-    let begun = performer.world.clock.stopwatch();
+    let started_at = performer.world.clock.stopwatch();
     let (last, first): (Vec<_>, Vec<_>) = members.iter().partition(|name| leader.as_ref() == Some(*name));
     let mut outcomes: Vec<(&MemberName, Result<StopOutcome, ExecuteError>)> = Vec::new();
     let is_stopped = |outcome: &Result<StopOutcome, ExecuteError>| {
@@ -87,28 +87,28 @@ pub async fn stop_all(
             break;
         }
         if !outcomes.is_empty() {
-            performer.world.clock.sleep(PEERS_MISSED).await;
+            performer.world.clock.sleep(PEER_LOSS_DELAY).await;
         }
         outcomes
             .extend(join_all(wave.iter().map(async |name| (*name, stop_one(performer, name, *timeout).await))).await);
     }
-    let (mut stopped, mut wrong) = (Vec::new(), Vec::new());
+    let (mut stopped, mut errors) = (Vec::new(), Vec::new());
     for (name, outcome) in outcomes {
         match outcome {
             Ok(StopOutcome::Stopped { .. }) => stopped.push(name),
             Ok(StopOutcome::AlreadyStopped { .. }) => {}
             Ok(StopOutcome::StillAlive { pid, waited, suspended }) => {
-                wrong.push(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended }.to_string());
+                errors.push(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended }.to_string());
             }
-            Err(error) => wrong.push(format!("{name}: {error}", error = error.with_inline_hints())),
+            Err(error) => errors.push(format!("{name}: {error}", error = error.with_inline_hints())),
         }
     }
-    if wrong.is_empty() {
-        let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+    if errors.is_empty() {
+        let took_ms = u64::try_from(started_at.elapsed().as_millis()).unwrap_or(u64::MAX);
         return Ok(done(Detail::AllStopped { took_ms }));
     }
-    wrong.extend(start_again(performer, &stopped).await);
-    Ok(EffectResult::Failed { reason: wrong.join("; "), log: Vec::new(), todo: Vec::new(), cause: None })
+    errors.extend(restart_stopped(performer, &stopped).await);
+    Ok(EffectResult::Failed { reason: errors.join("; "), log: Vec::new(), todo: Vec::new(), cause: None })
 }
 
 async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<usize, ExecuteError> {
@@ -120,17 +120,17 @@ async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<us
     Ok(each.into_iter().filter(|runs| *runs).count())
 }
 
-pub const WHAT_MAY_BE_LOST: &str = "decide whether it is acceptable to lose what clients have written since";
+pub const DATA_LOSS_HINT: &str = "decide whether it is acceptable to lose what clients have written since";
 
 /// Returns a reason to refuse if this plan finishes an interrupted replacement and was made without a quorum, but a
 /// quorum is running now. The members may have acknowledged writes since then, and the user has not agreed to lose
 /// them.
-pub fn came_up_since(plan: &Plan, running: usize) -> Option<String> {
+pub fn quorum_started_since_plan(plan: &Plan, running: usize) -> Option<String> {
     let replacement = plan.replacement().filter(|replacement| replacement.id.is_some())?;
     let quorum = replacement.members.len() / 2 + 1;
     let served_then = plan.basis.members.values().filter(|member| member.member_id.is_some()).count();
-    let is_told = plan.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
-    (running >= quorum && served_then < quorum && !is_told).then(|| {
+    let is_warned = plan.warnings.iter().any(|warning| warning.is(PlanRule::WritesLost));
+    (running >= quorum && served_then < quorum && !is_warned).then(|| {
         format!(
             "{running} members that were down when the plan was made are now running, and may have accepted writes \
              since"
@@ -145,7 +145,7 @@ async fn stop_one(performer: &Performer<'_>, name: &MemberName, timeout: Span) -
 }
 
 /// Restarts the stopped members, and returns one sentence about each.
-async fn start_again(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<String> {
+async fn restart_stopped(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<String> {
     let each = stopped.iter().map(async |name| {
         let started = match performer.world.member(name) {
             Ok(member) => member.runtime.start(START_WATCH).await.map_err(ExecuteError::from),
@@ -163,7 +163,7 @@ async fn start_again(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<
 /// has served without the members that its gates do not count. If a host started one of them on its own, it and a
 /// quorum member may have elected a leader that lacks the newest copy's data. If that is detected here, the next run
 /// starts over with fresh copies.
-pub fn not_to_run_yet<'p>(step: &'p Step, replacement: &'p Replacement) -> impl Iterator<Item = &'p MemberName> {
+pub fn must_not_run_yet<'p>(step: &'p Step, replacement: &'p Replacement) -> impl Iterator<Item = &'p MemberName> {
     let is_counted = move |name: &MemberName| {
         step.before.iter().any(|gate| matches!(gate, Gate::Serving { members, .. } if members.contains(name)))
     };
@@ -178,13 +178,13 @@ pub fn runs_too_early(member: &MemberName, pid: u32) -> String {
     )
 }
 
-async fn too_early(
+async fn find_early_members(
     performer: &Performer<'_>,
     step: &Step,
     replacement: &Replacement,
 ) -> Result<Vec<String>, ExecuteError> {
     let mut found = Vec::new();
-    for name in not_to_run_yet(step, replacement) {
+    for name in must_not_run_yet(step, replacement) {
         let member = performer.world.member(name)?;
         if let MemberNow::Running(now) = member.runtime.is_running(Digest::Skip).await? {
             found.push(runs_too_early(name, now.pid));
@@ -198,22 +198,26 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let Action::MarkReplacement(replacement) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let wrong = too_early(performer, step, replacement).await?;
-    if !wrong.is_empty() {
-        return Ok(EffectResult::Failed { reason: wrong.join("; "), log: Vec::new(), todo: Vec::new(), cause: None });
+    let errors = find_early_members(performer, step, replacement).await?;
+    if !errors.is_empty() {
+        return Ok(EffectResult::Failed { reason: errors.join("; "), log: Vec::new(), todo: Vec::new(), cause: None });
     }
-    let replacement =
-        Replacement { id: Some(id_of(performer, replacement.id.as_deref()).to_owned()), ..(**replacement).clone() };
-    let note = serde_json::to_string(&replacement).map_err(|error| ExecuteError::Note { reason: error.to_string() })?;
+    let replacement = Replacement {
+        id: Some(replacement_id(performer, replacement.id.as_deref()).to_owned()),
+        ..(**replacement).clone()
+    };
+    let marker =
+        serde_json::to_string(&replacement).map_err(|error| ExecuteError::Note { reason: error.to_string() })?;
     // If a run was interrupted while removing the markers, do not mark a finished host again, because the mark on its
     // data was removed too.
-    let only_ends = !performer.plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
-    let had_none =
-        |name: &MemberName| performer.plan.basis.members.get(name).is_some_and(|seen| seen.replacing_sha256.is_none());
-    let to_tell = replacement.members.iter().filter(|(name, _)| !(only_ends && had_none(name)));
-    let each = to_tell.map(async |(name, member)| {
+    let is_cleanup_only = !performer.plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
+    let had_none = |name: &MemberName| {
+        performer.plan.basis.members.get(name).is_some_and(|observed| observed.replacing_sha256.is_none())
+    };
+    let to_mark = replacement.members.iter().filter(|(name, _)| !(is_cleanup_only && had_none(name)));
+    let each = to_mark.map(async |(name, member)| {
         let host = performer.world.member(name)?.host;
-        Ok::<_, ExecuteError>(host.mark_replacement(paths(member), &note).await?)
+        Ok::<_, ExecuteError>(host.mark_replacement(paths(member), &marker).await?)
     });
     for marked in join_all(each).await {
         marked?;
@@ -224,9 +228,9 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
 /// Replaces one member's data, using renames on its host.
 pub async fn replace(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
-    let id = id_of(performer, action.id.as_deref());
+    let id = replacement_id(performer, action.id.as_deref());
     let host = performer.world.member(&action.member)?.host;
-    host.give_up_points(id, &action.replacement.given_up).await?;
+    host.abandon_points(id, &action.replacement.given_up).await?;
     let replaced = host.replace_data(paths(&action.replacement), id).await?;
     if replaced.replaced {
         return Ok(done(Detail::Replaced { aside: replaced.aside }));
@@ -238,11 +242,11 @@ pub async fn replace(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
 pub async fn replace_binary(
     performer: &mut Performer<'_>,
     step: &Step,
-    looks: &mut Looks<'_>,
+    observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
     if let Some(change) = &action.replacement.settings {
-        settings::place(performer, &action.member, (&action.from, &action.to), change).await?;
+        settings::install(performer, &action.member, (&action.from, &action.to), change).await?;
     }
     let Some(binary) = &action.replacement.binary else {
         return Ok(skipped("it is already in place"));
@@ -256,7 +260,7 @@ pub async fn replace_binary(
             installer.swap_binary(&swap).await?
         }
     };
-    looks.note_file(&action.member, binary.new_sha256);
+    observer.record_binary(&action.member, binary.new_sha256);
     match state {
         SwapState::Swapped => Ok(done(Detail::Swapped { path: binary.path.clone(), version: action.to.clone() })),
         SwapState::Already => Ok(skipped("it is already in place")),
@@ -279,7 +283,7 @@ pub async fn end(performer: &Performer<'_>, step: &Step) -> Result<EffectResult,
 }
 
 /// Returns the ID of the run that started the replacement, which is this run unless the plan names another.
-fn id_of<'a>(performer: &Performer<'a>, id: Option<&'a str>) -> &'a str {
+fn replacement_id<'a>(performer: &Performer<'a>, id: Option<&'a str>) -> &'a str {
     id.unwrap_or(performer.run)
 }
 

@@ -17,17 +17,17 @@ use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
 use crate::plan::layout;
 use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
-use crate::runtime::{Identity, LaidReady, RestoreFrom, RestoreRequest, Site};
+use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
 use crate::units::{Bytes, MemberName, Revision};
 
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
 /// between.
-const MOST_TRIES: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;
 
 /// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
 pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
-    let id = id_of(performer, action);
+    let id = restore_id(performer, action);
     if let Some(set) = performer.world.backups.assembled(id, action)? {
         return Ok(skipped(&format!("{} data directories are already packed on this machine", set.len())));
     }
@@ -39,30 +39,32 @@ pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<Effe
 }
 
 /// Stages the restored data on all hosts in parallel.
-pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
     let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
-        RestoreMeans::ForceNewCluster => performer.world.backups.assembled(id_of(performer, action), action)?,
+        RestoreMeans::ForceNewCluster => performer.world.backups.assembled(restore_id(performer, action), action)?,
         RestoreMeans::EtcdctlSnapshotRestore | RestoreMeans::EtcdutlSnapshotRestore => None,
     };
     let peers: Vec<(MemberName, Vec<String>)> =
         action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
     let bump_revision = bump(performer, restore).await?.map(|bump| bump.argument);
-    let lay = Lay { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
-    let each =
-        action.members.iter().map(async |(name, member)| Ok::<_, ExecuteError>((name, lay.one(name, member).await?)));
+    let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
+    let each = action
+        .members
+        .iter()
+        .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
     let (mut size, mut already) = (0, 0);
-    for laid in join_all(each).await {
-        let (name, laid) = laid?;
-        if !laid.left.is_empty() {
+    for staged in join_all(each).await {
+        let (name, staged) = staged?;
+        if !staged.left.is_empty() {
             performer.notice(format!(
                 "{name}: {} in its data directory is large, so it stays with the data that is moved aside",
-                laid.left.join(", ")
+                staged.left.join(", ")
             ));
         }
-        size += laid.size.0;
-        already += u32::from(laid.already);
+        size += staged.size.0;
+        already += u32::from(staged.already);
     }
     Ok(done(Detail::DataReady { size: Bytes(size), already }))
 }
@@ -85,7 +87,7 @@ async fn bump(performer: &Performer<'_>, restore: OpenBackup<'_>) -> Result<Opti
 }
 
 /// The inputs for staging each member's data.
-struct Lay<'a> {
+struct Stager<'a> {
     performer: &'a Performer<'a>,
     step: &'a Step,
     action: &'a RestoreAction,
@@ -95,17 +97,17 @@ struct Lay<'a> {
     bump_revision: Option<u64>,
 }
 
-impl Lay<'_> {
-    async fn one(&self, name: &MemberName, member: &RestoreMember) -> Result<LaidReady, ExecuteError> {
+impl Stager<'_> {
+    async fn stage(&self, name: &MemberName, member: &RestoreMember) -> Result<StagedRestore, ExecuteError> {
         let (performer, action) = (self.performer, self.action);
-        let there = performer.world.member(name)?;
-        let id = id_of(performer, action);
+        let target = performer.world.member(name)?;
+        let id = restore_id(performer, action);
         let token = format!("quorate-restore-{id}");
         let tool = layout::staged(&performer.world.cluster.runtime, &action.version, action.means.tool());
         let features = performer.world.knowledge.features(&action.version);
-        let (from, file, takes) = match self.set {
+        let (from, file, disk_needed) = match self.set {
             Some(set) => {
-                let packed = set.iter().find(|one| one.member == *name).map(|one| &one.packed);
+                let packed = set.iter().find(|stage| stage.member == *name).map(|stage| &stage.packed);
                 let packed = packed.ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })?;
                 let file = BackupFile { path: packed.path.clone(), size: packed.size, sha256: packed.sha256 };
                 (RestoreFrom::DataDir, file, packed.unpacked)
@@ -117,7 +119,7 @@ impl Lay<'_> {
                 })?;
                 let size = file.size;
                 let identity = Identity { name, initial_cluster: self.peers, token: &token };
-                let unsupported_arch = features.unsupported_arch(there.arch);
+                let unsupported_arch = features.unsupported_arch(target.arch);
                 (
                     RestoreFrom::Snapshot {
                         tool: &tool,
@@ -130,9 +132,9 @@ impl Lay<'_> {
                 )
             }
         };
-        let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..there.site.clone() };
-        let user = member.user.as_deref().filter(|_| there.runtime.has_service_account());
-        let request = RestoreRequest { id, user, from, file: &file.path, size: takes, sha256: file.sha256 };
+        let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..target.site.clone() };
+        let user = member.user.as_deref().filter(|_| target.runtime.has_service_account());
+        let request = RestoreRequest { id, user, from, file: &file.path, size: disk_needed, sha256: file.sha256 };
         let progress = |sent: Bytes| {
             (performer.events)(Event::Progress {
                 step: self.step.id,
@@ -144,7 +146,7 @@ impl Lay<'_> {
                 stall_ms: Some(millis(TRANSFER_STALL)),
             });
         };
-        Ok(there.host.restore_beside(&site, &request, &progress).await?)
+        Ok(target.host.restore_beside(&site, &request, &progress).await?)
     }
 }
 
@@ -156,7 +158,7 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     let restore = performer.world.backups.opened(&backup.id)?;
     let (examined, bumped) = (restore.examined, bump(performer, restore).await?.map(|bump| bump.target));
     let clients = performer.world.clients();
-    let compared = async {
+    let comparison = async {
         let v3 = match &examined.v3 {
             Some(expected) => Some(match bumped {
                 Some(bumped) => compare_bumped(&clients, expected, bumped).await?,
@@ -169,27 +171,27 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
             (Some(_), Some(expected)) => Some(compare_v2(&clients, expected).await?),
             (Some(_), None) => Some(same_v2(&clients).await?),
         };
-        Ok::<_, Unequal>((v3, v2))
+        Ok::<_, CompareError>((v3, v2))
     };
-    match compared.await {
+    match comparison.await {
         Ok((v3, v2)) => Ok(done(Detail::AsInBackup {
             members: u32::try_from(clients.len()).unwrap_or(u32::MAX),
             revision: bumped.or(examined.v3.as_ref().map(|v3| v3.revision)),
             v3: v3.flatten(),
             v2,
         })),
-        Err(Unequal::Differs(reason)) => Ok(unlike_backup(reason)),
-        Err(Unequal::Etcd(EtcdError::Denied { .. })) => {
+        Err(CompareError::Differs(reason)) => Ok(backup_mismatch(reason)),
+        Err(CompareError::Etcd(EtcdError::Denied { .. })) => {
             Ok(skipped("authentication is enabled in the restored cluster, and these credentials cannot read all keys"))
         }
-        Err(Unequal::Etcd(EtcdError::Compacted { .. })) => {
+        Err(CompareError::Etcd(EtcdError::Compacted { .. })) => {
             Ok(skipped("a client has compacted the restored revision since the members were started"))
         }
-        Err(Unequal::Etcd(error)) => Err(error.into()),
+        Err(CompareError::Etcd(error)) => Err(error.into()),
     }
 }
 
-fn unlike_backup(reason: String) -> EffectResult {
+fn backup_mismatch(reason: String) -> EffectResult {
     let todo = vec![
         "keep clients from writing until the cause is known: all members are serving, but their data differs from \
          the backup"
@@ -200,12 +202,12 @@ fn unlike_backup(reason: String) -> EffectResult {
     EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }
 }
 
-enum Unequal {
+enum CompareError {
     Differs(String),
     Etcd(EtcdError),
 }
 
-impl From<EtcdError> for Unequal {
+impl From<EtcdError> for CompareError {
     fn from(error: EtcdError) -> Self {
         Self::Etcd(error)
     }
@@ -216,14 +218,14 @@ async fn compare_bumped(
     clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
     expected: &ExaminedV3,
     bumped: Revision,
-) -> Result<Option<KeysCompared>, Unequal> {
+) -> Result<Option<KeysCompared>, CompareError> {
     let before = Revision(bumped.0 - 1);
     let keys = compare_v3(clients, &ExaminedV3 { revision: bumped, hash_kv: None, ..expected.clone() }).await?;
     for (name, client) in clients {
         match client.count_keys_at(before).await {
             Err(EtcdError::Compacted { .. }) => {}
             Err(error) => return Err(error.into()),
-            Ok(_) => return Err(Unequal::Differs(format!("{name} has not marked revision {before} compacted"))),
+            Ok(_) => return Err(CompareError::Differs(format!("{name} has not marked revision {before} compacted"))),
         }
     }
     Ok(keys)
@@ -232,26 +234,26 @@ async fn compare_bumped(
 async fn compare_v3(
     clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
     expected: &ExaminedV3,
-) -> Result<Option<KeysCompared>, Unequal> {
+) -> Result<Option<KeysCompared>, CompareError> {
     let at = expected.revision;
     for (name, client) in clients {
         let revision = client.status().await?.revision;
         if revision < at {
-            return Err(Unequal::Differs(format!("{name} is at revision {revision}, but the backup is at {at}")));
+            return Err(CompareError::Differs(format!("{name} is at revision {revision}, but the backup is at {at}")));
         }
     }
     if let Some(hash) = expected.hash_kv {
-        let answers = join_all(clients.iter().map(async |(name, client)| (name, client.hash_kv(at).await))).await;
+        let responses = join_all(clients.iter().map(async |(name, client)| (name, client.hash_kv(at).await))).await;
         let mut comparable = true;
-        for (name, answer) in answers {
-            let answer = answer?;
-            comparable &= answer.compact_revision == hash.compact_revision;
-            if comparable && answer.hash != hash.hash {
+        for (name, response) in responses {
+            let response = response?;
+            comparable &= response.compact_revision == hash.compact_revision;
+            if comparable && response.hash != hash.hash {
                 let text = format!(
                     "{name} has HashKV {:08x} at revision {at}, but the backup has {:08x}",
-                    answer.hash, hash.hash
+                    response.hash, hash.hash
                 );
-                return Err(Unequal::Differs(text));
+                return Err(CompareError::Differs(text));
             }
         }
         if comparable {
@@ -265,11 +267,11 @@ async fn compare_v3(
         if let Some(keys) = &expected.keys
             && digest.digest != keys.digest
         {
-            return Err(Unequal::Differs(unlike(name, &digest, "the backup", keys, at)));
+            return Err(CompareError::Differs(describe_mismatch(name, &digest, "the backup", keys, at)));
         }
         match &first {
             Some((other, expected)) if expected.digest != digest.digest => {
-                return Err(Unequal::Differs(unlike(name, &digest, other.as_str(), expected, at)));
+                return Err(CompareError::Differs(describe_mismatch(name, &digest, other.as_str(), expected, at)));
             }
             Some(_) => {}
             None => first = Some((name, digest)),
@@ -278,9 +280,9 @@ async fn compare_v3(
     Ok(first.map(|(_, digest)| compared(&digest)))
 }
 
-fn unlike(name: &MemberName, digest: &KeyDigest, other: &str, expected: &KeyDigest, at: Revision) -> String {
-    let told = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
-    format!("{name} has {} at revision {at}, but {other} has {}", told(digest), told(expected))
+fn describe_mismatch(name: &MemberName, digest: &KeyDigest, other: &str, expected: &KeyDigest, at: Revision) -> String {
+    let describe = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
+    format!("{name} has {} at revision {at}, but {other} has {}", describe(digest), describe(expected))
 }
 
 fn compared(digest: &KeyDigest) -> KeysCompared {
@@ -290,18 +292,19 @@ fn compared(digest: &KeyDigest) -> KeysCompared {
 async fn compare_v2(
     clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
     expected: &crate::etcd::V2Tree,
-) -> Result<KeysCompared, Unequal> {
+) -> Result<KeysCompared, CompareError> {
     for (name, client) in clients {
         let tree = client.v2_tree(Consistency::Linearizable).await?;
-        v2_compare::holds(expected, &tree).map_err(|problem| Unequal::Differs(format!("{name}: v2 key {problem}")))?;
+        v2_compare::verify_restored(expected, &tree)
+            .map_err(|problem| CompareError::Differs(format!("{name}: v2 key {problem}")))?;
     }
     Ok(compared(&expected.digest()))
 }
 
 /// Checks that the members at least match each other. Without a test restore, the backup's keys are unknown.
-async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysCompared, Unequal> {
-    let mut told = String::new();
-    for _ in 0..MOST_TRIES {
+async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysCompared, CompareError> {
+    let mut details = String::new();
+    for _ in 0..MAX_ATTEMPTS {
         let mut digests = Vec::new();
         for (name, client) in clients {
             digests.push((name, client.v2_digest().await?));
@@ -312,13 +315,13 @@ async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysC
         }
         let each =
             digests.iter().map(|(name, digest)| format!("{name} {} keys, {}", digest.keys, digest.digest.short()));
-        told = each.collect::<Vec<_>>().join(", ");
+        details = each.collect::<Vec<_>>().join(", ");
     }
-    Err(Unequal::Differs(format!("members have different v2 keys: {told}")))
+    Err(CompareError::Differs(format!("members have different v2 keys: {details}")))
 }
 
 /// Returns the ID of the run that started the restore, which is this run unless the plan names another.
-fn id_of<'a>(performer: &Performer<'a>, action: &'a RestoreAction) -> &'a str {
+fn restore_id<'a>(performer: &Performer<'a>, action: &'a RestoreAction) -> &'a str {
     action.id.as_deref().unwrap_or(performer.run)
 }
 

@@ -11,7 +11,7 @@ use crate::runtime::{KeepSettings, SettingsState};
 use crate::units::{MemberName, Version};
 
 /// Stages the files while the member is running, so that errors are found before it is stopped.
-pub async fn ready(
+pub async fn stage(
     performer: &Performer<'_>,
     member: &MemberName,
     versions: (&Version, &Version),
@@ -19,7 +19,7 @@ pub async fn ready(
 ) -> Result<(), ExecuteError> {
     let host = performer.world.member(member)?.host;
     for edit in &change.files {
-        host.ready_settings(edit, &keep(performer, member, versions, change, edit)?).await?;
+        host.stage_settings(edit, &keep(performer, member, versions, change, edit)?).await?;
     }
     Ok(())
 }
@@ -28,12 +28,12 @@ pub async fn ready(
 pub async fn rewrite(performer: &Performer<'_>, action: &MemberAction) -> Result<EffectResult, ExecuteError> {
     match &action.settings {
         None => Ok(skipped("none of its files change")),
-        Some(change) => place(performer, &action.member, (&action.from, &action.to), change).await,
+        Some(change) => install(performer, &action.member, (&action.from, &action.to), change).await,
     }
 }
 
 /// Installs all of one member's files for a change from one version to another.
-pub async fn place(
+pub async fn install(
     performer: &Performer<'_>,
     member: &MemberName,
     versions: (&Version, &Version),
@@ -54,13 +54,13 @@ pub async fn place(
 }
 
 /// Restores the member's previous files, wherever the attempt was interrupted.
-pub async fn put_back(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+pub async fn roll_back(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
     let Some(change) = &action.settings else { return Ok(()) };
     let host = performer.world.member(&action.member)?.host;
     for edit in change.reversed().files {
         // The previous contents were saved under their own digest.
         let kept = kept_path(performer, &action.member, &action.from, &edit.reversed());
-        host.put_settings_back(&edit, &kept).await?;
+        host.restore_settings(&edit, &kept).await?;
     }
     Ok(())
 }
@@ -81,8 +81,8 @@ pub fn args_after<'p>(plan: &'p Plan, member: &MemberName) -> Option<&'p Vec<Str
 }
 
 fn kept_path(performer: &Performer<'_>, member: &MemberName, version: &Version, edit: &FileEdit) -> String {
-    let folder = layout::release_dir(&performer.world.cluster.runtime, version);
-    format!("{folder}/{}", kept_settings_name(member, edit))
+    let dir = layout::release_dir(&performer.world.cluster.runtime, version);
+    format!("{dir}/{}", kept_settings_name(member, edit))
 }
 
 fn keep(

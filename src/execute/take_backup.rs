@@ -15,7 +15,7 @@ use crate::plan::model::{Action, BackupAction, Step};
 use crate::units::{Bytes, MemberId, Version};
 
 /// The number of bytes between progress reports.
-const TELL_EVERY: u64 = 1 << 20;
+const PROGRESS_INTERVAL: u64 = 1 << 20;
 
 /// Takes the backup, and stores it under the ID of this run.
 pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
@@ -26,16 +26,16 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     if let Some(refused) = database_missing(world, action).await? {
         return Ok(refused);
     }
-    let told = Mutex::new(u64::MAX);
-    let progress = |progress: Progress| tell(world, events, step, action, progress, &told);
+    let last_reported = Mutex::new(u64::MAX);
+    let progress = |progress: Progress| tell(world, events, step, action, progress, &last_reported);
     let taken = world.backups.take(performer.plan, performer.run, action, &progress).await?;
     if let Some(problem) = &taken.prune_problem {
         performer.notice(format!("cannot remove older backups: {problem}"));
     }
-    if let Some(refused) = lacks_v2_keys(performer, action).await? {
+    if let Some(refused) = check_new_v2_keys(performer, action).await? {
         return Ok(refused);
     }
-    if let Some(refused) = taken_for_removed(performer, action, &taken.dir).await? {
+    if let Some(refused) = check_removed_members(performer, action, &taken.dir).await? {
         return Ok(refused);
     }
     Ok(done(taken.detail))
@@ -66,7 +66,10 @@ async fn database_missing(
 
 /// Refuses to continue if v2 keys have appeared since the plan decided to leave them out of the backup. The check runs
 /// after the backup, so it finds every key that was acknowledged before it.
-async fn lacks_v2_keys(performer: &Performer<'_>, action: &BackupAction) -> Result<Option<EffectResult>, ExecuteError> {
+async fn check_new_v2_keys(
+    performer: &Performer<'_>,
+    action: &BackupAction,
+) -> Result<Option<EffectResult>, ExecuteError> {
     if action.v2.is_some() || performer.plan.summary.v2_keys != Some(0) {
         return Ok(None);
     }
@@ -83,7 +86,7 @@ async fn lacks_v2_keys(performer: &Performer<'_>, action: &BackupAction) -> Resu
 
 /// Refuses to continue if the backed-up database marks current members as removed. The new version trusts the database,
 /// so its first member would reject them and quorum would be lost.
-async fn taken_for_removed(
+async fn check_removed_members(
     performer: &Performer<'_>,
     action: &BackupAction,
     dir: &Path,
@@ -102,10 +105,10 @@ async fn taken_for_removed(
     if names.is_empty() {
         return Ok(None);
     }
-    let (of, to) = (names.join(", "), &summary.to);
+    let (removed_names, to) = (names.join(", "), &summary.to);
     Ok(Some(EffectResult::Refused {
         reason: format!(
-            "the database of {} marks {of} as removed, although they are still members; {to} trusts the database and \
+            "the database of {} marks {removed_names} as removed, although they are still members; {to} trusts the database and \
              would reject them, so quorum would be lost",
             action.member
         ),
@@ -127,10 +130,10 @@ fn tell(
     step: &Step,
     action: &BackupAction,
     progress: Progress,
-    told: &Mutex<u64>,
+    last_reported: &Mutex<u64>,
 ) {
-    let (what, done, total, bound) = match progress {
-        Progress::Snapshot { done, of } => ("snapshot", done, Some(of), None),
+    let (what, done, total, timeout) = match progress {
+        Progress::Snapshot { done, of: removed_names } => ("snapshot", done, Some(removed_names), None),
         Progress::V2 { done, within } => ("v2 backup", done, None, Some(within)),
         Progress::Unpacking => ("unpacking the v2 backup for the test restore", Bytes(0), None, None),
         Progress::Restoring { within } => ("test restore", Bytes(0), None, Some(within)),
@@ -142,13 +145,21 @@ fn tell(
     // The member's client times out a stream that sends nothing.
     let client = || world.member(&action.member).ok().map(|member| millis(member.client.deadline()));
     let stall_ms = if matches!(progress, Progress::Snapshot { .. }) { client() } else { None };
-    let Ok(mut told) = told.lock() else { return };
-    let mark = done.0 / TELL_EVERY;
+    let Ok(mut last_reported) = last_reported.lock() else { return };
+    let mark = done.0 / PROGRESS_INTERVAL;
     let is_transfer = matches!(progress, Progress::Snapshot { .. } | Progress::V2 { .. });
-    if is_transfer && *told == mark && Some(done) != total {
+    if is_transfer && *last_reported == mark && Some(done) != total {
         return;
     }
-    *told = mark;
+    *last_reported = mark;
     let (step, member) = (step.id, Some(action.member.clone()));
-    events(Event::Progress { step, member, what: what.to_owned(), done, total, bound_ms: bound.map(millis), stall_ms });
+    events(Event::Progress {
+        step,
+        member,
+        what: what.to_owned(),
+        done,
+        total,
+        bound_ms: timeout.map(millis),
+        stall_ms,
+    });
 }

@@ -6,7 +6,7 @@ use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, Step};
 
 /// How many times to repeat the deletion if clients write new keys in the meantime.
-const MOST_ROUNDS: u32 = 3;
+const MAX_ROUNDS: u32 = 3;
 
 pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::DeleteV2Keys { through, hidden, .. } = &step.action else {
@@ -14,7 +14,7 @@ pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     };
     let client = performer.world.member(through)?.client;
     let mut keys = 0;
-    for _ in 0..MOST_ROUNDS {
+    for _ in 0..MAX_ROUNDS {
         keys += client.v2_delete_all().await? + client.v2_delete_hidden(hidden).await?;
         client.v2_delete_accounts().await?;
         let left = client.v2_content().await?;

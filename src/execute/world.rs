@@ -60,9 +60,15 @@ pub struct MemberWorld {
 impl MemberWorld {
     /// Closes all of quorate's connections to a member that is about to be stopped, because an open connection delays
     /// newer versions by a second. The availability probe does not reconnect until the returned guard is dropped.
-    pub async fn let_go(&self) -> Away {
+    pub async fn disconnect(&self) -> Away {
         self.client.close().await;
-        self.quiet.keep_away().await
+        self.quiet.suspend().await
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `disconnect`"]
+    pub async fn let_go(&self) -> Away {
+        self.disconnect().await
     }
 }
 

@@ -5,7 +5,7 @@ use crate::etcd::snapshot::SnapshotFileError;
 use crate::units::{Bytes, Sha256};
 use crate::view::{Style, error_text};
 
-use super::{choose, fit_to_be_shown, parts, scratch};
+use super::{assert_displayable, choose, parts, scratch};
 
 /// Response bodies: 0 `/version`, 1 `/health`, 2 `/v2/members`, 3 `/v2/stats/self`, 4 an error, 5 up to three v2 trees.
 pub fn etcd_answers(bytes: &[u8]) {
@@ -18,7 +18,7 @@ pub fn etcd_answers(bytes: &[u8]) {
                 crate::backup::fuzzing::compare_trees(one, after, others.get(1).unwrap_or(after));
             }
         }
-        Some((kind, body)) => doors::answer(kind, body),
+        Some((kind, body)) => doors::response(kind, body),
         None => {}
     }
 }
@@ -26,11 +26,11 @@ pub fn etcd_answers(bytes: &[u8]) {
 /// Data from a client port: 0 raw HTTP/1 responses, 1 raw HTTP/2 frames, 2 gRPC messages, 3 a gRPC status. The second
 /// byte selects the request.
 pub fn connections(bytes: &[u8]) {
-    let _ = answered(bytes);
+    let _ = got_response(bytes);
 }
 
 /// Like [`connections`], but returns whether the request got a response.
-pub(super) fn answered(bytes: &[u8]) -> bool {
+pub(super) fn got_response(bytes: &[u8]) -> bool {
     let Some((kind, rest)) = choose(bytes, 4) else { return false };
     let Some((&question, content)) = rest.split_first() else { return false };
     let question = question.wrapping_sub(b'0');
@@ -57,8 +57,8 @@ pub fn snapshot(bytes: &[u8]) {
     let verify = |expected| doors::block_on(crate::etcd::snapshot::verify(&path, expected));
     match verify(None) {
         Ok(facts) => {
-            let (content, told) = file.split_at(file.len() - 32);
-            assert_eq!((facts.size, &facts.sha256.0[..]), (Bytes(file.len() as u64), told));
+            let (content, trailer) = file.split_at(file.len() - 32);
+            assert_eq!((facts.size, &facts.sha256.0[..]), (Bytes(file.len() as u64), trailer));
             assert_eq!(facts.sha256, Sha256::of(content));
             assert_eq!(verify(Some(facts.sha256)).ok(), Some(facts));
             let another = verify(Some(Sha256([0; 32])));
@@ -73,6 +73,6 @@ pub fn snapshot(bytes: &[u8]) {
             std::fs::write(&path, &file).expect("a file can be written");
             assert!(verify(None).is_err());
         }
-        Err(error) => fit_to_be_shown(&error_text(&error.to_string(), &[], Style::plain(80))),
+        Err(error) => assert_displayable(&error_text(&error.to_string(), &[], Style::plain(80))),
     }
 }

@@ -12,12 +12,12 @@ use crate::plan::model::Plan;
 use crate::state::{Holder, LockSeen, ReadBack, State, StateError};
 use crate::units::Sha256;
 use crate::view::{
-    self, Again, RunRecord, Style, error_text, history_json, history_text, left_by_text, plan_json, plan_text,
-    runs_json, runs_text, saved_text, unlock_json, unlock_text,
+    self, Again, RunRecord, Style, error_text, history_json, history_text, plan_json, plan_text, runs_json, runs_text,
+    saved_text, stale_lock_text, unlock_json, unlock_text,
 };
 
-use super::common::{all_below, fit_as_json};
-use super::{choose, fit_to_be_shown, scratch};
+use super::common::{assert_safe_json, list_recursively};
+use super::{assert_displayable, choose, scratch};
 
 const STYLE: Style = Style::plain(80);
 const AGAIN: Again = Again { words: Vec::new(), untold: Vec::new() };
@@ -28,8 +28,8 @@ pub fn plan_file(bytes: &[u8]) {
     let path = scratch("plan").join("saved");
     std::fs::write(&path, bytes).expect("a file can be written");
     match load(&path) {
-        Ok(plan) => judge_plan(&plan, &path),
-        Err(error) => fit_to_be_shown(&error_text(&error.to_string(), &[error.fix().to_owned()], STYLE)),
+        Ok(plan) => check_plan(&plan, &path),
+        Err(error) => assert_displayable(&error_text(&error.to_string(), &[error.fix().to_owned()], STYLE)),
     }
     // A fuzzer cannot guess the digest.
     let Ok(mut file) = serde_json::from_slice::<serde_json::Value>(bytes) else { return };
@@ -39,13 +39,13 @@ pub fn plan_file(bytes: &[u8]) {
     let whole = json!({ "type": "quorate-plan", "format": plan.format, "sha256": digest, "plan": raw });
     std::fs::write(&path, whole.to_string()).expect("a file can be written");
     match load(&path) {
-        Ok(plan) => judge_plan(&plan, &path),
-        Err(error) => fit_to_be_shown(&error_text(&error.to_string(), &[], STYLE)),
+        Ok(plan) => check_plan(&plan, &path),
+        Err(error) => assert_displayable(&error_text(&error.to_string(), &[], STYLE)),
     }
 }
 
 /// Checks that the plan round-trips, displays safely, and terminates.
-fn judge_plan(plan: &Plan, path: &Path) {
+fn check_plan(plan: &Plan, path: &Path) {
     save(plan, path).expect("a loaded plan can be saved");
     let bytes = std::fs::read(path).expect("the plan was saved");
     let again = load(path).expect("a saved plan can be loaded");
@@ -53,11 +53,11 @@ fn judge_plan(plan: &Plan, path: &Path) {
     save(&again, path).expect("a reloaded plan can be saved");
     assert_eq!(std::fs::read(path).expect("the plan was saved"), bytes);
     for width in [40, 120] {
-        fit_to_be_shown(&plan_text(plan, Style::plain(width)));
-        fit_to_be_shown(&crate::view::verbose_plan_text(plan, Style::plain(width)));
+        assert_displayable(&plan_text(plan, Style::plain(width)));
+        assert_displayable(&crate::view::verbose_plan_text(plan, Style::plain(width)));
     }
-    fit_to_be_shown(&saved_text(plan, Some(path), &AGAIN, STYLE));
-    fit_as_json(&plan_json(plan));
+    assert_displayable(&saved_text(plan, Some(path), &AGAIN, STYLE));
+    assert_safe_json(&plan_json(plan));
     assert_eq!(crate::plan::basis::differences(&plan.basis, &plan.basis), Vec::<String>::new());
     walk(plan);
 }
@@ -66,9 +66,9 @@ fn judge_plan(plan: &Plan, path: &Path) {
 fn walk(plan: &Plan) {
     let each = plan.steps().map(|step| 3 + crate::execute::engine::effects(step).len());
     // A leader's step may be postponed several times.
-    let most = 100 + 4 * each.sum::<usize>();
+    let limit = 100 + 4 * each.sum::<usize>();
     let mut engine = Engine::new(plan);
-    for _ in 0..most {
+    for _ in 0..limit {
         let entry = match engine.directive() {
             Directive::End(_) => return,
             Directive::Await { step, stage, .. } => {
@@ -86,7 +86,7 @@ fn walk(plan: &Plan) {
         };
         engine.record(&entry);
     }
-    panic!("the engine did not finish within {most} directives");
+    panic!("the engine did not finish within {limit} directives");
 }
 
 /// A run's journal, possibly with a torn last line.
@@ -117,17 +117,17 @@ pub fn journal(bytes: &[u8]) {
 
 /// Renders the run as `runs` and `runs show` do.
 fn read_run(state: &State) -> Result<usize, ()> {
-    let unlike = |error: StateError| fit_to_be_shown(&error_text(&error.to_string(), &[], STYLE));
-    let run = state.run(RUN).map_err(unlike)?;
+    let check_error = |error: StateError| assert_displayable(&error_text(&error.to_string(), &[], STYLE));
+    let run = state.run(RUN).map_err(check_error)?;
     let plan = view::testing::fixtures::upgrade();
     let lines = &run.journal.lines;
     let record = RunRecord::new(RUN, Some(&plan), lines, false);
-    fit_to_be_shown(&history_text(&record, Some(&plan), (lines, run.journal.torn), None, STYLE));
-    fit_as_json(&history_json(&record, Some(&plan), (lines, run.journal.torn), None));
+    assert_displayable(&history_text(&record, Some(&plan), (lines, run.journal.torn), None, STYLE));
+    assert_safe_json(&history_json(&record, Some(&plan), (lines, run.journal.torn), None));
     let bare = RunRecord::new(RUN, None, lines, true);
-    fit_to_be_shown(&history_text(&bare, None, (lines, run.journal.torn), None, STYLE));
-    fit_to_be_shown(&runs_text(&[record.clone(), bare.clone()], STYLE));
-    fit_as_json(&runs_json(&[record, bare]));
+    assert_displayable(&history_text(&bare, None, (lines, run.journal.torn), None, STYLE));
+    assert_displayable(&runs_text(&[record.clone(), bare.clone()], STYLE));
+    assert_safe_json(&runs_json(&[record, bare]));
     Ok(lines.len())
 }
 
@@ -137,7 +137,7 @@ fn fold(read: &ReadBack) {
         let mut engine = Engine::new(&plan);
         for line in &read.lines {
             engine.record(&line.entry);
-            let _ = (engine.directive(), engine.member_that_is_down(), engine.is_before_a_stop());
+            let _ = (engine.directive(), engine.stopped_member(), engine.is_before_a_stop());
         }
     }
 }
@@ -157,18 +157,18 @@ fn holder(bytes: &[u8]) {
     let dir = scratch("lock");
     let state = State::at(&dir);
     std::fs::write(dir.join("lock"), bytes).expect("a file can be written");
-    let seen = state.look_at_lock().expect("the lock is readable");
+    let status = state.lock_status().expect("the lock is readable");
     let now = datetime!(2026-11-21 12:00 UTC);
-    fit_to_be_shown(&unlock_text(&seen, now, STYLE));
-    fit_as_json(&unlock_json(&seen, false));
-    if let LockSeen::Left(left) = &seen {
-        if left.line().len() < 4000 {
-            assert_eq!(Holder::read(&left.line()).as_ref(), Some(left), "a record round-trips");
+    assert_displayable(&unlock_text(&status, now, STYLE));
+    assert_safe_json(&unlock_json(&status, false));
+    if let LockSeen::Left(stale) = &status {
+        if stale.line().len() < 4000 {
+            assert_eq!(Holder::read(&stale.line()).as_ref(), Some(stale), "a record round-trips");
         }
-        fit_to_be_shown(&left_by_text(left, STYLE));
-        fit_to_be_shown(&error_text(&left.to_string(), &[], STYLE));
-        let _ = (left.lives(), left.is_of_machine("ops1"));
-        assert!(state.clear_lock(left).expect("a stale record can be cleared"));
+        assert_displayable(&stale_lock_text(stale, STYLE));
+        assert_displayable(&error_text(&stale.to_string(), &[], STYLE));
+        let _ = (stale.is_running(), stale.is_of_machine("ops1"));
+        assert!(state.clear_lock(stale).expect("a stale record can be cleared"));
     }
     // Whatever the file contained, the lock can now be taken.
     let us = Holder::this_process("alice", "ops1", "apply", Some(RUN));
@@ -182,10 +182,10 @@ fn holder(bytes: &[u8]) {
 /// kinds, the input is the tar content, which `tar()` fixes up.
 pub fn archives(bytes: &[u8]) {
     let Some((kind, content)) = choose(bytes, 4) else { return };
-    let around = scratch("archive");
-    let into = around.join("into");
+    let parent = scratch("archive");
+    let into = parent.join("into");
     std::fs::create_dir(&into).expect("a directory can be created");
-    std::fs::write(around.join("beside"), b"beside").expect("a file can be written");
+    std::fs::write(parent.join("beside"), b"beside").expect("a file can be written");
     let packed = if kind % 2 == 0 { content.to_vec() } else { gzip(&tar(content)) };
     if kind < 2 {
         crate::artifact::fuzzing::archive(&packed, &into);
@@ -193,9 +193,9 @@ pub fn archives(bytes: &[u8]) {
         crate::backup::fuzzing::archive(&packed, &into);
     }
     // Nothing was written outside the target directory.
-    let outside: Vec<_> = all_below(&around).into_iter().filter(|path| !path.starts_with("into")).collect();
+    let outside: Vec<_> = list_recursively(&parent).into_iter().filter(|path| !path.starts_with("into")).collect();
     assert_eq!(outside, [Path::new("beside")]);
-    assert_eq!(std::fs::read(around.join("beside")).expect("the file still exists"), b"beside");
+    assert_eq!(std::fs::read(parent.join("beside")).expect("the file still exists"), b"beside");
 }
 
 /// Writes a valid checksum, which a fuzzer cannot guess, into each block that has the tar header magic.

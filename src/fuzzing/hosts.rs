@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use crate::observe::fuzzing as doors;
-use crate::observe::inventory::{EtcdFacts, HostFacts, Inventory, MemberView, Seen};
+use crate::observe::inventory::{EtcdFacts, HostFacts, Inventory, MemberView, Observed};
 use crate::plan::model::Plan;
 use crate::plan::testing::{KNOWLEDGE, cluster, listed, member_id, pin, version};
 use crate::plan::{Creation, Input, plan};
@@ -15,7 +15,7 @@ use crate::spec::model::{Cluster, Process, Runtime};
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm, Revision, Version};
 use crate::view::{Style, plan_text, refusals_text};
 
-use super::{choose, fit_to_be_shown, harmless, parts};
+use super::{assert_displayable, assert_no_control_chars, choose, parts};
 
 /// The probe output for an adopted member. `#` is the member's number.
 const HOST: &str = include_str!("host.txt");
@@ -96,8 +96,8 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
                 name: declared.members[place].name.clone(),
                 host_label: format!("deploy@10.0.0.{}", 11 + place),
                 failure: crate::observe::inventory::Failure::default(),
-                host: Seen::Known(host),
-                etcd: Seen::Known(etcd(place + 1)),
+                host: Observed::Known(host),
+                etcd: Observed::Known(etcd(place + 1)),
             })
             .collect(),
     };
@@ -117,15 +117,15 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     };
     match plan(&input) {
         Ok(plan) => {
-            fit_to_be_shown(&plan_text(&plan, Style::plain(80)));
-            fit_to_be_shown(&crate::view::verbose_plan_text(&plan, Style::plain(80)));
+            assert_displayable(&plan_text(&plan, Style::plain(80)));
+            assert_displayable(&crate::view::verbose_plan_text(&plan, Style::plain(80)));
             let text = serde_json::to_vec(&plan).expect("a plan serializes");
             assert_eq!(serde_json::from_slice::<Plan>(&text).expect("a plan deserializes"), plan);
             Some(plan)
         }
         Err(refusals) => {
             assert!(!refusals.is_empty());
-            fit_to_be_shown(&refusals_text("prod", &refusals, Style::plain(80)));
+            assert_displayable(&refusals_text("prod", &refusals, Style::plain(80)));
             None
         }
     }
@@ -198,14 +198,16 @@ pub fn scripts(bytes: &[u8]) {
                 answer.push(b'\n');
             }
             answer.extend_from_slice(b"n end ok\n");
-            crate::runtime::fuzzing::answer(&answer);
+            crate::runtime::fuzzing::response(&answer);
         }
-        Some((1, content)) => crate::runtime::fuzzing::answer(content),
+        Some((1, content)) => crate::runtime::fuzzing::response(content),
         Some((2, content)) => crate::host::fuzzing::stream(content),
         Some((_, content)) => {
             for line in String::from_utf8_lossy(content).lines().take(20) {
                 for version in [Version::new(2, 1, 1), Version::new(3, 2, 32), Version::new(3, 6, 14)] {
-                    harmless(&format!("{:?}", KNOWLEDGE.classify_log_line(&version, line)).replace("\\n", ""));
+                    assert_no_control_chars(
+                        &format!("{:?}", KNOWLEDGE.classify_log_line(&version, line)).replace("\\n", ""),
+                    );
                 }
             }
         }

@@ -18,7 +18,7 @@ mod spec;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use common::{choose, fit_to_be_shown, harmless, parts, scratch};
+pub(crate) use common::{assert_displayable, assert_no_control_chars, choose, parts, scratch};
 
 pub use etcd::{connections, etcd_answers, snapshot};
 pub use files::{archives, journal, plan_file, records};

@@ -14,7 +14,7 @@ type Seed = (&'static str, String, Vec<u8>);
 fn plans() -> Vec<Seed> {
     let plans = [
         fixtures::upgrade(),
-        fixtures::held_upgrade(),
+        fixtures::paused_upgrade(),
         fixtures::upgrade_with_settle(),
         fixtures::mixed(),
         fixtures::creation(),
@@ -123,7 +123,7 @@ fn all() -> Vec<Seed> {
 }
 
 #[test]
-fn each_is_taken_by_its_target() {
+fn every_seed_passes_its_target() {
     for (target, name, bytes) in all() {
         println!("{target} {name}");
         super::run(target, &bytes);
@@ -131,16 +131,16 @@ fn each_is_taken_by_its_target() {
 }
 
 #[test]
-fn they_get_as_far_as_a_plan_and_an_answer() {
+fn seeds_reach_a_plan_and_a_response() {
     let plan = super::hosts::planned(&[b"0", super::hosts::host(1).as_slice()].concat()).unwrap();
     assert_eq!(plan.members_changed(), 3);
     let refused = |bytes: &[u8]| bytes.starts_with(b"3");
     for bytes in crate::etcd::fuzzing::seeds() {
         // This seed repeats its first page, so reading all keys cannot succeed.
-        let circles = bytes[1] == b':';
+        let repeats_page = bytes[1] == b':';
         assert_eq!(
-            super::etcd::answered(&bytes),
-            !refused(&bytes) && !circles,
+            super::etcd::got_response(&bytes),
+            !refused(&bytes) && !repeats_page,
             "{:?}",
             String::from_utf8_lossy(&bytes)
         );
@@ -148,10 +148,10 @@ fn they_get_as_far_as_a_plan_and_an_answer() {
 }
 
 #[test]
-fn what_is_packed_among_them_comes_out() {
+fn archive_seeds_are_extracted() {
     let into = |bytes: &[u8]| {
         super::archives(bytes);
-        super::common::all_below(&super::common::left("archive"))
+        super::common::list_recursively(&super::common::last_scratch("archive"))
     };
     let out: Vec<_> = archives().iter().map(|(_, _, bytes)| into(bytes).len()).collect();
     // `beside`, `into`, and either three programs or `member` with two directories of one file each.
@@ -161,9 +161,9 @@ fn what_is_packed_among_them_comes_out() {
 #[test]
 #[ignore = "writes files"]
 fn write() {
-    let folder = std::path::PathBuf::from(std::env::var_os("QUORATE_FUZZ_SEEDS").unwrap());
+    let dir = std::path::PathBuf::from(std::env::var_os("QUORATE_FUZZ_SEEDS").unwrap());
     for (target, name, bytes) in all() {
-        std::fs::create_dir_all(folder.join(target)).unwrap();
-        std::fs::write(folder.join(target).join(name), bytes).unwrap();
+        std::fs::create_dir_all(dir.join(target)).unwrap();
+        std::fs::write(dir.join(target).join(name), bytes).unwrap();
     }
 }

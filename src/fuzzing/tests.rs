@@ -10,7 +10,7 @@ fn corpus() -> PathBuf {
 }
 
 #[test]
-fn what_is_kept_of_each_corpus_holds() {
+fn every_corpus_input_passes() {
     for (target, _) in TARGETS {
         let mut inputs = 0;
         for entry in std::fs::read_dir(corpus().join(target)).unwrap_or_else(|error| panic!("{target}: {error}")) {
@@ -26,9 +26,9 @@ fn what_is_kept_of_each_corpus_holds() {
 
 #[test]
 fn each_target_has_a_corpus_and_a_program() {
-    let names = |folder: &str| -> BTreeSet<String> {
-        let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz").join(folder);
-        let entries = std::fs::read_dir(folder).unwrap();
+    let names = |dir: &str| -> BTreeSet<String> {
+        let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz").join(dir);
+        let entries = std::fs::read_dir(dir).unwrap();
         entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
     };
     let targets: BTreeSet<String> = TARGETS.iter().map(|(name, _)| (*name).to_owned()).collect();
@@ -37,7 +37,7 @@ fn each_target_has_a_corpus_and_a_program() {
 }
 
 #[test]
-fn texts_of_one_input_stand_between_lines() {
+fn an_input_is_split_at_separator_lines() {
     assert_eq!(parts(b"a\n=====\nb\n=====\n"), [&b"a"[..], b"b", b""]);
     assert_eq!(parts(b""), [b""]);
     assert_eq!(choose(b"1x", 3), Some((1, &b"x"[..])));
@@ -45,9 +45,9 @@ fn texts_of_one_input_stand_between_lines() {
 }
 
 #[test]
-fn what_must_not_be_shown_is_found() {
+fn the_assertions_reject_hidden_characters() {
     for text in ["\u{1b}[2J", "a\u{202e}b", "a\tb"] {
-        assert!(std::panic::catch_unwind(|| fit_to_be_shown(text)).is_err(), "{text:?}");
-        assert!(std::panic::catch_unwind(|| harmless(text)).is_err(), "{text:?}");
+        assert!(std::panic::catch_unwind(|| assert_displayable(text)).is_err(), "{text:?}");
+        assert!(std::panic::catch_unwind(|| assert_no_control_chars(text)).is_err(), "{text:?}");
     }
 }

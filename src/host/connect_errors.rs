@@ -1,62 +1,62 @@
 //! Classifies the error messages of ssh and sudo, and gives each a hint. These are pure functions of the text.
 
-use super::error::{last_line, shown};
+use super::error::{last_line, sanitize};
 use crate::spec::model::{Become, Ssh};
 use crate::units::shell_words;
 
 /// Why there is no connection, or nothing can run on it, with a hint.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Trouble {
+pub(super) struct ConnectFailure {
     pub reason: String,
     pub fix: String,
 }
 
-impl Trouble {
+impl ConnectFailure {
     pub(super) fn new(reason: impl Into<String>, fix: impl Into<String>) -> Self {
         Self { reason: reason.into(), fix: fix.into() }
     }
 }
 
 /// Whether `ssh` failed to connect because of the host key.
-pub(super) fn is_of_host_key(log: &str) -> bool {
+pub(super) fn is_host_key_error(log: &str) -> bool {
     log.contains("Host key verification failed") || log.contains("and you have requested strict checking")
 }
 
 /// Explains the log of an `ssh` that failed to connect.
-pub(super) fn explain(ssh: &Ssh, log: &str) -> Trouble {
-    let by_hand = by_hand(ssh);
+pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
+    let by_hand = ssh_command(ssh);
     let has = |text: &str| log.contains(text);
     let line_with = |text: &str| {
         let line = log.lines().rev().find(|line| line.contains(text)).unwrap_or(text);
-        shown(line.trim_start_matches("ssh: ").as_bytes())
+        sanitize(line.trim_start_matches("ssh: ").as_bytes())
     };
     if has("REMOTE HOST IDENTIFICATION HAS CHANGED") || has("has changed and you have requested strict checking") {
         let offending = if has("Offending") { format!(" ({})", line_with("Offending")) } else { String::new() };
-        return Trouble::new(
+        return ConnectFailure::new(
             format!(
                 "the host key has changed{offending}: a different machine has that address, or the host was \
                  reinstalled"
             ),
             format!(
                 "find out which; only if it was reinstalled, run `{}`, then `{by_hand}` once",
-                forget_key(ssh, log)
+                forget_key_command(ssh, log)
             ),
         );
     }
     if has("Host key verification failed") || has("host key is known for") {
-        return Trouble::new(
+        return ConnectFailure::new(
             "the host key is unknown: this machine has never connected to that host",
             format!("run `{by_hand}` once, compare the key's fingerprint with the host's, and accept it"),
         );
     }
     if has("UNPROTECTED PRIVATE KEY FILE") {
-        return Trouble::new(
+        return ConnectFailure::new(
             "the private key file is readable by others, so ssh ignores it",
             "run `chmod 600` on that file",
         );
     }
     if has("Too many authentication failures") {
-        return Trouble::new(
+        return ConnectFailure::new(
             "the host gave up after too many keys (Too many authentication failures)",
             "select the right key with `identity_file` in the connection, or IdentityFile in ~/.ssh/config",
         );
@@ -64,14 +64,14 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> Trouble {
     if has("Permission denied") {
         let refused = line_with("Permission denied");
         return match &ssh.identity_file {
-            Some(file) if !file.exists() => Trouble::new(
+            Some(file) if !file.exists() => ConnectFailure::new(
                 format!(
                     "the identity file {} does not exist, and no other key was accepted ({refused})",
                     file.display()
                 ),
                 "correct `identity_file`",
             ),
-            _ => Trouble::new(
+            _ => ConnectFailure::new(
                 format!("the host accepts none of the offered keys for this user ({refused})"),
                 format!(
                     "add a public key to that user's authorized_keys, or unlock your key with ssh-add; test with \
@@ -81,104 +81,113 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> Trouble {
         };
     }
     explain_network(ssh, &by_hand, &has, &line_with).unwrap_or_else(|| {
-        let said = last_line(log.as_bytes()).unwrap_or_else(|| "no output".into());
-        Trouble::new(format!("ssh exited: {said}"), format!("run `{by_hand}` to see the error"))
+        let message = last_line(log.as_bytes()).unwrap_or_else(|| "no output".into());
+        ConnectFailure::new(format!("ssh exited: {message}"), format!("run `{by_hand}` to see the error"))
     })
 }
 
 fn explain_network(
     ssh: &Ssh,
-    by_hand: &str,
+    ssh_command: &str,
     has: &dyn Fn(&str) -> bool,
     line_with: &dyn Fn(&str) -> String,
-) -> Option<Trouble> {
+) -> Option<ConnectFailure> {
     if has("Could not resolve hostname") {
-        return Some(Trouble::new(
+        return Some(ConnectFailure::new(
             line_with("Could not resolve hostname"),
             "correct the name, or use an IP address; an alias must be defined in ~/.ssh/config",
         ));
     }
     if has("Connection refused") {
         let fix = "check that sshd is running on the host, and that the port is correct";
-        return Some(Trouble::new(
+        return Some(ConnectFailure::new(
             format!("{}: the host is up, but nothing listens on that port", line_with("Connection refused")),
             fix,
         ));
     }
-    for (sign, meaning) in [
+    for (pattern, meaning) in [
         ("No route to host", "the network has no route to it, or the host is down"),
         ("Network is unreachable", "this machine has no route to that network"),
         ("timed out", "no response: the host is down, or a firewall drops the packets"),
     ] {
-        if has(sign) {
+        if has(pattern) {
             let timeout = ssh.connect_timeout;
             let fix = format!(
                 "check that the host is up and that port 22 or the declared port is open (waited {timeout}); test \
-                 with `{by_hand}`"
+                 with `{ssh_command}`"
             );
-            return Some(Trouble::new(format!("{}: {meaning}", line_with(sign)), fix));
+            return Some(ConnectFailure::new(format!("{}: {meaning}", line_with(pattern)), fix));
         }
     }
     if has("Unable to negotiate") || has("no matching") {
         let fix = "update the old sshd, or allow its algorithm for this host in ~/.ssh/config (HostKeyAlgorithms, \
              KexAlgorithms)";
-        return Some(Trouble::new(line_with("no matching"), fix));
+        return Some(ConnectFailure::new(line_with("no matching"), fix));
     }
     if has("Bad configuration option") || has("Bad owner or permissions") || has("Can't open user config file") {
-        let sign = ["Bad configuration option", "Bad owner or permissions", "Can't open user config file"]
+        let pattern = ["Bad configuration option", "Bad owner or permissions", "Can't open user config file"]
             .into_iter()
-            .find(|sign| has(sign))?;
-        return Some(Trouble::new(line_with(sign), "correct the ssh configuration file"));
+            .find(|pattern| has(pattern))?;
+        return Some(ConnectFailure::new(line_with(pattern), "correct the ssh configuration file"));
     }
     if has("Connection reset") || has("Connection closed") {
-        let sign = if has("Connection reset") { "Connection reset" } else { "Connection closed" };
+        let pattern = if has("Connection reset") { "Connection reset" } else { "Connection closed" };
         let fix =
             "the host closed the connection: check sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
-        return Some(Trouble::new(line_with(sign), fix));
+        return Some(ConnectFailure::new(line_with(pattern), fix));
     }
     None
 }
 
 /// Explains why a command did not start, from the output that arrived instead of its start marker.
-pub(super) fn explain_not_started(become_: Become, status: Option<i32>, stdout: &[u8], stderr: &[u8]) -> Trouble {
+pub(super) fn explain_not_started(
+    become_: Become,
+    status: Option<i32>,
+    stdout: &[u8],
+    stderr: &[u8],
+) -> ConnectFailure {
     let errors = String::from_utf8_lossy(stderr);
-    let said = last_line(stderr).or_else(|| last_line(stdout)).unwrap_or_else(|| "no output".into());
+    let message = last_line(stderr).or_else(|| last_line(stdout)).unwrap_or_else(|| "no output".into());
     if become_ == Become::Sudo
-        && let Some(trouble) = explain_sudo(&errors, &said)
+        && let Some(failure) = explain_sudo(&errors, &message)
     {
-        return trouble;
+        return failure;
     }
     let ended = status.map_or_else(|| "on a signal".to_owned(), |code| format!("with code {code}"));
-    Trouble::new(
-        format!("the account's login shell exited {ended} before running it ({said})"),
+    ConnectFailure::new(
+        format!("the account's login shell exited {ended} before running it ({message})"),
         "give the account a shell such as /bin/sh, and check that no forced command or rc file ends the session",
     )
 }
 
-fn explain_sudo(errors: &str, said: &str) -> Option<Trouble> {
+fn explain_sudo(errors: &str, message: &str) -> Option<ConnectFailure> {
     let has = |text: &str| errors.contains(text);
     let allow = "allow the user to run everything without a password (`USER ALL=(ALL) NOPASSWD: ALL` in a file in \
          /etc/sudoers.d), or connect as root without `become`";
     if has("password is required") || has("to read the password") || has("authentication is required") {
-        return Some(Trouble::new("sudo requires a password", allow));
+        return Some(ConnectFailure::new("sudo requires a password", allow));
     }
     if has("may not run sudo") || has("not in the sudoers file") || has("not allowed to") {
-        return Some(Trouble::new(format!("sudo does not allow this user ({said})"), allow));
+        return Some(ConnectFailure::new(format!("sudo does not allow this user ({message})"), allow));
     }
     if has("must have a tty") {
-        return Some(Trouble::new(
+        return Some(ConnectFailure::new(
             "sudo requires a terminal (requiretty)",
             "remove `requiretty` from sudoers for this user",
         ));
     }
     if has("sudo: not found") || has("sudo: command not found") || (has("sudo") && has("No such file or directory")) {
-        return Some(Trouble::new("there is no sudo on the host", "install sudo, or connect as root without `become`"));
+        return Some(ConnectFailure::new(
+            "there is no sudo on the host",
+            "install sudo, or connect as root without `become`",
+        ));
     }
-    has("sudo: ").then(|| Trouble::new(format!("sudo refused: {said}"), "try `sudo -n true` as that user on the host"))
+    has("sudo: ")
+        .then(|| ConnectFailure::new(format!("sudo refused: {message}"), "try `sudo -n true` as that user on the host"))
 }
 
 /// Returns the `ssh` command that a user would type for the same connection.
-fn by_hand(ssh: &Ssh) -> String {
+fn ssh_command(ssh: &Ssh) -> String {
     let mut words = vec!["ssh".to_owned()];
     for (flag, file) in [("-F", &ssh.config_file), ("-i", &ssh.identity_file)] {
         if let Some(file) = file {
@@ -200,20 +209,20 @@ fn by_hand(ssh: &Ssh) -> String {
 
 /// Returns the command that removes the host's key from known_hosts. ssh's log names the file and the entry, which may
 /// include a port or alias from ssh's own configuration.
-fn forget_key(ssh: &Ssh, log: &str) -> String {
-    let told = log.lines().find_map(|line| {
+fn forget_key_command(ssh: &Ssh, log: &str) -> String {
+    let logged_name = log.lines().find_map(|line| {
         line.trim().strip_prefix("Host key for ")?.strip_suffix(" has changed and you have requested strict checking.")
     });
-    let name = match (told, ssh.port) {
-        (Some(name), _) => shown(name.as_bytes()),
+    let name = match (logged_name, ssh.port) {
+        (Some(name), _) => sanitize(name.as_bytes()),
         (None, Some(port)) if port != 22 => format!("[{}]:{port}", ssh.destination),
         (None, _) => ssh.destination.clone(),
     };
-    let told_file = log.lines().find_map(|line| {
-        let (_, place) = line.trim().strip_prefix("Offending ")?.split_once(" key in ")?;
-        Some(shown(place.rsplit_once(':')?.0.as_bytes()))
+    let logged_file = log.lines().find_map(|line| {
+        let (_, location) = line.trim().strip_prefix("Offending ")?.split_once(" key in ")?;
+        Some(sanitize(location.rsplit_once(':')?.0.as_bytes()))
     });
-    let file = told_file.or_else(|| ssh.known_hosts_file.as_ref().map(|file| file.display().to_string()));
+    let file = logged_file.or_else(|| ssh.known_hosts_file.as_ref().map(|file| file.display().to_string()));
     let mut words = vec!["ssh-keygen".to_owned(), "-R".to_owned(), name];
     words.extend(file.into_iter().flat_map(|file| ["-f".to_owned(), file]));
     shell_words(&words)
@@ -271,9 +280,9 @@ mod tests {
             ("kex_exchange_identification: Connection closed by remote host\n", "closed", "sshd's log"),
             ("", "no output", "ssh -p 2222"),
         ] {
-            let trouble = explain(&ssh(), log);
-            assert!(trouble.reason.contains(reason), "{log}: {trouble:?}");
-            assert!(trouble.fix.contains(fix), "{log}: {trouble:?}");
+            let failure = explain(&ssh(), log);
+            assert!(failure.reason.contains(reason), "{log}: {failure:?}");
+            assert!(failure.fix.contains(fix), "{log}: {failure:?}");
         }
     }
 
@@ -288,10 +297,10 @@ mod tests {
             ("sudo: unable to allocate pty\n", "refused"),
             ("", "login shell"),
         ] {
-            let trouble = explain_not_started(Become::Sudo, Some(1), b"", errors.as_bytes());
-            assert!(trouble.reason.contains(reason), "{errors}: {trouble:?}");
+            let failure = explain_not_started(Become::Sudo, Some(1), b"", errors.as_bytes());
+            assert!(failure.reason.contains(reason), "{errors}: {failure:?}");
         }
-        let trouble = explain_not_started(Become::No, Some(1), b"This account is currently not available.\n", b"");
-        assert!(trouble.reason.contains("currently not available"), "{trouble:?}");
+        let failure = explain_not_started(Become::No, Some(1), b"This account is currently not available.\n", b"");
+        assert!(failure.reason.contains("currently not available"), "{failure:?}");
     }
 }

@@ -21,10 +21,10 @@ const OWNER: &str = "owner";
 const PREFIX: &str = "quorate-ssh-";
 
 /// A Unix socket path is limited to 107 bytes, and ssh first creates its socket under a name that is 17 bytes longer.
-const LONGEST_SOCKET_PATH: usize = 107 - 17;
+const MAX_SOCKET_PATH: usize = 107 - 17;
 
 /// A directory that has had no owner file for this long is abandoned.
-const NAMELESS: Duration = Duration::from_secs(60);
+const OWNERLESS_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Creates a new directory (0700) in `parent`. Falls back to the system's temporary directory if `parent` is not
 /// writable, or its path is too long for a socket or has special characters. Directories that dead controllers left
@@ -37,7 +37,7 @@ fn create_below(parent: &Path) -> io::Result<TempDir> {
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
     let parent = parent.canonicalize()?;
     let length = parent.as_os_str().len() + 1 + PREFIX.len() + 6 + 1 + SOCKET.len();
-    if length > LONGEST_SOCKET_PATH {
+    if length > MAX_SOCKET_PATH {
         return Err(io::Error::other("its path is too long for a socket"));
     }
     if !is_plain(&parent) {
@@ -81,8 +81,8 @@ fn owner_is_alive(dir: &Path) -> bool {
     let process = |path: &Path| std::fs::read_to_string(path).ok().and_then(|stat| RemoteProcess::parse(stat.trim()));
     let Some(owner) = process(&dir.join(OWNER)) else {
         // The owner file may be about to be written.
-        let age = std::fs::metadata(dir).and_then(|meta| meta.modified()).map(|made| made.elapsed());
-        return !matches!(age, Ok(Ok(age)) if age > NAMELESS);
+        let age = std::fs::metadata(dir).and_then(|meta| meta.modified()).map(|created| created.elapsed());
+        return !matches!(age, Ok(Ok(age)) if age > OWNERLESS_TIMEOUT);
     };
     process(Path::new(&format!("/proc/{}/stat", owner.pid))).is_some_and(|now| now.started == owner.started)
 }
@@ -94,15 +94,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sweeps_what_dead_controllers_left_and_nothing_else() {
+    fn only_directories_of_dead_controllers_are_removed() {
         let parent = tempfile::tempdir().unwrap();
-        let folder = |name: &str| {
+        let make_dir = |name: &str| {
             let path = parent.path().join(name);
             std::fs::create_dir(&path).unwrap();
             path
         };
-        let (dead, alive, starting, foreign) =
-            (folder("quorate-ssh-dead"), folder("quorate-ssh-alive"), folder("quorate-ssh-new"), folder("other"));
+        let (dead, alive, starting, foreign) = (
+            make_dir("quorate-ssh-dead"),
+            make_dir("quorate-ssh-alive"),
+            make_dir("quorate-ssh-new"),
+            make_dir("other"),
+        );
         drop(UnixListener::bind(dead.join(SOCKET)).unwrap());
         drop(UnixListener::bind(foreign.join(SOCKET)).unwrap());
         std::fs::copy("/proc/self/stat", starting.join(OWNER)).unwrap();
@@ -123,17 +127,17 @@ mod tests {
     fn a_long_state_directory_still_gets_a_short_socket() {
         let parent = tempfile::tempdir().unwrap();
         let long = parent.path().join("x".repeat(120));
-        let made = create(&long).unwrap();
-        assert!(made.path().join(SOCKET).as_os_str().len() <= LONGEST_SOCKET_PATH);
-        assert!(UnixListener::bind(made.path().join(SOCKET)).is_ok());
+        let created = create(&long).unwrap();
+        assert!(created.path().join(SOCKET).as_os_str().len() <= MAX_SOCKET_PATH);
+        assert!(UnixListener::bind(created.path().join(SOCKET)).is_ok());
     }
 
     #[test]
-    fn who_may_not_write_beside_the_spec_still_connects() {
+    fn unwritable_parent_falls_back_to_the_temp_dir() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("file");
         std::fs::write(&file, "").unwrap();
-        let made = create(&file.join("sockets")).unwrap();
-        assert!(UnixListener::bind(made.path().join(SOCKET)).is_ok());
+        let created = create(&file.join("sockets")).unwrap();
+        assert!(UnixListener::bind(created.path().join(SOCKET)).is_ok());
     }
 }

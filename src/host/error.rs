@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::connect_errors::Trouble;
+use super::connect_errors::ConnectFailure;
 use crate::units::Hinted;
 
 #[derive(Debug, thiserror::Error)]
@@ -49,17 +49,17 @@ impl Hinted for HostError {
 }
 
 /// Joins the reason why a connection was lost with the reason why reconnecting failed.
-pub(super) fn not_again(reason: &str, trouble: &Trouble) -> String {
-    format!("{reason}; {}", trouble.reason)
+pub(super) fn reconnect_failed(reason: &str, failure: &ConnectFailure) -> String {
+    format!("{reason}; {}", failure.reason)
 }
 
 /// Sanitizes text from a host for display: one line of at most 300 characters, with control characters and bidi marks
 /// escaped.
-pub(super) fn shown(bytes: &[u8]) -> String {
-    const MOST: usize = 300;
+pub(super) fn sanitize(bytes: &[u8]) -> String {
+    const MAX_CHARS: usize = 300;
     let text = String::from_utf8_lossy(bytes);
     let mut line = String::new();
-    for c in text.trim().chars().take(MOST) {
+    for c in text.trim().chars().take(MAX_CHARS) {
         match c {
             '\r' => {}
             '\n' => line.push_str(" / "),
@@ -77,7 +77,7 @@ pub(super) fn shown(bytes: &[u8]) -> String {
 /// Returns the last non-blank line of `bytes`, sanitized for display.
 pub(super) fn last_line(bytes: &[u8]) -> Option<String> {
     let line = bytes.split(|&b| b == b'\n').rev().find(|line| !line.trim_ascii().is_empty())?;
-    Some(shown(line))
+    Some(sanitize(line))
 }
 
 #[cfg(test)]
@@ -85,10 +85,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_host_says_cannot_move_the_cursor() {
-        assert_eq!(shown(b"a\x1b[2Jb\r\nc\xff"), "a\\u{1b}[2Jb / c\u{fffd}");
-        assert_eq!(shown("a\u{202e}b".as_bytes()), "a\\u{202e}b");
-        assert_eq!(shown(&[b'x'; 1000]).len(), 300);
+    fn host_output_cannot_move_the_cursor() {
+        assert_eq!(sanitize(b"a\x1b[2Jb\r\nc\xff"), "a\\u{1b}[2Jb / c\u{fffd}");
+        assert_eq!(sanitize("a\u{202e}b".as_bytes()), "a\\u{202e}b");
+        assert_eq!(sanitize(&[b'x'; 1000]).len(), 300);
         assert_eq!(last_line(b"one\ntwo\n \n").as_deref(), Some("two"));
         assert_eq!(last_line(b"\n"), None);
     }

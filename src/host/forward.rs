@@ -12,8 +12,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::Mutex;
 
-use super::connect_errors::Trouble;
-use super::error::{not_again, shown};
+use super::connect_errors::ConnectFailure;
+use super::error::{reconnect_failed, sanitize};
 use super::ssh::{SshLink, chain, read_log};
 use super::{ByteStream, Host, HostError, Link};
 use crate::units::Advised;
@@ -51,12 +51,12 @@ impl Host {
                     let link = ssh.current();
                     match self.dial_through(&link, address, port).await {
                         Err(HostError::Lost { host, command, reason }) => {
-                            let gone = |trouble: Trouble| HostError::Lost {
+                            let lost = |failure: ConnectFailure| HostError::Lost {
                                 host,
                                 command,
-                                reason: not_again(&reason, &trouble),
+                                reason: reconnect_failed(&reason, &failure),
                             };
-                            ssh.again(&link).await.map_err(gone)?;
+                            ssh.reconnect(&link).await.map_err(lost)?;
                             self.dial_through(&ssh.current(), address, port).await
                         }
                         dialed => dialed,
@@ -104,7 +104,7 @@ impl Host {
         let log_from = read_log(&log).len();
         let stream = UnixStream::connect(&path).await.map_err(|_| lost(link.why_lost()))?;
         let target = format!("{address}:{port} on {}", self.label());
-        Ok(Box::new(Forwarded { stream, answered: false, target, log, log_from }))
+        Ok(Box::new(Forwarded { stream, has_received: false, target, log, log_from }))
     }
 }
 
@@ -112,7 +112,7 @@ impl Host {
 /// refusal looks like end of stream before the first byte. This wrapper turns that into an explicit error.
 struct Forwarded {
     stream: UnixStream,
-    answered: bool,
+    has_received: bool,
     target: String,
     log: PathBuf,
     log_from: usize,
@@ -124,12 +124,12 @@ impl Forwarded {
         let log = String::from_utf8_lossy(log.get(self.log_from..).unwrap_or_default()).into_owned();
         let reason = match log.lines().rev().find_map(|line| line.split_once("open failed: ")) {
             Some((_, why)) if why.contains("prohibited") => {
-                let message = format!("{}: sshd on the host does not allow forwarding", shown(why.as_bytes()));
+                let message = format!("{}: sshd on the host does not allow forwarding", sanitize(why.as_bytes()));
                 let hint = "set `AllowTcpForwarding local` in its sshd_config (in a `Match User` block for just this \
                      account), and check that no PermitOpen excludes etcd's client port";
                 Advised::new(message, hint).pack()
             }
-            Some((_, why)) => shown(why.as_bytes()),
+            Some((_, why)) => sanitize(why.as_bytes()),
             None => "the connection was closed before the first byte".to_owned(),
         };
         io::Error::new(io::ErrorKind::ConnectionRefused, format!("{}: {reason}", self.target))
@@ -143,14 +143,14 @@ impl AsyncRead for Forwarded {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
-        let room = buffer.remaining() > 0;
+        let has_capacity = buffer.remaining() > 0;
         let polled = Pin::new(&mut self.stream).poll_read(context, buffer);
-        if self.answered || !room {
+        if self.has_received || !has_capacity {
             return polled;
         }
         match polled {
             Poll::Ready(Ok(())) if buffer.filled().len() > before => {
-                self.answered = true;
+                self.has_received = true;
                 Poll::Ready(Ok(()))
             }
             Poll::Ready(_) => Poll::Ready(Err(self.refused())),
@@ -162,7 +162,7 @@ impl AsyncRead for Forwarded {
 impl AsyncWrite for Forwarded {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match Pin::new(&mut self.stream).poll_write(context, bytes) {
-            Poll::Ready(Err(_)) if !self.answered => Poll::Ready(Err(self.refused())),
+            Poll::Ready(Err(_)) if !self.has_received => Poll::Ready(Err(self.refused())),
             polled => polled,
         }
     }

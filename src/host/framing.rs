@@ -24,13 +24,13 @@ pub(super) const STOP: &str = "[ -r /proc/$1/stat ] || exit 0; read -r s < /proc
 const NOISE_LIMIT: usize = 64 * 1024;
 
 /// The maximum length of the marker's line. `/proc/PID/stat` has a few hundred bytes.
-const MARK_LINE_LIMIT: usize = 4096;
+const MARKER_LINE_LIMIT: usize = 4096;
 
 /// A random token that nothing else on a host will print.
 #[derive(Debug, Clone)]
-pub(super) struct Mark(String);
+pub(super) struct Marker(String);
 
-impl Mark {
+impl Marker {
     pub(super) fn new() -> std::io::Result<Self> {
         let mut bytes = [0; 12];
         getrandom::fill(&mut bytes).map_err(std::io::Error::other)?;
@@ -48,8 +48,14 @@ impl Mark {
 }
 
 /// Returns the argument list that runs a command through the wrapper.
-pub(super) fn words(become_: Become, privilege: Privilege, mark: &Mark, program: &str, args: &[&str]) -> Vec<String> {
-    prefixed(become_, privilege, &[&["sh", "-c", WRAPPER, "sh", mark.text(), program][..], args].concat())
+pub(super) fn words(
+    become_: Become,
+    privilege: Privilege,
+    marker: &Marker,
+    program: &str,
+    args: &[&str],
+) -> Vec<String> {
+    prefixed(become_, privilege, &[&["sh", "-c", WRAPPER, "sh", marker.text(), program][..], args].concat())
 }
 
 /// Prefixes `words` so that they run as the account that the privilege requires.
@@ -96,36 +102,36 @@ pub(super) enum Progress {
 
 /// Finds the marker in a stream that arrives in chunks.
 #[derive(Debug)]
-pub(super) struct MarkFinder {
-    mark: Vec<u8>,
-    seen: Vec<u8>,
+pub(super) struct MarkerFinder {
+    marker: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
-impl MarkFinder {
-    pub(super) fn new(mark: &Mark) -> Self {
-        Self { mark: mark.0.as_bytes().to_vec(), seen: Vec::new() }
+impl MarkerFinder {
+    pub(super) fn new(marker: &Marker) -> Self {
+        Self { marker: marker.0.as_bytes().to_vec(), buffer: Vec::new() }
     }
 
-    pub(super) fn feed(&mut self, piece: &[u8]) -> Progress {
-        let from = self.seen.len().saturating_sub(self.mark.len() + MARK_LINE_LIMIT);
-        self.seen.extend_from_slice(piece);
-        let window = &self.seen[from..];
-        let Some(at) = window.windows(self.mark.len()).position(|part| part == self.mark) else {
-            return if self.seen.len() > NOISE_LIMIT { Progress::Flooded } else { Progress::Waiting };
+    pub(super) fn feed(&mut self, chunk: &[u8]) -> Progress {
+        let from = self.buffer.len().saturating_sub(self.marker.len() + MARKER_LINE_LIMIT);
+        self.buffer.extend_from_slice(chunk);
+        let window = &self.buffer[from..];
+        let Some(at) = window.windows(self.marker.len()).position(|part| part == self.marker) else {
+            return if self.buffer.len() > NOISE_LIMIT { Progress::Flooded } else { Progress::Waiting };
         };
-        let line = &window[at + self.mark.len()..];
+        let line = &window[at + self.marker.len()..];
         let Some(end) = line.iter().position(|&b| b == b'\n') else {
-            return if line.len() > MARK_LINE_LIMIT { Progress::Flooded } else { Progress::Waiting };
+            return if line.len() > MARKER_LINE_LIMIT { Progress::Flooded } else { Progress::Waiting };
         };
         let process = std::str::from_utf8(&line[..end]).ok().and_then(|stat| RemoteProcess::parse(stat.trim()));
         let first = line[end + 1..].to_vec();
-        self.seen.truncate(from + at);
+        self.buffer.truncate(from + at);
         Progress::Started { process, first }
     }
 
     /// Returns the output before the marker.
     pub(super) fn noise(&self) -> &[u8] {
-        &self.seen
+        &self.buffer
     }
 }
 
@@ -143,17 +149,17 @@ mod tests {
     const STAT: &str = "123 (a) b) S 1 77 77 0 -1 4194560 1 0 0 0 0 0 0 0 20 0 1 0 9876 1 2 3";
 
     #[test]
-    fn finds_the_mark_wherever_the_stream_is_cut() {
-        let mark = Mark("quorate-00ff".into());
+    fn finds_the_marker_wherever_the_stream_is_split() {
+        let marker = Marker("quorate-00ff".into());
         let stream = format!("Welcome!\nno newlinequorate-00ff {STAT}\n\u{0}payload\n").into_bytes();
         for cut in 0..stream.len() {
-            let mut finder = MarkFinder::new(&mark);
+            let mut finder = MarkerFinder::new(&marker);
             let mut got = Vec::new();
             let mut found = None;
-            for piece in [&stream[..cut], &stream[cut..]] {
+            for chunk in [&stream[..cut], &stream[cut..]] {
                 if found.is_some() {
-                    got.extend_from_slice(piece);
-                } else if let Progress::Started { process, first } = finder.feed(piece) {
+                    got.extend_from_slice(chunk);
+                } else if let Progress::Started { process, first } = finder.feed(chunk) {
                     found = process;
                     got = first;
                 }
@@ -165,8 +171,8 @@ mod tests {
     }
 
     #[test]
-    fn endless_noise_is_given_up_on() {
-        let mut finder = MarkFinder::new(&Mark("quorate-00ff".into()));
+    fn endless_noise_hits_the_limit() {
+        let mut finder = MarkerFinder::new(&Marker("quorate-00ff".into()));
         let mut rounds = 0;
         while matches!(finder.feed(&[b'x'; 1000]), Progress::Waiting) {
             rounds += 1;
@@ -176,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_group_that_is_not_the_commands_own_is_never_taken() {
+    fn foreign_process_group_is_rejected() {
         assert_eq!(RemoteProcess::parse("5 (sh) S 1 1 1 0 -1 0 1 0 0 0 0 0 0 0 20 0 1 0 9 1"), None);
         assert_eq!(RemoteProcess::parse(""), None);
         assert_eq!(RemoteProcess::parse("5 (sh"), None);
@@ -184,9 +190,9 @@ mod tests {
 
     #[test]
     fn only_elevated_commands_go_through_sudo() {
-        let mark = Mark("m".into());
+        let marker = Marker("m".into());
         let starts =
-            |become_, privilege| words(become_, privilege, &mark, "true", &[]).iter().any(|word| word == "sudo");
+            |become_, privilege| words(become_, privilege, &marker, "true", &[]).iter().any(|word| word == "sudo");
         assert!(starts(Become::Sudo, Privilege::Elevated));
         assert!(!starts(Become::Sudo, Privilege::Login));
         assert!(!starts(Become::No, Privilege::Elevated));

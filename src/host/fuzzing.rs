@@ -1,20 +1,20 @@
 //! Entry point for [`crate::fuzzing`]: what a login on a host prints around a command's output.
 
-use super::connect_errors::{Trouble, explain, explain_not_started};
-use super::error::{last_line, shown};
-use super::framing::{Mark, MarkFinder, Progress};
-use crate::fuzzing::harmless;
+use super::connect_errors::{ConnectFailure, explain, explain_not_started};
+use super::error::{last_line, sanitize};
+use super::framing::{Marker, MarkerFinder, Progress};
+use crate::fuzzing::assert_no_control_chars;
 use crate::spec::model::{Become, Ssh};
 use crate::units::Span;
 
 /// Returns the command's first bytes, or `None` if it never started, and the noise before them.
-fn find(pieces: &[&[u8]]) -> (Option<Vec<u8>>, Vec<u8>) {
-    let mut finder = MarkFinder::new(&Mark::fixed("quorate-00ff"));
+fn find(chunks: &[&[u8]]) -> (Option<Vec<u8>>, Vec<u8>) {
+    let mut finder = MarkerFinder::new(&Marker::fixed("quorate-00ff"));
     let mut found: Option<Vec<u8>> = None;
-    for piece in pieces {
-        match (&mut found, piece) {
-            (Some(bytes), piece) => bytes.extend_from_slice(piece),
-            (None, piece) => match finder.feed(piece) {
+    for chunk in chunks {
+        match (&mut found, chunk) {
+            (Some(bytes), chunk) => bytes.extend_from_slice(chunk),
+            (None, chunk) => match finder.feed(chunk) {
                 Progress::Waiting => {}
                 Progress::Flooded => break,
                 Progress::Started { process, first } => {
@@ -27,10 +27,10 @@ fn find(pieces: &[&[u8]]) -> (Option<Vec<u8>>, Vec<u8>) {
     (found, finder.noise().to_vec())
 }
 
-fn fit(trouble: &Trouble) {
-    harmless(&trouble.reason);
-    harmless(&trouble.fix);
-    assert!(trouble.reason.len() < 8 * 1024);
+fn assert_displayable(failure: &ConnectFailure) {
+    assert_no_control_chars(&failure.reason);
+    assert_no_control_chars(&failure.fix);
+    assert!(failure.reason.len() < 8 * 1024);
 }
 
 /// Checks that a stream, with or without the marker, gives the same result wherever it is split.
@@ -43,11 +43,11 @@ pub fn stream(bytes: &[u8]) {
     }
     let (_, noise) = find(&[bytes]);
     for become_ in [Become::No, Become::Sudo] {
-        fit(&explain_not_started(become_, Some(1), &noise, bytes));
+        assert_displayable(&explain_not_started(become_, Some(1), &noise, bytes));
     }
-    harmless(&shown(bytes));
+    assert_no_control_chars(&sanitize(bytes));
     if let Some(line) = last_line(bytes) {
-        harmless(&line);
+        assert_no_control_chars(&line);
     }
     let ssh = Ssh {
         destination: "10.0.0.11".to_owned(),
@@ -60,5 +60,5 @@ pub fn stream(bytes: &[u8]) {
         reconnect_for: Span::from_secs(30),
         become_: Become::No,
     };
-    fit(&explain(&ssh, &String::from_utf8_lossy(bytes)));
+    assert_displayable(&explain(&ssh, &String::from_utf8_lossy(bytes)));
 }

@@ -21,11 +21,11 @@ pub(super) struct Running {
     pub stdout: Box<dyn AsyncRead + Send + Unpin>,
     pub stderr: Box<dyn AsyncRead + Send + Unpin>,
     /// Await this only after both output streams have ended, because over SSH its completion closes them.
-    pub ended: Pin<Box<dyn Future<Output = Result<Ended, LinkError>> + Send>>,
+    pub ended: Pin<Box<dyn Future<Output = Result<Exit, LinkError>> + Send>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ended {
+pub(super) enum Exit {
     Code(i32),
     Signal,
 }
@@ -57,7 +57,7 @@ impl Link {
     }
 }
 
-impl From<ExitStatus> for Ended {
+impl From<ExitStatus> for Exit {
     fn from(status: ExitStatus) -> Self {
         match (status.code(), status.signal()) {
             (Some(code), _) => Self::Code(code),
@@ -88,7 +88,7 @@ pub(super) fn spawn_local(words: &[String]) -> Result<Running, LinkError> {
         stdout: Box::new(stdout),
         stderr: Box::new(stderr),
         ended: Box::pin(async move {
-            child.wait().await.map(Ended::from).map_err(|error| LinkError::Lost(format!("waiting for it: {error}")))
+            child.wait().await.map(Exit::from).map_err(|error| LinkError::Lost(format!("waiting for it: {error}")))
         }),
     })
 }

@@ -12,9 +12,9 @@ use tokio::time::timeout;
 
 use super::command::Privilege;
 use super::connect_errors::explain_not_started;
-use super::error::shown;
-use super::framing::{Mark, MarkFinder, Progress, words};
-use super::link::{Ended, Link, LinkError, Running};
+use super::error::sanitize;
+use super::framing::{Marker, MarkerFinder, Progress, words};
+use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
 use crate::spec::model::Become;
@@ -23,36 +23,36 @@ use crate::units::Hinted;
 const SCRIPT: &str = include_str!("lock.sh");
 
 /// The interval between heartbeats.
-const BEAT_EVERY: Duration = Duration::from_secs(5);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long to wait for the response to a heartbeat before the lock counts as lost.
-const BEAT_BOUND: Duration = Duration::from_secs(20);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A heartbeat response that is at most this old counts as current.
-const FRESH: Duration = Duration::from_secs(10);
+const MAX_HEARTBEAT_AGE: Duration = Duration::from_secs(10);
 
 /// How long the host keeps the lock without a heartbeat. This is longer than quorate takes to notice the loss, so no
 /// other run can take the lock while this one still relies on it.
-const PATIENCE: Duration = Duration::from_secs(60);
+const LOCK_TTL: Duration = Duration::from_secs(60);
 
 /// How many times the script tries to take the lock, 0.1 s apart, because the previous holder may be about to exit.
-const TRIES: u32 = 20;
+const FIRST_LOCK_ATTEMPTS: u32 = 20;
 
 /// The holder of the first lock waits longer for the other locks than a competitor waits for the first. So if two runs
 /// start at the same moment, the second gives up first, and the first gets all locks.
-const TRIES_WITH_THE_FIRST: u32 = 60;
+const OTHER_LOCK_ATTEMPTS: u32 = 60;
 
 /// The timeout from the start of the script to its first line of output.
-const TAKE_BOUND: Duration = Duration::from_secs(30);
+const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long the script has to exit after it is told to.
-const RELEASE_BOUND: Duration = Duration::from_secs(5);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The maximum length of a line from the script, which truncates a holder's record to 4000 bytes.
-const LONGEST_LINE: usize = 8 * 1024;
+const MAX_LINE_LEN: usize = 8 * 1024;
 
 /// The maximum amount of the script's stderr that is kept.
-const STDERR_KEPT: usize = 4 * 1024;
+const MAX_STDERR: usize = 4 * 1024;
 
 /// A request for a lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -77,8 +77,8 @@ pub enum LockPlace {
 impl LockPlace {
     fn tries(self) -> u32 {
         match self {
-            Self::First => TRIES,
-            Self::Other => TRIES_WITH_THE_FIRST,
+            Self::First => FIRST_LOCK_ATTEMPTS,
+            Self::Other => OTHER_LOCK_ATTEMPTS,
         }
     }
 }
@@ -109,7 +109,7 @@ pub struct HostLock {
     host: String,
     path: String,
     state: watch::Receiver<State>,
-    ask: Arc<Notify>,
+    heartbeat_request: Arc<Notify>,
     /// Dropping this releases the lock.
     hold: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
@@ -118,7 +118,7 @@ pub struct HostLock {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum State {
     /// The time of the last heartbeat response, since boot.
-    Held {
+    LockProcess {
         at: Duration,
     },
     Lost {
@@ -139,28 +139,28 @@ impl HostLock {
     /// Checks that the lock is still held. This only sends a heartbeat if the last response is too old.
     pub async fn check(&self) -> Result<(), String> {
         let mut state = self.state.clone();
-        let asked = async {
+        let confirmed = async {
             loop {
                 match &*state.borrow_and_update() {
                     State::Lost { why } => return Err(why.clone()),
-                    State::Held { at } if since_boot().saturating_sub(*at) < FRESH => return Ok(()),
-                    State::Held { .. } => {}
+                    State::LockProcess { at } if since_boot().saturating_sub(*at) < MAX_HEARTBEAT_AGE => return Ok(()),
+                    State::LockProcess { .. } => {}
                 }
-                self.ask.notify_one();
+                self.heartbeat_request.notify_one();
                 if state.changed().await.is_err() {
                     return Err("it was released".to_owned());
                 }
             }
         };
-        let bound = BEAT_BOUND + BEAT_EVERY;
-        timeout(bound, asked).await.unwrap_or_else(|_| Err(format!("its host did not respond within {bound:?}")))
+        let limit = HEARTBEAT_TIMEOUT + HEARTBEAT_INTERVAL;
+        timeout(limit, confirmed).await.unwrap_or_else(|_| Err(format!("its host did not respond within {limit:?}")))
     }
 
     /// Releases the lock, and waits for the host to do so.
     pub async fn release(mut self) {
         drop(self.hold.take());
         // A timeout is harmless, because the lock expires without heartbeats.
-        let _ = timeout(RELEASE_BOUND, &mut self.task).await;
+        let _ = timeout(RELEASE_TIMEOUT, &mut self.task).await;
     }
 }
 
@@ -173,75 +173,84 @@ impl Drop for HostLock {
 impl Host {
     /// Takes a lock on this host. If the host allows only one session per connection, the lock gets a dedicated
     /// connection.
-    pub async fn lock(&self, wanted: &LockRequest) -> Result<HostLock, LockError> {
-        let held = self.start_lock(self.link(), wanted).await?;
-        let Link::Ssh(link) = self.link() else { return Ok(self.keep(wanted, held, None)) };
-        if link.current().has_room(self.become_()).await {
-            return Ok(self.keep(wanted, held, None));
+    pub async fn lock(&self, request: &LockRequest) -> Result<HostLock, LockError> {
+        let process = self.start_lock(self.link(), request).await?;
+        let Link::Ssh(link) = self.link() else { return Ok(self.keep(request, process, None)) };
+        if link.current().can_open_another_session(self.become_()).await {
+            return Ok(self.keep(request, process, None));
         }
-        held.end().await;
+        process.end().await;
         let own = self.another_link().await?;
-        let held = self.start_lock(&own, wanted).await?;
-        Ok(self.keep(wanted, held, Some(own)))
+        let process = self.start_lock(&own, request).await?;
+        Ok(self.keep(request, process, Some(own)))
     }
 
     async fn another_link(&self) -> Result<Link, LockError> {
         let Some((ssh, socket_dir)) = self.ssh() else { return Ok(Link::Local) };
-        let link = Reconnecting::connect(ssh, socket_dir).await.map_err(|trouble| HostError::Connect {
+        let link = Reconnecting::connect(ssh, socket_dir).await.map_err(|failure| HostError::Connect {
             host: self.label().to_owned(),
             reason: format!(
                 "the host allows only one session per connection, and a second connection failed: {}",
-                trouble.reason
+                failure.reason
             ),
-            fix: trouble.fix,
+            fix: failure.fix,
         })?;
         Ok(Link::Ssh(Box::new(link)))
     }
 
-    async fn start_lock(&self, link: &Link, wanted: &LockRequest) -> Result<Held, LockError> {
+    async fn start_lock(&self, link: &Link, request: &LockRequest) -> Result<LockProcess, LockError> {
         let command = "script lock".to_owned();
         let host = || self.label().to_owned();
         let start_error = |reason: String| HostError::Start { host: host(), command: command.clone(), reason };
         let one_line = |text: &String| !text.contains(['\n', '\0']);
-        let parts = [&wanted.folder, &wanted.name, &wanted.record];
-        if !wanted.folder.starts_with('/') || wanted.name.contains('/') || !parts.into_iter().all(one_line) {
+        let parts = [&request.folder, &request.name, &request.record];
+        if !request.folder.starts_with('/') || request.name.contains('/') || !parts.into_iter().all(one_line) {
             let rule = "a lock's directory must be absolute, its name must have no slash, and no part may contain a line \
                  break";
             return Err(start_error(rule.to_owned()).into());
         }
-        let mark = Mark::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
-        let (tries, patience) = (wanted.place.tries().to_string(), PATIENCE.as_secs().to_string());
-        let args = ["-s", "--", &wanted.folder, &wanted.name, &wanted.record, &tries, &patience];
-        let words = words(self.become_(), Privilege::Elevated, &mark, "sh", &args);
+        let marker = Marker::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
+        let (tries, ttl) = (request.place.tries().to_string(), LOCK_TTL.as_secs().to_string());
+        let args = ["-s", "--", &request.folder, &request.name, &request.record, &tries, &ttl];
+        let words = words(self.become_(), Privilege::Elevated, &marker, "sh", &args);
         self.count_round_trip();
         let running = link.spawn_resident(&words).await.map_err(|error| match error {
             LinkError::Lost(reason) => HostError::Lost { host: host(), command: command.clone(), reason },
             LinkError::Start(reason) => HostError::Start { host: host(), command: command.clone(), reason },
         })?;
-        let mut held = Held::new(running, &mark);
-        let path = wanted.path();
-        match timeout(TAKE_BOUND, held.begin()).await {
-            Err(_) => Err(HostError::Deadline { host: host(), command, deadline: TAKE_BOUND }.into()),
+        let mut process = LockProcess::new(running, &marker);
+        let path = request.path();
+        match timeout(ACQUIRE_TIMEOUT, process.start()).await {
+            Err(_) => Err(HostError::Deadline { host: host(), command, deadline: ACQUIRE_TIMEOUT }.into()),
             Ok(Some(line)) => match line.split_once(' ').unwrap_or((&line, "")) {
-                ("held", _) => Ok(held),
+                ("held", _) => Ok(process),
                 ("taken", record) => Err(LockError::Taken { host: host(), path, record: record.to_owned() }),
-                ("failed", reason) => Err(LockError::Failed { host: host(), path, reason: shown(reason.as_bytes()) }),
+                ("failed", reason) => {
+                    Err(LockError::Failed { host: host(), path, reason: sanitize(reason.as_bytes()) })
+                }
                 _ => Err(LockError::Failed {
                     host: host(),
                     path,
-                    reason: format!("unexpected output {:?}", shown(line.as_bytes())),
+                    reason: format!("unexpected output {:?}", sanitize(line.as_bytes())),
                 }),
             },
-            Ok(None) => Err(held.why_not_started(self.become_(), host(), command, path).await),
+            Ok(None) => Err(process.why_not_started(self.become_(), host(), command, path).await),
         }
     }
 
-    fn keep(&self, wanted: &LockRequest, held: Held, own: Option<Link>) -> HostLock {
-        let (sender, state) = watch::channel(State::Held { at: since_boot() });
+    fn keep(&self, request: &LockRequest, process: LockProcess, own: Option<Link>) -> HostLock {
+        let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
         let (hold, released) = oneshot::channel();
-        let ask = Arc::new(Notify::new());
-        let task = tokio::spawn(keep_alive(held, own, sender, Arc::clone(&ask), released));
-        HostLock { host: self.label().to_owned(), path: wanted.path(), state, ask, hold: Some(hold), task }
+        let heartbeat_request = Arc::new(Notify::new());
+        let task = tokio::spawn(keep_alive(process, own, sender, Arc::clone(&heartbeat_request), released));
+        HostLock {
+            host: self.label().to_owned(),
+            path: request.path(),
+            state,
+            heartbeat_request,
+            hold: Some(hold),
+            task,
+        }
     }
 }
 
@@ -253,55 +262,55 @@ impl LockRequest {
 
 /// Sends heartbeats and reads the responses, until the lock is released or lost.
 async fn keep_alive(
-    mut held: Held,
+    mut process: LockProcess,
     own: Option<Link>,
     state: watch::Sender<State>,
-    ask: Arc<Notify>,
+    heartbeat_request: Arc<Notify>,
     mut released: oneshot::Receiver<()>,
 ) {
     let why = loop {
         tokio::select! {
-            () = tokio::time::sleep(BEAT_EVERY) => {}
-            () = ask.notified() => {}
+            () = tokio::time::sleep(HEARTBEAT_INTERVAL) => {}
+            () = heartbeat_request.notified() => {}
             // The script prints nothing unprompted, so this means that it has ended.
-            _ = held.line() => break "its process on the host has exited, or the connection was lost".to_owned(),
+            _ = process.line() => break "its process on the host has exited, or the connection was lost".to_owned(),
             _ = &mut released => {
-                held.end().await;
+                process.end().await;
                 drop(own);
                 return;
             }
         }
-        match timeout(BEAT_BOUND, held.beat()).await {
+        match timeout(HEARTBEAT_TIMEOUT, process.heartbeat()).await {
             Ok(true) => {
-                let _ = state.send(State::Held { at: since_boot() });
+                let _ = state.send(State::LockProcess { at: since_boot() });
             }
             Ok(false) => break "its process on the host has exited, or the connection was lost".to_owned(),
-            Err(_) => break format!("its host did not respond within {BEAT_BOUND:?}"),
+            Err(_) => break format!("its host did not respond within {HEARTBEAT_TIMEOUT:?}"),
         }
     };
     let _ = state.send(State::Lost { why });
 }
 
 /// The lock script on the host, and its streams.
-struct Held {
+struct LockProcess {
     stdin: Box<dyn AsyncWrite + Send + Unpin>,
     stdout: Box<dyn AsyncRead + Send + Unpin>,
-    ended: std::pin::Pin<Box<dyn std::future::Future<Output = Result<Ended, LinkError>> + Send>>,
-    finder: Option<MarkFinder>,
+    ended: std::pin::Pin<Box<dyn std::future::Future<Output = Result<Exit, LinkError>> + Send>>,
+    finder: Option<MarkerFinder>,
     /// Bytes that have been read but not yet returned as a line.
     read: Vec<u8>,
     errors: JoinHandle<Vec<u8>>,
 }
 
-impl Held {
-    fn new(running: Running, mark: &Mark) -> Self {
+impl LockProcess {
+    fn new(running: Running, marker: &Marker) -> Self {
         let Running { stdin, stdout, stderr, ended } = running;
-        let errors = tokio::spawn(end_of(stderr));
-        Self { stdin, stdout, ended, finder: Some(MarkFinder::new(mark)), read: Vec::new(), errors }
+        let errors = tokio::spawn(read_tail(stderr));
+        Self { stdin, stdout, ended, finder: Some(MarkerFinder::new(marker)), read: Vec::new(), errors }
     }
 
     /// Sends the script, and returns its first line of output.
-    async fn begin(&mut self) -> Option<String> {
+    async fn start(&mut self) -> Option<String> {
         // The shell reads the whole script before running it. The rest of stdin carries the heartbeats.
         let text = format!("{{\n{SCRIPT}\nexit\n}}\n");
         let sent = async {
@@ -313,7 +322,7 @@ impl Held {
         self.line().await
     }
 
-    async fn beat(&mut self) -> bool {
+    async fn heartbeat(&mut self) -> bool {
         let sent = async {
             self.stdin.write_all(b"beat\n").await?;
             self.stdin.flush().await
@@ -323,7 +332,7 @@ impl Held {
 
     /// Returns the script's next line, or `None` at the end. This is cancel safe.
     async fn line(&mut self) -> Option<String> {
-        let mut piece = [0; 1024];
+        let mut chunk = [0; 1024];
         loop {
             if self.finder.is_none()
                 && let Some(end) = self.read.iter().position(|&b| b == b'\n')
@@ -331,16 +340,16 @@ impl Held {
                 let line: Vec<u8> = self.read.drain(..=end).collect();
                 return Some(String::from_utf8_lossy(&line[..end]).into_owned());
             }
-            if self.read.len() > LONGEST_LINE {
+            if self.read.len() > MAX_LINE_LEN {
                 return None;
             }
-            let length = match self.stdout.read(&mut piece).await {
+            let length = match self.stdout.read(&mut chunk).await {
                 Ok(0) | Err(_) => return None,
                 Ok(length) => length,
             };
             match &mut self.finder {
-                None => self.read.extend_from_slice(&piece[..length]),
-                Some(finder) => match finder.feed(&piece[..length]) {
+                None => self.read.extend_from_slice(&chunk[..length]),
+                Some(finder) => match finder.feed(&chunk[..length]) {
                     Progress::Waiting => {}
                     Progress::Flooded => return None,
                     Progress::Started { first, .. } => {
@@ -356,37 +365,37 @@ impl Held {
     async fn end(mut self) {
         let _ = self.stdin.shutdown().await;
         drop(self.stdin);
-        let last_words = async {
+        let drain = async {
             let mut rest = Vec::new();
-            let _ = (&mut self.stdout).take(LONGEST_LINE as u64).read_to_end(&mut rest).await;
+            let _ = (&mut self.stdout).take(MAX_LINE_LEN as u64).read_to_end(&mut rest).await;
             let _ = self.ended.await;
         };
-        let _ = timeout(RELEASE_BOUND, last_words).await;
+        let _ = timeout(RELEASE_TIMEOUT, drain).await;
     }
 
     async fn why_not_started(mut self, become_: Become, host: String, command: String, path: String) -> LockError {
         drop(self.stdin);
-        let status = match timeout(RELEASE_BOUND, &mut self.ended).await {
-            Ok(Ok(Ended::Code(code))) => Some(code),
+        let status = match timeout(RELEASE_TIMEOUT, &mut self.ended).await {
+            Ok(Ok(Exit::Code(code))) => Some(code),
             Ok(Err(LinkError::Lost(reason))) => return HostError::Lost { host, command, reason }.into(),
             _ => None,
         };
-        let errors = timeout(RELEASE_BOUND, &mut self.errors).await.ok().and_then(Result::ok).unwrap_or_default();
+        let errors = timeout(RELEASE_TIMEOUT, &mut self.errors).await.ok().and_then(Result::ok).unwrap_or_default();
         let Some(finder) = &self.finder else {
-            let reason = format!("its script exited without a response: {}", shown(&errors));
+            let reason = format!("its script exited without a response: {}", sanitize(&errors));
             return LockError::Failed { host, path, reason };
         };
-        let trouble = explain_not_started(become_, status, finder.noise(), &errors);
-        HostError::Access { host, command, reason: trouble.reason, fix: trouble.fix }.into()
+        let failure = explain_not_started(become_, status, finder.noise(), &errors);
+        HostError::Access { host, command, reason: failure.reason, fix: failure.fix }.into()
     }
 }
 
-async fn end_of(mut stream: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
-    let (mut kept, mut piece) = (Vec::new(), [0; 1024]);
-    while let Ok(length @ 1..) = stream.read(&mut piece).await {
-        kept.extend_from_slice(&piece[..length]);
-        if kept.len() > 2 * STDERR_KEPT {
-            kept.drain(..kept.len() - STDERR_KEPT);
+async fn read_tail(mut stream: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
+    let (mut kept, mut chunk) = (Vec::new(), [0; 1024]);
+    while let Ok(length @ 1..) = stream.read(&mut chunk).await {
+        kept.extend_from_slice(&chunk[..length]);
+        if kept.len() > 2 * MAX_STDERR {
+            kept.drain(..kept.len() - MAX_STDERR);
         }
     }
     kept

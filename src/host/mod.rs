@@ -24,9 +24,9 @@ mod pace;
 mod perform;
 mod plain_path;
 mod reconnect;
+mod session_script;
 mod spare;
 mod ssh;
-mod talk;
 #[cfg(test)]
 mod tests;
 mod transfer;
@@ -64,7 +64,7 @@ struct Inner {
     become_: Become,
     link: Link,
     /// The settings for opening another connection to the same machine.
-    way: Option<(Ssh, PathBuf)>,
+    ssh_settings: Option<(Ssh, PathBuf)>,
     round_trips: AtomicU64,
 }
 
@@ -77,18 +77,18 @@ impl Host {
                 let label = label(ssh);
                 match Reconnecting::connect(ssh, socket_dir).await {
                     Ok(link) => (label, ssh.become_, Link::Ssh(Box::new(link))),
-                    Err(trouble) => {
-                        return Err(HostError::Connect { host: label, reason: trouble.reason, fix: trouble.fix });
+                    Err(failure) => {
+                        return Err(HostError::Connect { host: label, reason: failure.reason, fix: failure.fix });
                     }
                 }
             }
         };
-        let way = match connection {
+        let ssh_settings = match connection {
             Connection::Local { .. } => None,
             Connection::Ssh(ssh) => Some((ssh.clone(), socket_dir.to_owned())),
         };
         let round_trips = AtomicU64::new(0);
-        Ok(Self(Arc::new(Inner { label, become_, link, way, round_trips })))
+        Ok(Self(Arc::new(Inner { label, become_, link, ssh_settings, round_trips })))
     }
 
     /// Returns the host's name for messages: `deploy@10.0.0.11`, `local`.
@@ -98,9 +98,15 @@ impl Host {
 
     /// Returns how long a short command may go without a response: its own timeout plus the time allowed for
     /// reconnecting.
+    pub fn response_timeout(&self) -> Duration {
+        let reconnect = self.ssh().map_or(Duration::ZERO, |(ssh, _)| ssh.reconnect_for.duration());
+        command::DEADLINE.saturating_add(reconnect)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `response_timeout`"]
     pub fn answers_within(&self) -> Duration {
-        let again = self.ssh().map_or(Duration::ZERO, |(ssh, _)| ssh.reconnect_for.duration());
-        command::DEADLINE.saturating_add(again)
+        self.response_timeout()
     }
 
     /// Runs a command to completion. A non-zero exit status is not an error: it is returned in the [`Output`].
@@ -130,10 +136,16 @@ impl Host {
     }
 
     /// Opens the script session in advance, for when the latency of the next script matters.
-    pub fn be_ready(&self) {
+    pub fn prepare_script_session(&self) {
         if let Link::Ssh(ssh) = self.link() {
             ssh.current().keep_spare(self.become_());
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `prepare_script_session`"]
+    pub fn be_ready(&self) {
+        self.prepare_script_session()
     }
 
     async fn spare(&self, script: &Script, args: &[&str]) -> Option<(Loan, Vec<u8>)> {
@@ -160,6 +172,19 @@ impl Host {
     }
 
     /// Like [`Self::send_file`], for when the host is already known not to have the file.
+    pub async fn send_new_file(
+        &self,
+        local: &Path,
+        remote: &str,
+        mode: u32,
+        digest: Sha256,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<Stored, HostError> {
+        self.put_new(local, remote, mode, digest, progress).await
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `send_new_file`"]
     pub async fn send_file_anew(
         &self,
         local: &Path,
@@ -168,7 +193,7 @@ impl Host {
         digest: Sha256,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Stored, HostError> {
-        self.put_anew(local, remote, mode, digest, progress).await
+        self.send_new_file(local, remote, mode, digest, progress).await
     }
 
     /// Runs a command and streams its stdout into `sink`. The `stdout` of the [`Output`] stays empty.
@@ -176,7 +201,7 @@ impl Host {
         &self,
         command: &Command,
         sink: &mut (dyn AsyncWrite + Send + Unpin),
-        most: Bytes,
+        limit: Bytes,
     ) -> Result<Output, HostError> {
         let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
         let job = Job {
@@ -187,7 +212,7 @@ impl Host {
             input: Input::Bytes(&command.stdin),
             deadline: command.deadline,
             stall: None,
-            most,
+            max_output: limit,
         };
         self.perform(job, sink).await
     }
@@ -214,7 +239,7 @@ impl Host {
     }
 
     fn ssh(&self) -> Option<(&Ssh, &Path)> {
-        self.0.way.as_ref().map(|(ssh, socket_dir)| (ssh, socket_dir.as_path()))
+        self.0.ssh_settings.as_ref().map(|(ssh, socket_dir)| (ssh, socket_dir.as_path()))
     }
 
     fn become_(&self) -> Become {
@@ -246,6 +271,6 @@ fn script_job<'a>(script: &Script, words: &'a [&'a str], input: &'a [u8]) -> Job
         input: Input::Bytes(input),
         deadline: script.deadline,
         stall: None,
-        most: OUTPUT_LIMIT,
+        max_output: OUTPUT_LIMIT,
     }
 }

@@ -14,30 +14,30 @@ use tokio::sync::watch;
 use crate::units::Bytes;
 
 /// The size of a chunk that is written and acknowledged at once.
-pub(super) const PIECE: Bytes = Bytes(1024 * 1024);
+pub(super) const CHUNK_SIZE: Bytes = Bytes(1024 * 1024);
 
 /// After this many chunks, the rest of a file is sent unpaced. The longer a transfer takes, the less the buffer's
 /// growth matters.
-const MOST_PIECES: u64 = 64;
+const MAX_PACED_CHUNKS: u64 = 64;
 
 /// Returns how many chunks of a file the host must acknowledge.
-pub(super) fn pieces(size: Bytes) -> u64 {
-    (size.0 / PIECE.0).min(MOST_PIECES)
+pub(super) fn paced_chunks(size: Bytes) -> u64 {
+    (size.0 / CHUNK_SIZE.0).min(MAX_PACED_CHUNKS)
 }
 
 /// Returns both ends of the pacing, for a file with this many acknowledged chunks.
-pub(super) fn pace(pieces: u64) -> (Told, Pace) {
-    let (written, seen) = watch::channel(0);
-    (Told { text: Vec::new(), written }, Pace { written: seen, pieces })
+pub(super) fn pace(paced_chunks: u64) -> (Acknowledgments, Pace) {
+    let (written, receiver) = watch::channel(0);
+    (Acknowledgments { text: Vec::new(), written }, Pace { written: receiver, paced_chunks })
 }
 
 /// Collects the output of the remote writer: an empty line for each chunk, and any other text.
-pub(super) struct Told {
+pub(super) struct Acknowledgments {
     text: Vec<u8>,
     written: watch::Sender<u64>,
 }
 
-impl Told {
+impl Acknowledgments {
     /// Returns the output other than the acknowledgments.
     pub fn rest(&self) -> String {
         String::from_utf8_lossy(&self.text).trim().to_owned()
@@ -47,18 +47,18 @@ impl Told {
 /// Throttles the sender.
 pub(super) struct Pace {
     written: watch::Receiver<u64>,
-    pieces: u64,
+    paced_chunks: u64,
 }
 
 impl Pace {
     /// Waits until the host has written all complete chunks of the `sent` bytes, or its output has ended.
     pub async fn wait(&mut self, sent: Bytes) {
-        let due = (sent.0 / PIECE.0).min(self.pieces);
+        let due = (sent.0 / CHUNK_SIZE.0).min(self.paced_chunks);
         let _ = self.written.wait_for(|&written| written >= due).await;
     }
 }
 
-impl AsyncWrite for Told {
+impl AsyncWrite for Acknowledgments {
     fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<std::io::Result<usize>> {
         self.text.extend_from_slice(bytes);
         let lines = bytes.iter().filter(|&&byte| byte == b'\n').count() as u64;
@@ -83,25 +83,25 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_piece_waits_until_the_one_before_was_written() {
-        let (mut told, mut pace) = pace(pieces(Bytes(PIECE.0 * 5 / 2)));
-        assert!(pace.wait(Bytes(PIECE.0 - 1)).now_or_never().is_some(), "the first chunk is not complete yet");
-        assert!(pace.wait(PIECE).now_or_never().is_none());
-        told.write_all(b"\n").await.unwrap();
-        assert!(pace.wait(PIECE).now_or_never().is_some());
-        assert!(pace.wait(Bytes(PIECE.0 * 2)).now_or_never().is_none());
-        told.write_all(b"\n8:1:2\n").await.unwrap();
+    async fn chunk_waits_until_the_previous_one_is_written() {
+        let (mut acks, mut pace) = pace(paced_chunks(Bytes(CHUNK_SIZE.0 * 5 / 2)));
+        assert!(pace.wait(Bytes(CHUNK_SIZE.0 - 1)).now_or_never().is_some(), "the first chunk is not complete yet");
+        assert!(pace.wait(CHUNK_SIZE).now_or_never().is_none());
+        acks.write_all(b"\n").await.unwrap();
+        assert!(pace.wait(CHUNK_SIZE).now_or_never().is_some());
+        assert!(pace.wait(Bytes(CHUNK_SIZE.0 * 2)).now_or_never().is_none());
+        acks.write_all(b"\n8:1:2\n").await.unwrap();
         assert!(
-            pace.wait(Bytes(PIECE.0 * 5 / 2)).now_or_never().is_some(),
+            pace.wait(Bytes(CHUNK_SIZE.0 * 5 / 2)).now_or_never().is_some(),
             "the partial last chunk is not acknowledged"
         );
-        assert_eq!(told.rest(), "8:1:2");
+        assert_eq!(acks.rest(), "8:1:2");
     }
 
     #[tokio::test]
     async fn nothing_waits_for_a_host_that_is_gone() {
-        let (told, mut pace) = pace(3);
-        drop(told);
-        assert!(pace.wait(PIECE).now_or_never().is_some());
+        let (acks, mut pace) = pace(3);
+        drop(acks);
+        assert!(pace.wait(CHUNK_SIZE).now_or_never().is_some());
     }
 }

@@ -9,28 +9,28 @@ use tokio::sync::OnceCell;
 
 use super::command::{Output, Privilege, STDERR_LIMIT};
 use super::connect_errors::explain_not_started;
-use super::error::not_again;
-use super::framing::{Mark, MarkFinder, Progress, RemoteProcess, STOP, words};
-use super::link::{Ended, Link, LinkError, Running, spawn_local};
+use super::error::reconnect_failed;
+use super::framing::{Marker, MarkerFinder, Progress, RemoteProcess, STOP, words};
+use super::link::{Exit, Link, LinkError, Running, spawn_local};
 use super::pace::Pace;
+use super::session_script::run_script;
 use super::spare::{Loan, Spare};
 use super::ssh::SshLink;
-use super::talk::talk;
 use super::{Host, HostError};
 use crate::spec::model::Become;
 use crate::units::Bytes;
 
 /// The size of the chunks that are read and sent.
-pub(super) const PIECE: usize = 256 * 1024;
+pub(super) const CHUNK_SIZE: usize = 256 * 1024;
 
 /// The timeout for stopping a command. The stop script itself waits two seconds before it kills.
-const STOP_TIME: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How many times a command is started if the connection is lost each time before the host accepts it.
-const MOST_BEGINS: u32 = 3;
+const MAX_START_ATTEMPTS: u32 = 3;
 
 /// A started command, and the connection that it runs through.
-type Begun = (Running, Option<Arc<SshLink>>);
+type Started = (Running, Option<Arc<SshLink>>);
 
 /// One command with its limits.
 pub(super) struct Job<'a> {
@@ -44,7 +44,7 @@ pub(super) struct Job<'a> {
     /// The command also times out if no byte is sent or received for this long.
     pub stall: Option<Duration>,
     /// The maximum size of stdout.
-    pub most: Bytes,
+    pub max_output: Bytes,
 }
 
 pub(super) enum Input<'a> {
@@ -54,14 +54,14 @@ pub(super) enum Input<'a> {
 
 impl<'a> Job<'a> {
     /// Returns a copy for a retry, unless the input is a file, which may already be partly read.
-    fn again(&self) -> Option<Job<'a>> {
+    fn retry(&self) -> Option<Job<'a>> {
         let Input::Bytes(bytes) = self.input else { return None };
         Some(Job { what: self.what.clone(), input: Input::Bytes(bytes), ..*self })
     }
 }
 
 /// Why a command's streams were abandoned.
-pub(super) enum Broken {
+pub(super) enum StreamError {
     TooMuch,
     Sink(std::io::Error),
     Source(std::io::Error),
@@ -69,16 +69,16 @@ pub(super) enum Broken {
 
 /// What is known about a command while it runs.
 #[derive(Default)]
-pub(super) struct Watch {
+pub(super) struct CommandState {
     /// The number of bytes transferred in either direction.
     moved: AtomicU64,
     /// Set once the command has started. Contains its process, if the host reported it.
     pub started: OnceCell<Option<RemoteProcess>>,
     /// A signal killed it before it started.
-    killed_at_birth: AtomicBool,
+    killed_before_start: AtomicBool,
 }
 
-impl Watch {
+impl CommandState {
     pub(super) fn count(&self, bytes: usize) {
         self.moved.fetch_add(bytes as u64, Ordering::Relaxed);
     }
@@ -99,21 +99,21 @@ impl Host {
         if job.program.contains('\0') || job.args.iter().any(|arg| arg.contains('\0')) {
             return Err(start_error("an argument contains a NUL byte".into()));
         }
-        let mark = Mark::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
-        let words = words(self.become_(), job.privilege, &mark, job.program, job.args);
+        let marker = Marker::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
+        let words = words(self.become_(), job.privilege, &marker, job.program, job.args);
         let mut job = job;
-        let mut begins = 0;
+        let mut attempts = 0;
         loop {
-            begins += 1;
+            attempts += 1;
             // Retry locally, because Ctrl-C in the terminal reaches a new process before it has its own process group.
-            let again = job.again().filter(|_| matches!(self.link(), Link::Local) && begins < MOST_BEGINS);
-            let watch = Watch::default();
-            let Some(begun) = self.begin(&job.what, &words, job.deadline).await? else {
-                return Err(self.overdue(job.what, job.deadline, job.privilege, &watch).await);
+            let retry = job.retry().filter(|_| matches!(self.link(), Link::Local) && attempts < MAX_START_ATTEMPTS);
+            let state = CommandState::default();
+            let Some(started) = self.start(&job.what, &words, job.deadline).await? else {
+                return Err(self.timed_out(job.what, job.deadline, job.privilege, &state).await);
             };
-            let result = self.drive(job, &mark, begun, &mut *sink, &watch).await;
-            match again {
-                Some(same) if watch.killed_at_birth.load(Ordering::Relaxed) => job = same,
+            let result = self.drive(job, &marker, started, &mut *sink, &state).await;
+            match retry {
+                Some(same) if state.killed_before_start.load(Ordering::Relaxed) => job = same,
                 _ => return result,
             }
         }
@@ -131,79 +131,79 @@ impl Host {
             return Err(self.transfer(&job.what, "its session is in use"));
         };
         self.count_round_trip();
-        let watch = Watch::default();
-        let bounds = (job.deadline, job.stall);
+        let state = CommandState::default();
+        let limits = (job.deadline, job.stall);
         let (what, privilege, link) = (job.what.clone(), job.privilege, Some(loan.link()));
         let become_ = if privilege == Privilege::Elevated { self.become_() } else { Become::No };
-        let work = self.talk_in(loan, spare, become_, (&job.what, input), (sink, job.most), &watch);
-        self.bounded(work, (what, privilege, link), bounds, &watch).await
+        let work = self.run_in_session(loan, spare, become_, (&job.what, input), (sink, job.max_output), &state);
+        self.with_limits(work, (what, privilege, link), limits, &state).await
     }
 
-    async fn talk_in(
+    async fn run_in_session(
         &self,
         loan: &mut Loan,
         mut spare: Spare,
         become_: Become,
         (what, input): (&str, &[u8]),
         output: (&mut (dyn AsyncWrite + Send + Unpin), Bytes),
-        watch: &Watch,
+        state: &CommandState,
     ) -> Result<Output, HostError> {
-        let talked = talk(&mut spare.running, &spare.mark, input, output, watch).await;
-        let talked = talked.map_err(|broken| self.broken(what, broken))?;
-        if let Some(status) = talked.status {
-            if talked.whole {
+        let outcome = run_script(&mut spare.running, &spare.marker, input, output, state).await;
+        let outcome = outcome.map_err(|stream_error| self.stream_error(what, stream_error))?;
+        if let Some(status) = outcome.status {
+            if outcome.is_complete {
                 loan.give_back(spare);
             }
-            return Ok(Output { status: Some(status), stdout: Vec::new(), stderr: talked.stderr });
+            return Ok(Output { status: Some(status), stdout: Vec::new(), stderr: outcome.stderr });
         }
-        let [out, err] = &talked.noise;
-        self.ended(what, become_, spare.running.ended, (talked.stderr, out, err), watch).await
+        let [out, err] = &outcome.noise;
+        self.finish(what, become_, spare.running.ended, (outcome.stderr, out, err), state).await
     }
 
     async fn drive(
         &self,
         job: Job<'_>,
-        mark: &Mark,
-        (running, link): Begun,
+        marker: &Marker,
+        (running, link): Started,
         sink: &mut (dyn AsyncWrite + Send + Unpin),
-        watch: &Watch,
+        state: &CommandState,
     ) -> Result<Output, HostError> {
-        let Job { what, privilege, input, deadline, stall, most, .. } = job;
+        let Job { what, privilege, input, deadline, stall, max_output, .. } = job;
         let become_ = if privilege == Privilege::Elevated { self.become_() } else { Become::No };
-        let work = self.converse(&what, (become_, mark), running, (input, sink, most), watch);
-        self.bounded(work, (what.clone(), privilege, link), (deadline, stall), watch).await
+        let work = self.exchange(&what, (become_, marker), running, (input, sink, max_output), state);
+        self.with_limits(work, (what.clone(), privilege, link), (deadline, stall), state).await
     }
 
     /// Waits for `work` within its limits. A command that is abandoned is stopped on the host.
-    async fn bounded(
+    async fn with_limits(
         &self,
         work: impl Future<Output = Result<Output, HostError>>,
         (what, privilege, link): (String, Privilege, Option<Arc<SshLink>>),
         (deadline, stall): (Duration, Option<Duration>),
-        watch: &Watch,
+        state: &CommandState,
     ) -> Result<Output, HostError> {
         tokio::select! {
             result = tokio::time::timeout(deadline, work) => match result {
                 Ok(result) => match result {
                     Err(HostError::TooMuchOutput { .. } | HostError::Transfer { .. }) => {
-                        self.stop(privilege, watch).await;
+                        self.stop(privilege, state).await;
                         result
                     }
                     Err(HostError::Lost { host, command, reason }) => {
-                        Err(self.interrupted((host, command, reason), link, privilege, watch).await)
+                        Err(self.interrupted((host, command, reason), link, privilege, state).await)
                     }
                     other => other,
                 }
-                Err(_) => Err(self.overdue(what, deadline, privilege, watch).await),
+                Err(_) => Err(self.timed_out(what, deadline, privilege, state).await),
             },
-            bound = stalled(watch, stall) => Err(self.overdue(what, bound, privilege, watch).await),
+            limit = stalled(state, stall) => Err(self.timed_out(what, limit, privilege, state).await),
         }
     }
 
     /// Starts the command, and returns it with the connection that it runs through, which stays open while it is held.
     /// If the connection was lost, nothing has run, so this reconnects first. Returns `None` if the host did not accept
     /// the command within the deadline.
-    async fn begin(&self, what: &str, words: &[String], deadline: Duration) -> Result<Option<Begun>, HostError> {
+    async fn start(&self, what: &str, words: &[String], deadline: Duration) -> Result<Option<Started>, HostError> {
         let mut tries = 0;
         loop {
             tries += 1;
@@ -218,9 +218,10 @@ impl Host {
             let Ok(spawned) = spawned else { return Ok(None) };
             match (spawned, ssh) {
                 (Ok(running), ssh) => return Ok(Some((running, ssh.map(|(_, link)| link)))),
-                (Err(LinkError::Lost(reason)), Some((ssh, lost))) if tries < MOST_BEGINS => {
-                    let gone = |trouble| self.link_error(what, LinkError::Lost(not_again(&reason, &trouble)));
-                    ssh.again(&lost).await.map_err(gone)?;
+                (Err(LinkError::Lost(reason)), Some((ssh, lost))) if tries < MAX_START_ATTEMPTS => {
+                    let reconnect_error =
+                        |failure| self.link_error(what, LinkError::Lost(reconnect_failed(&reason, &failure)));
+                    ssh.reconnect(&lost).await.map_err(reconnect_error)?;
                 }
                 (Err(error), _) => return Err(self.link_error(what, error)),
             }
@@ -242,76 +243,76 @@ impl Host {
         (host, command, reason): (String, String, String),
         link: Option<Arc<SshLink>>,
         privilege: Privilege,
-        watch: &Watch,
+        state: &CommandState,
     ) -> HostError {
         let (Link::Ssh(ssh), Some(lost)) = (self.link(), link) else {
             return HostError::Lost { host, command, reason };
         };
-        match ssh.again(&lost).await {
+        match ssh.reconnect(&lost).await {
             Ok(()) => {
-                self.stop(privilege, watch).await;
+                self.stop(privilege, state).await;
                 HostError::Interrupted { host, command, reason }
             }
-            Err(trouble) => HostError::Lost { host, command, reason: not_again(&reason, &trouble) },
+            Err(failure) => HostError::Lost { host, command, reason: reconnect_failed(&reason, &failure) },
         }
     }
 
-    async fn converse(
+    async fn exchange(
         &self,
         what: &str,
-        (become_, mark): (Become, &Mark),
+        (become_, marker): (Become, &Marker),
         running: Running,
-        (input, sink, most): (Input<'_>, &mut (dyn AsyncWrite + Send + Unpin), Bytes),
-        watch: &Watch,
+        (input, sink, max_output): (Input<'_>, &mut (dyn AsyncWrite + Send + Unpin), Bytes),
+        state: &CommandState,
     ) -> Result<Output, HostError> {
-        let Running { stdin, stdout, stderr, ended } = running;
-        let mut out_finder = MarkFinder::new(mark);
-        let mut err_finder = MarkFinder::new(mark);
+        let Running { stdin, stdout, stderr, ended: finish } = running;
+        let mut out_finder = MarkerFinder::new(marker);
+        let mut err_finder = MarkerFinder::new(marker);
         let mut errors = Tail::default();
         let streams = async {
             tokio::try_join!(
-                pump_out(stdout, &mut out_finder, sink, most, watch),
-                pump_err(stderr, &mut err_finder, &mut errors, watch),
+                pump_out(stdout, &mut out_finder, sink, max_output, state),
+                pump_err(stderr, &mut err_finder, &mut errors, state),
             )
         };
         // Once both output streams have ended, nothing reads the input, so do not wait for it.
         let read = tokio::select! {
             read = streams => read.map(|_| ()),
-            broken = feed(stdin, input, watch) => Err(broken),
+            stream_error = feed(stdin, input, state) => Err(stream_error),
         };
-        read.map_err(|broken| self.broken(what, broken))?;
-        self.ended(what, become_, ended, (errors.into_bytes(), out_finder.noise(), err_finder.noise()), watch).await
+        read.map_err(|stream_error| self.stream_error(what, stream_error))?;
+        self.finish(what, become_, finish, (errors.into_bytes(), out_finder.noise(), err_finder.noise()), state).await
     }
 
-    fn broken(&self, what: &str, broken: Broken) -> HostError {
-        match broken {
-            Broken::TooMuch => HostError::TooMuchOutput { host: self.label().to_owned(), command: what.into() },
-            Broken::Sink(error) => self.transfer(what, format!("cannot store its output: {error}")),
-            Broken::Source(error) => self.transfer(what, format!("cannot read its input: {error}")),
+    fn stream_error(&self, what: &str, stream_error: StreamError) -> HostError {
+        match stream_error {
+            StreamError::TooMuch => HostError::TooMuchOutput { host: self.label().to_owned(), command: what.into() },
+            StreamError::Sink(error) => self.transfer(what, format!("cannot store its output: {error}")),
+            StreamError::Source(error) => self.transfer(what, format!("cannot read its input: {error}")),
         }
     }
 
     /// Called once both streams have ended. Returns how the command exited, or explains from their noise why it never
     /// started.
-    async fn ended(
+    async fn finish(
         &self,
         what: &str,
         become_: Become,
-        ended: impl Future<Output = Result<Ended, LinkError>>,
+        finish: impl Future<Output = Result<Exit, LinkError>>,
         (stderr, out_noise, err_noise): (Vec<u8>, &[u8], &[u8]),
-        watch: &Watch,
+        state: &CommandState,
     ) -> Result<Output, HostError> {
-        let status = match ended.await.map_err(|error| self.link_error(what, error))? {
-            Ended::Code(code) => Some(code),
-            Ended::Signal => None,
+        let status = match finish.await.map_err(|error| self.link_error(what, error))? {
+            Exit::Code(code) => Some(code),
+            Exit::Signal => None,
         };
-        if watch.started.initialized() {
+        if state.started.initialized() {
             return Ok(Output { status, stdout: Vec::new(), stderr });
         }
-        watch.killed_at_birth.store(status.is_none(), Ordering::Relaxed);
-        let trouble = explain_not_started(become_, status, out_noise, err_noise);
+        state.killed_before_start.store(status.is_none(), Ordering::Relaxed);
+        let failure = explain_not_started(become_, status, out_noise, err_noise);
         let host = self.label().to_owned();
-        Err(HostError::Access { host, command: what.into(), reason: trouble.reason, fix: trouble.fix })
+        Err(HostError::Access { host, command: what.into(), reason: failure.reason, fix: failure.fix })
     }
 
     pub(super) fn transfer(&self, path: &str, reason: impl Into<String>) -> HostError {
@@ -320,88 +321,94 @@ impl Host {
 
     /// Stops a command that timed out. If the host does not accept the stop command either, the connection counts as
     /// lost.
-    async fn overdue(&self, command: String, bound: Duration, privilege: Privilege, watch: &Watch) -> HostError {
+    async fn timed_out(
+        &self,
+        command: String,
+        limit: Duration,
+        privilege: Privilege,
+        state: &CommandState,
+    ) -> HostError {
         let host = self.label().to_owned();
-        match self.stop(privilege, watch).await {
-            Stopped::Told | Stopped::NothingToTell => HostError::Deadline { host, command, deadline: bound },
-            Stopped::NoAnswer => HostError::Lost {
+        match self.stop(privilege, state).await {
+            StopOutcome::Signaled | StopOutcome::NotAttempted => HostError::Deadline { host, command, deadline: limit },
+            StopOutcome::NoResponse => HostError::Lost {
                 host,
                 command,
-                reason: format!("no response within {bound:?}, and the host does not respond to a second command"),
+                reason: format!("no response within {limit:?}, and the host does not respond to a second command"),
             },
         }
     }
 
-    async fn stop(&self, privilege: Privilege, watch: &Watch) -> Stopped {
-        let Some(Some(process)) = watch.started.get() else { return Stopped::NothingToTell };
-        let Ok(mark) = Mark::new() else { return Stopped::NothingToTell };
+    async fn stop(&self, privilege: Privilege, state: &CommandState) -> StopOutcome {
+        let Some(Some(process)) = state.started.get() else { return StopOutcome::NotAttempted };
+        let Ok(marker) = Marker::new() else { return StopOutcome::NotAttempted };
         let (pid, started, group) = (process.pid.to_string(), process.started.to_string(), process.group.to_string());
         let args = ["-c", STOP, "sh", &pid, &started, &group];
-        let words = words(self.become_(), privilege, &mark, "sh", &args);
+        let words = words(self.become_(), privilege, &marker, "sh", &args);
         self.count_round_trip();
-        let tell = async {
-            let Running { stdin, mut stdout, mut stderr, ended } = self.link().spawn(&words).await?;
+        let send_stop = async {
+            let Running { stdin, mut stdout, mut stderr, ended: finish } = self.link().spawn(&words).await?;
             drop(stdin);
             let (mut out, mut err) = (tokio::io::sink(), tokio::io::sink());
             // Its output is not needed, and a broken stream shows up in its exit status.
             let _ = tokio::join!(tokio::io::copy(&mut stdout, &mut out), tokio::io::copy(&mut stderr, &mut err));
-            ended.await
+            finish.await
         };
-        match tokio::time::timeout(STOP_TIME, tell).await {
-            Ok(Ok(_)) => Stopped::Told,
-            Ok(Err(LinkError::Start(_))) => Stopped::NothingToTell,
-            Ok(Err(LinkError::Lost(_))) | Err(_) => Stopped::NoAnswer,
+        match tokio::time::timeout(STOP_TIMEOUT, send_stop).await {
+            Ok(Ok(_)) => StopOutcome::Signaled,
+            Ok(Err(LinkError::Start(_))) => StopOutcome::NotAttempted,
+            Ok(Err(LinkError::Lost(_))) | Err(_) => StopOutcome::NoResponse,
         }
     }
 }
 
-enum Stopped {
-    Told,
+enum StopOutcome {
+    Signaled,
     /// The command's process is unknown or never started, or the host refuses a second session.
-    NothingToTell,
-    NoAnswer,
+    NotAttempted,
+    NoResponse,
 }
 
 /// Completes when no bytes have been transferred for `bound`.
-async fn stalled(watch: &Watch, bound: Option<Duration>) -> Duration {
-    let Some(bound) = bound else { return std::future::pending().await };
+async fn stalled(state: &CommandState, limit: Option<Duration>) -> Duration {
+    let Some(limit) = limit else { return std::future::pending().await };
     loop {
-        let before = watch.moved.load(Ordering::Relaxed);
-        tokio::time::sleep(bound).await;
-        if watch.moved.load(Ordering::Relaxed) == before {
-            return bound;
+        let before = state.moved.load(Ordering::Relaxed);
+        tokio::time::sleep(limit).await;
+        if state.moved.load(Ordering::Relaxed) == before {
+            return limit;
         }
     }
 }
 
 /// Sends the input and closes it. This only returns if the source cannot be read. Write errors are ignored, because a
 /// command may exit without reading all of its input.
-async fn feed(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, input: Input<'_>, watch: &Watch) -> Broken {
+async fn feed(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, input: Input<'_>, state: &CommandState) -> StreamError {
     match input {
         Input::Bytes(bytes) => {
-            for piece in bytes.chunks(PIECE) {
-                if stdin.write_all(piece).await.is_err() {
+            for chunk in bytes.chunks(CHUNK_SIZE) {
+                if stdin.write_all(chunk).await.is_err() {
                     break;
                 }
-                watch.count(piece.len());
+                state.count(chunk.len());
             }
         }
         Input::File { mut file, mut pace, progress } => {
-            let mut piece = vec![0; PIECE];
+            let mut chunk = vec![0; CHUNK_SIZE];
             let mut sent = 0;
             loop {
-                match file.read(&mut piece).await {
+                match file.read(&mut chunk).await {
                     Ok(0) => break,
                     Ok(length) => {
-                        if stdin.write_all(&piece[..length]).await.is_err() {
+                        if stdin.write_all(&chunk[..length]).await.is_err() {
                             break;
                         }
                         sent += length as u64;
-                        watch.count(length);
+                        state.count(length);
                         progress(Bytes(sent));
                         pace.wait(Bytes(sent)).await;
                     }
-                    Err(error) => return Broken::Source(error),
+                    Err(error) => return StreamError::Source(error),
                 }
             }
         }
@@ -413,55 +420,55 @@ async fn feed(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, input: Input<'_>, w
 
 async fn pump_out(
     mut stream: Box<dyn AsyncRead + Send + Unpin>,
-    finder: &mut MarkFinder,
+    finder: &mut MarkerFinder,
     sink: &mut (dyn AsyncWrite + Send + Unpin),
-    most: Bytes,
-    watch: &Watch,
-) -> Result<(), Broken> {
-    let mut piece = vec![0; PIECE];
+    max_output: Bytes,
+    state: &CommandState,
+) -> Result<(), StreamError> {
+    let mut chunk = vec![0; CHUNK_SIZE];
     let mut total = 0;
     // Treat a broken stream as ended. The command's exit status explains the rest.
-    while let Ok(length @ 1..) = stream.read(&mut piece).await {
-        watch.count(length);
+    while let Ok(length @ 1..) = stream.read(&mut chunk).await {
+        state.count(length);
         let first;
-        let bytes = if watch.started.initialized() {
-            &piece[..length]
+        let bytes = if state.started.initialized() {
+            &chunk[..length]
         } else {
-            match finder.feed(&piece[..length]) {
+            match finder.feed(&chunk[..length]) {
                 Progress::Waiting => continue,
-                Progress::Flooded => return Err(Broken::TooMuch),
+                Progress::Flooded => return Err(StreamError::TooMuch),
                 Progress::Started { process, first: bytes } => {
-                    let _ = watch.started.set(process);
+                    let _ = state.started.set(process);
                     first = bytes;
                     &first[..]
                 }
             }
         };
         total += bytes.len() as u64;
-        if total > most.0 {
-            return Err(Broken::TooMuch);
+        if total > max_output.0 {
+            return Err(StreamError::TooMuch);
         }
-        sink.write_all(bytes).await.map_err(Broken::Sink)?;
+        sink.write_all(bytes).await.map_err(StreamError::Sink)?;
     }
-    sink.flush().await.map_err(Broken::Sink)
+    sink.flush().await.map_err(StreamError::Sink)
 }
 
 async fn pump_err(
     mut stream: Box<dyn AsyncRead + Send + Unpin>,
-    finder: &mut MarkFinder,
+    finder: &mut MarkerFinder,
     errors: &mut Tail,
-    watch: &Watch,
-) -> Result<(), Broken> {
-    let mut piece = vec![0; 16 * 1024];
+    state: &CommandState,
+) -> Result<(), StreamError> {
+    let mut chunk = vec![0; 16 * 1024];
     let mut started = false;
-    while let Ok(length @ 1..) = stream.read(&mut piece).await {
-        watch.count(length);
+    while let Ok(length @ 1..) = stream.read(&mut chunk).await {
+        state.count(length);
         if started {
-            errors.push(&piece[..length]);
+            errors.push(&chunk[..length]);
         } else {
-            match finder.feed(&piece[..length]) {
+            match finder.feed(&chunk[..length]) {
                 Progress::Waiting => {}
-                Progress::Flooded => return Err(Broken::TooMuch),
+                Progress::Flooded => return Err(StreamError::TooMuch),
                 Progress::Started { first, .. } => {
                     started = true;
                     errors.push(&first);

@@ -7,30 +7,30 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Mutex;
 
-use super::connect_errors::Trouble;
+use super::connect_errors::ConnectFailure;
 use super::ssh::SshLink;
 use crate::spec::model::Ssh;
 
-/// The pause after the first failed attempt. It doubles up to [`SLOWEST_TRY`].
+/// The pause after the first failed attempt. It doubles up to [`MAX_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
-const SLOWEST_TRY: Duration = Duration::from_secs(3);
+const MAX_PAUSE: Duration = Duration::from_secs(3);
 
 pub(super) struct Reconnecting {
     ssh: Ssh,
     socket_dir: PathBuf,
     link: RwLock<Arc<SshLink>>,
     /// Held by the caller that is reconnecting.
-    turn: Mutex<()>,
+    reconnect_lock: Mutex<()>,
 }
 
 impl Reconnecting {
-    pub(super) async fn connect(ssh: &Ssh, socket_dir: &Path) -> Result<Self, Trouble> {
+    pub(super) async fn connect(ssh: &Ssh, socket_dir: &Path) -> Result<Self, ConnectFailure> {
         let link = SshLink::connect(ssh, socket_dir).await?;
         Ok(Self {
             ssh: ssh.clone(),
             socket_dir: socket_dir.to_owned(),
             link: RwLock::new(Arc::new(link)),
-            turn: Mutex::new(()),
+            reconnect_lock: Mutex::new(()),
         })
     }
 
@@ -40,12 +40,12 @@ impl Reconnecting {
 
     /// Replaces the `lost` connection, unless another caller already has. The error is that of the last attempt, and
     /// includes how long reconnecting was tried.
-    pub(super) async fn again(&self, lost: &Arc<SshLink>) -> Result<(), Trouble> {
-        let _turn = self.turn.lock().await;
+    pub(super) async fn reconnect(&self, lost: &Arc<SshLink>) -> Result<(), ConnectFailure> {
+        let _guard = self.reconnect_lock.lock().await;
         if !Arc::ptr_eq(&self.current(), lost) {
             return Ok(());
         }
-        let (begun, bound) = (Instant::now(), self.ssh.reconnect_for);
+        let (started, limit) = (Instant::now(), self.ssh.reconnect_for);
         let mut pause = FIRST_PAUSE;
         loop {
             match SshLink::connect(&self.ssh, &self.socket_dir).await {
@@ -53,14 +53,14 @@ impl Reconnecting {
                     *self.link.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(link);
                     return Ok(());
                 }
-                Err(mut trouble) if begun.elapsed() + pause >= bound.duration() => {
-                    trouble.reason = format!("could not reconnect within {bound}: {}", trouble.reason);
-                    return Err(trouble);
+                Err(mut failure) if started.elapsed() + pause >= limit.duration() => {
+                    failure.reason = format!("could not reconnect within {limit}: {}", failure.reason);
+                    return Err(failure);
                 }
-                Err(trouble) => tracing::debug!("reconnect attempt failed: {}", trouble.reason),
+                Err(failure) => tracing::debug!("reconnect attempt failed: {}", failure.reason),
             }
             tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(SLOWEST_TRY);
+            pause = (pause * 2).min(MAX_PAUSE);
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::command::Privilege;
-use super::framing::Mark;
+use super::framing::Marker;
 use super::link::Running;
 use super::ssh::SshLink;
 use crate::spec::model::Become;
@@ -15,37 +15,37 @@ use crate::spec::model::Become;
 /// more until the exit status is reported, so the shell cannot read into the next request. If anything other than a
 /// marker arrives, the session ends without running it. As in the wrapper for other commands, nothing in this text is
 /// special to a login shell inside single quotes.
-const TAKE: &str = "LC_ALL=C; export LC_ALL; m=$1; { read -r s < /proc/$$/stat; } 2> /dev/null; \
+const SESSION_LOOP: &str = "LC_ALL=C; export LC_ALL; m=$1; { read -r s < /proc/$$/stat; } 2> /dev/null; \
     while IFS= read -r n; do case $n in \"$m \"*) n=${n#* } ;; *) exit 0 ;; esac; set --; \
     while [ $n -gt 0 ]; do IFS= read -r a || exit 0; set -- \"$@\" \"$a\"; n=$((n-1)); done; \
     echo \"$m $s\"; echo \"$m\" >&2; sh -s -- \"$@\"; r=$?; \
     echo; echo \"$m-end $r\"; { echo; echo \"$m-end\"; } >&2; done";
 
 /// If the host allows fewer concurrent sessions than this, none is kept open, because other commands need them.
-const LEAST_SESSIONS: usize = 4;
+const MIN_SESSIONS: usize = 4;
 
 /// An idle persistent session.
 pub(super) struct Spare {
-    pub mark: Mark,
+    pub marker: Marker,
     pub running: Running,
 }
 
 /// The state of a connection's persistent session. There is at most one.
 #[derive(Default)]
-pub(super) enum Ahead {
+pub(super) enum SpareState {
     /// None is open.
     #[default]
     None,
     Opening,
     Ready(Spare),
     /// A script is running in it.
-    Lent,
+    InUse,
     /// The host allows too few sessions.
     Refused,
 }
 
 /// The connection's field that holds this state.
-pub(super) type Slot = Mutex<Ahead>;
+pub(super) type Slot = Mutex<SpareState>;
 
 /// A session borrowed for one script. It is returned if the script ends normally. Otherwise it is closed, and the next
 /// script opens a new one.
@@ -61,7 +61,7 @@ impl Loan {
 
     /// Returns the header that the session reads before a script with these arguments.
     pub(super) fn header(&self, args: &[&str]) -> Option<Vec<u8>> {
-        header(&self.spare.as_ref()?.mark, args)
+        header(&self.spare.as_ref()?.marker, args)
     }
 
     pub(super) fn link(&self) -> Arc<SshLink> {
@@ -75,19 +75,19 @@ impl Loan {
 
 impl Drop for Loan {
     fn drop(&mut self) {
-        let mut ahead = self.link.ahead.lock().unwrap_or_else(PoisonError::into_inner);
-        if matches!(*ahead, Ahead::Lent) {
-            *ahead = self.spare.take().map_or(Ahead::None, Ahead::Ready);
+        let mut spare_state = self.link.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        if matches!(*spare_state, SpareState::InUse) {
+            *spare_state = self.spare.take().map_or(SpareState::None, SpareState::Ready);
         }
     }
 }
 
 /// Returns the header that an idle session reads before the script, or `None` if an argument does not fit on one line.
-fn header(mark: &Mark, args: &[&str]) -> Option<Vec<u8>> {
+fn header(marker: &Marker, args: &[&str]) -> Option<Vec<u8>> {
     if args.iter().any(|arg| arg.contains(['\n', '\0'])) {
         return None;
     }
-    let mut header = format!("{} {}\n", mark.text(), args.len()).into_bytes();
+    let mut header = format!("{} {}\n", marker.text(), args.len()).into_bytes();
     for arg in args {
         header.extend_from_slice(arg.as_bytes());
         header.push(b'\n');
@@ -102,7 +102,7 @@ impl SshLink {
             let link = Arc::clone(self);
             tokio::spawn(async move {
                 let opened = link.open_spare(become_).await.ok().flatten();
-                link.opened(opened.map_or(Ahead::None, Ahead::Ready));
+                link.opened(opened.map_or(SpareState::None, SpareState::Ready));
             });
         }
     }
@@ -117,7 +117,7 @@ impl SshLink {
             return None;
         }
         let opened = self.open_spare(become_).await.ok().flatten();
-        self.opened(if opened.is_some() { Ahead::Lent } else { Ahead::None }).then_some(())?;
+        self.opened(if opened.is_some() { SpareState::InUse } else { SpareState::None }).then_some(())?;
         opened.map(lend)
     }
 
@@ -131,19 +131,19 @@ impl SshLink {
         }
         let opened = self.open_spare(become_).await;
         let (next, outcome) = match opened {
-            Ok(spare) => (spare.map_or(Ahead::None, Ahead::Ready), Ok(())),
-            Err(error) => (Ahead::None, Err(error)),
+            Ok(spare) => (spare.map_or(SpareState::None, SpareState::Ready), Ok(())),
+            Err(error) => (SpareState::None, Err(error)),
         };
         self.opened(next);
         outcome
     }
 
     fn lend_ready(&self) -> Option<Spare> {
-        let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
-        match std::mem::replace(&mut *ahead, Ahead::Lent) {
-            Ahead::Ready(spare) => Some(spare),
+        let mut spare_state = self.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        match std::mem::replace(&mut *spare_state, SpareState::InUse) {
+            SpareState::Ready(spare) => Some(spare),
             other => {
-                *ahead = other;
+                *spare_state = other;
                 None
             }
         }
@@ -152,40 +152,41 @@ impl SshLink {
     /// Returns whether the caller should open the session.
     fn begin_opening(&self) -> bool {
         let few = self.few_sessions();
-        let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
-        let begin = matches!(*ahead, Ahead::None) && !few;
+        let mut spare_state = self.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        let begin = matches!(*spare_state, SpareState::None) && !few;
         if begin {
-            *ahead = Ahead::Opening;
+            *spare_state = SpareState::Opening;
         }
         begin
     }
 
     /// Stores the opened session, and returns whether it is kept. It is dropped if the host refused a session in the
     /// meantime.
-    fn opened(&self, next: Ahead) -> bool {
-        let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
-        let stays = matches!(*ahead, Ahead::Opening);
-        if stays {
-            *ahead = next;
+    fn opened(&self, next: SpareState) -> bool {
+        let mut spare_state = self.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_kept = matches!(*spare_state, SpareState::Opening);
+        if is_kept {
+            *spare_state = next;
         }
-        stays
+        is_kept
     }
 
     /// Gives up the persistent session after the host refused a session, because commands that need one take priority.
     pub(super) fn drop_spare(&self) {
-        *self.ahead.lock().unwrap_or_else(PoisonError::into_inner) = Ahead::Refused;
+        *self.spare_state.lock().unwrap_or_else(PoisonError::into_inner) = SpareState::Refused;
     }
 
     fn few_sessions(&self) -> bool {
-        self.session_limit() < LEAST_SESSIONS
+        self.session_limit() < MIN_SESSIONS
     }
 
     /// Returns `None` if all session slots are in use.
     async fn open_spare(&self, become_: Become) -> Result<Option<Spare>, openssh::Error> {
-        let Ok(mark) = Mark::new() else { return Ok(None) };
-        let words = super::framing::prefixed(become_, Privilege::Elevated, &["sh", "-c", TAKE, "sh", mark.text()]);
-        let running = self.spawn_at_once(&words).await?;
-        Ok(running.map(|running| Spare { mark, running }))
+        let Ok(marker) = Marker::new() else { return Ok(None) };
+        let words =
+            super::framing::prefixed(become_, Privilege::Elevated, &["sh", "-c", SESSION_LOOP, "sh", marker.text()]);
+        let running = self.try_spawn(&words).await?;
+        Ok(running.map(|running| Spare { marker, running }))
     }
 }
 
@@ -210,10 +211,10 @@ mod tests {
         ["", " a  b ", "-rf", "it's \"both\"", "$(id) `id` $1", "back\\slash\\n", "*?[a-z] ~root", "ünï\u{1b}[31m"];
 
     #[test]
-    fn arguments_that_are_no_lines_are_not_taken() {
-        let mark = Mark::fixed("quorate-00ff");
-        assert_eq!(header(&mark, &["a b", "", "$(x)\\"]).unwrap(), b"quorate-00ff 3\na b\n\n$(x)\\\n");
-        assert_eq!(header(&mark, &["a\nb"]), None);
+    fn multi_line_arguments_are_rejected() {
+        let marker = Marker::fixed("quorate-00ff");
+        assert_eq!(header(&marker, &["a b", "", "$(x)\\"]).unwrap(), b"quorate-00ff 3\na b\n\n$(x)\\\n");
+        assert_eq!(header(&marker, &["a\nb"]), None);
     }
 
     /// Returns the output of a session of this shell (which must not be named `sh`) for `input`. Its `sh` is the same
@@ -224,7 +225,7 @@ mod tests {
         std::fs::write(bin.path().join("sh"), wrapper).unwrap();
         std::fs::set_permissions(bin.path().join("sh"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
         let mut command = Command::new(shell[0]);
-        command.args(&shell[1..]).args(["-c", TAKE, "sh", "quorate-00ff"]);
+        command.args(&shell[1..]).args(["-c", SESSION_LOOP, "sh", "quorate-00ff"]);
         command.env("PATH", format!("{}:/usr/bin:/bin", bin.path().display()));
         command.stdin(std::process::Stdio::piped()).stdout(std::process::Stdio::piped());
         let mut child = command.stderr(std::process::Stdio::null()).spawn().ok()?;
@@ -237,35 +238,38 @@ mod tests {
     /// early to be read as the next script's arguments.
     #[test]
     fn nothing_of_a_script_is_left_for_the_next_in_any_shell() {
-        let mark = Mark::fixed("quorate-00ff");
+        let marker = Marker::fixed("quorate-00ff");
         let script = super::super::framing::whole_script("echo \"got $1\"; exit 3\necho never");
-        let one = |arg: &str| [header(&mark, &[arg]).unwrap(), script.clone()].concat();
+        let one = |arg: &str| [header(&marker, &[arg]).unwrap(), script.clone()].concat();
         let mut tried = 0;
         for shell in [&["bash"][..], &["dash"], &["busybox", "sh"]] {
-            let Some(said) = session_of(shell, &one("first")) else { continue };
+            let Some(output_text) = session_of(shell, &one("first")) else { continue };
             tried += 1;
-            assert!(said.ends_with("got first\n\nquorate-00ff-end 3\n"), "{shell:?}: {said}");
+            assert!(output_text.ends_with("got first\n\nquorate-00ff-end 3\n"), "{shell:?}: {output_text}");
             // A shell that reads in blocks would swallow a second request that is sent too early. Bash runs both.
             if shell[0] == "bash" {
-                let said = session_of(shell, &[one("first"), one("second")].concat()).unwrap();
-                assert!(said.ends_with("got second\n\nquorate-00ff-end 3\n") && !said.contains("never"), "{said}");
+                let output_text = session_of(shell, &[one("first"), one("second")].concat()).unwrap();
+                assert!(
+                    output_text.ends_with("got second\n\nquorate-00ff-end 3\n") && !output_text.contains("never"),
+                    "{output_text}"
+                );
             }
             // An invalid header ends the session, and nothing is run.
             for garbage in ["exit\n", "2\necho ran\necho ran\n", "quorate-00f 0\necho ran\n", "\n"] {
-                let said = session_of(shell, &[garbage.as_bytes(), &one("first")].concat()).unwrap();
-                assert_eq!(said, "", "{shell:?}: {garbage}");
+                let output_text = session_of(shell, &[garbage.as_bytes(), &one("first")].concat()).unwrap();
+                assert_eq!(output_text, "", "{shell:?}: {garbage}");
             }
         }
         assert!(tried > 0);
     }
 
     /// Waits for an idle persistent session, and returns its marker.
-    async fn waiting(host: &Host) -> String {
+    async fn idle_marker(host: &Host) -> String {
         let Link::Ssh(ssh) = host.link() else { panic!("a local host has no sessions") };
         let until = Instant::now() + Duration::from_secs(20);
         while Instant::now() < until {
-            if let Ahead::Ready(spare) = &*ssh.current().ahead.lock().unwrap() {
-                return spare.mark.text().to_owned();
+            if let SpareState::Ready(spare) = &*ssh.current().spare_state.lock().unwrap() {
+                return spare.marker.text().to_owned();
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -281,22 +285,22 @@ mod tests {
 
     #[tokio::test]
     #[ignore = "needs sshd"]
-    async fn scripts_run_one_after_the_other_in_the_session_that_waits() {
+    async fn scripts_reuse_the_persistent_session() {
         let sshd = Sshd::start("");
         let host = sshd.connect().await;
-        host.be_ready();
-        let first = waiting(&host).await;
+        host.prepare_script_session();
+        let first = idle_marker(&host).await;
         echoes(&host).await;
-        assert_eq!(waiting(&host).await, first);
+        assert_eq!(idle_marker(&host).await, first);
         echoes(&host).await;
-        assert_eq!(waiting(&host).await, first);
+        assert_eq!(idle_marker(&host).await, first);
         // A multi-line argument uses a normal session, and leaves the persistent one alone.
         let output = host.script(&ECHO, &["a\nb"]).await.unwrap();
         assert_eq!(output.stdout, b"a\nb|C");
-        assert_eq!(waiting(&host).await, first);
+        assert_eq!(idle_marker(&host).await, first);
         // Of two concurrent scripts, one gets its own session.
         tokio::join!(echoes(&host), echoes(&host));
-        assert_eq!(waiting(&host).await, first);
+        assert_eq!(idle_marker(&host).await, first);
     }
 
     fn script(text: &'static str) -> Script {
@@ -305,29 +309,31 @@ mod tests {
 
     #[tokio::test]
     #[ignore = "needs sshd"]
-    async fn what_one_script_leaves_is_nothing_to_the_next() {
+    async fn scripts_do_not_affect_each_other() {
         let sshd = Sshd::start("");
         let host = sshd.connect().await;
-        host.be_ready();
-        let first = waiting(&host).await;
+        host.prepare_script_session();
+        let first = idle_marker(&host).await;
         let output =
             host.script(&script("x=1; export x; cd /; umask 0; set -u; echo out; echo err >&2; exit 3"), &[]).await;
         let output = output.unwrap();
         assert_eq!((output.status, &output.stdout[..], &output.stderr[..]), (Some(3), &b"out\n"[..], &b"err\n"[..]));
         let output =
             host.script(&script("echo ${x-none}; pwd; read -r line || echo nothing to read"), &[]).await.unwrap();
-        let said = String::from_utf8(output.stdout).unwrap();
+        let output_text = String::from_utf8(output.stdout).unwrap();
         assert!(
-            said.starts_with("none\n") && said.ends_with("\nnothing to read\n") && !said.contains("\n/\n"),
-            "{said}"
+            output_text.starts_with("none\n")
+                && output_text.ends_with("\nnothing to read\n")
+                && !output_text.contains("\n/\n"),
+            "{output_text}"
         );
         // Output without a final newline, output in many chunks, and no output.
-        let much = "i=0; while [ $i -lt 3000 ]; do printf %0100d $i; i=$((i+1)); done; printf tail >&2";
-        let output = host.script(&script(much), &[]).await.unwrap();
+        let long_output = "i=0; while [ $i -lt 3000 ]; do printf %0100d $i; i=$((i+1)); done; printf tail >&2";
+        let output = host.script(&script(long_output), &[]).await.unwrap();
         assert_eq!((output.stdout.len(), &output.stderr[..]), (300_000, &b"tail"[..]));
         let output = host.script(&script(":"), &[]).await.unwrap();
         assert_eq!((output.status, output.stdout.len(), output.stderr.len()), (Some(0), 0, 0));
-        assert_eq!(waiting(&host).await, first);
+        assert_eq!(idle_marker(&host).await, first);
     }
 
     #[tokio::test]
@@ -335,14 +341,14 @@ mod tests {
     async fn a_session_that_ends_or_hangs_in_a_script_is_replaced() {
         let sshd = Sshd::start("");
         let host = sshd.connect().await;
-        host.be_ready();
-        let first = waiting(&host).await;
+        host.prepare_script_session();
+        let first = idle_marker(&host).await;
         // The session itself is killed. The script's exit status is unknown, and it is not run again.
         let output = host.script(&script("echo begun; kill -KILL $PPID; sleep 1"), &[]).await.unwrap();
         assert_eq!((output.status, &output.stdout[..]), (None, &b"begun\n"[..]));
-        host.be_ready();
+        host.prepare_script_session();
         echoes(&host).await;
-        let second = waiting(&host).await;
+        let second = idle_marker(&host).await;
         assert_ne!(first, second);
         let hangs = Script { deadline: Duration::from_millis(300), ..script("echo begun; sleep 77.25") };
         assert!(matches!(host.script(&hangs, &[]).await, Err(HostError::Deadline { .. })));
@@ -351,19 +357,19 @@ mod tests {
             assert!(Instant::now() < until, "the script was not stopped");
         }
         echoes(&host).await;
-        assert_ne!(waiting(&host).await, second);
+        assert_ne!(idle_marker(&host).await, second);
     }
 
     #[tokio::test]
     #[ignore = "needs sshd"]
-    async fn a_session_that_ended_while_it_waited_does_no_harm() {
+    async fn session_that_died_while_idle_is_replaced() {
         let sshd = Sshd::start("");
         let host = sshd.connect().await;
-        host.be_ready();
-        let mark = waiting(&host).await;
+        host.prepare_script_session();
+        let marker = idle_marker(&host).await;
         // The process may not exist yet.
         let until = Instant::now() + Duration::from_secs(10);
-        while !Command::new("pkill").args(["-KILL", "-f", &mark]).status().unwrap().success() {
+        while !Command::new("pkill").args(["-KILL", "-f", &marker]).status().unwrap().success() {
             assert!(Instant::now() < until, "the session has no process");
         }
         echoes(&host).await;
@@ -371,13 +377,13 @@ mod tests {
 
     #[tokio::test]
     #[ignore = "needs sshd"]
-    async fn where_sessions_are_few_the_others_come_first() {
+    async fn commands_take_priority_when_sessions_are_scarce() {
         for few in ["MaxSessions 1", "MaxSessions 2"] {
             let sshd = Sshd::start(few);
             let host = sshd.connect().await;
-            host.be_ready();
+            host.prepare_script_session();
             futures_util::future::join_all((0..4).map(|_| echoes(&host))).await;
-            host.be_ready();
+            host.prepare_script_session();
             futures_util::future::join_all((0..4).map(|_| echoes(&host))).await;
         }
     }

@@ -12,22 +12,22 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::connect_errors::{Trouble, explain, is_of_host_key};
+use super::connect_errors::{ConnectFailure, explain, is_host_key_error};
 use super::control_dir;
 use super::error::last_line;
 use super::forward::Forwards;
-use super::link::{Ended, LinkError, Running};
+use super::link::{Exit, LinkError, Running};
 use super::plain_path;
 use super::spare::Slot;
 use crate::spec::model::{Become, Ssh};
 
 /// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
 /// the host refuses a session.
-const MOST_SESSIONS: usize = 8;
+const MAX_SESSIONS: usize = 8;
 
 /// How many times to retry for the last session slot. A host takes a moment to free the slot of a session that has just
 /// ended.
-const SLOT_TRIES: u32 = 40;
+const SLOT_ATTEMPTS: u32 = 40;
 /// The pause between two attempts to get a session slot.
 const SLOT_WAIT: Duration = Duration::from_millis(25);
 
@@ -38,7 +38,7 @@ const LINGER: NonZeroU32 = NonZeroU32::new(5).unwrap();
 const ALIVE_INTERVAL: u32 = 5;
 
 /// The time allowed for logging in, in addition to the TCP connect timeout.
-const LOGIN_TIME: Duration = Duration::from_secs(20);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The maximum amount of ssh's log that is read to explain an error.
 const LOG_LIMIT: usize = 64 * 1024;
@@ -55,16 +55,19 @@ pub(super) struct SshLink {
     anchor: UnixStream,
     dir: TempDir,
     forwards: Forwards,
-    pub(super) ahead: Slot,
+    pub(super) spare_state: Slot,
 }
 
 impl SshLink {
-    pub(super) async fn connect(ssh: &Ssh, socket_dir: &Path) -> Result<Self, Trouble> {
+    pub(super) async fn connect(ssh: &Ssh, socket_dir: &Path) -> Result<Self, ConnectFailure> {
         if ssh.destination.is_empty() || ssh.destination.starts_with('-') {
-            return Err(Trouble::new("the address is empty or starts with a dash", "correct the address in the spec"));
+            return Err(ConnectFailure::new(
+                "the address is empty or starts with a dash",
+                "correct the address in the spec",
+            ));
         }
         let dir = control_dir::create(socket_dir).map_err(|error| {
-            Trouble::new(
+            ConnectFailure::new(
                 format!("cannot create a directory for the SSH control socket in {}: {error}", socket_dir.display()),
                 "make that directory writable, or choose another state directory",
             )
@@ -72,16 +75,16 @@ impl SshLink {
         launch_master(ssh, dir.path()).await?;
         let socket = dir.path().join(control_dir::SOCKET);
         let anchor = UnixStream::connect(&socket).map_err(|error| {
-            Trouble::new(format!("ssh logged in and then exited: {error}"), "run `ssh` by hand to see the error")
+            ConnectFailure::new(format!("ssh logged in and then exited: {error}"), "run `ssh` by hand to see the error")
         })?;
         Ok(Self {
             session: Arc::new(openssh::Session::resume_mux(socket.into_boxed_path(), None)),
-            sessions: Arc::new(Semaphore::new(MOST_SESSIONS)),
-            session_limit: AtomicUsize::new(MOST_SESSIONS),
+            sessions: Arc::new(Semaphore::new(MAX_SESSIONS)),
+            session_limit: AtomicUsize::new(MAX_SESSIONS),
             anchor,
             dir,
             forwards: Forwards::default(),
-            ahead: Slot::default(),
+            spare_state: Slot::default(),
         })
     }
 
@@ -112,20 +115,20 @@ impl SshLink {
     }
 
     /// Spawns a command only if a session slot is free right now. Otherwise returns `None`.
-    pub(super) async fn spawn_at_once(&self, words: &[String]) -> Result<Option<Running>, openssh::Error> {
+    pub(super) async fn try_spawn(&self, words: &[String]) -> Result<Option<Running>, openssh::Error> {
         let Ok(permit) = Arc::clone(&self.sessions).try_acquire_owned() else { return Ok(None) };
         let child = self.open(words).await?;
         Ok(self.running(child, Some(permit)).ok())
     }
 
     pub(super) async fn spawn(&self, words: &[String]) -> Result<Running, LinkError> {
-        let (child, permit) = self.open_in_turn(words).await?;
+        let (child, permit) = self.open_when_free(words).await?;
         self.running(child, Some(permit))
     }
 
     /// Spawns a long-lived session, and permanently removes its slot from the pool that commands share.
     pub(super) async fn spawn_resident(&self, words: &[String]) -> Result<Running, LinkError> {
-        let (child, permit) = self.open_in_turn(words).await?;
+        let (child, permit) = self.open_when_free(words).await?;
         // The last slot is returned to the pool. The caller must then check whether the host allows another session.
         if !self.lower_limit(permit) {
             tracing::debug!("the host allows only one session per connection");
@@ -135,8 +138,8 @@ impl SshLink {
 
     /// Whether one more session can be opened next to the existing ones. It is tested by opening the persistent script
     /// session.
-    pub(super) async fn has_room(self: &Arc<Self>, become_: Become) -> bool {
-        for _ in 0..SLOT_TRIES {
+    pub(super) async fn can_open_another_session(self: &Arc<Self>, become_: Become) -> bool {
+        for _ in 0..SLOT_ATTEMPTS {
             match self.open_one_more(become_).await {
                 Ok(()) => return true,
                 Err(error) if refused_by_limit(&error) => {
@@ -150,7 +153,7 @@ impl SshLink {
         false
     }
 
-    async fn open_in_turn(
+    async fn open_when_free(
         &self,
         words: &[String],
     ) -> Result<(openssh::Child<Arc<openssh::Session>>, OwnedSemaphorePermit), LinkError> {
@@ -169,7 +172,7 @@ impl SshLink {
                     self.drop_spare();
                     if !self.lower_limit(permit) {
                         tries += 1;
-                        if tries > SLOT_TRIES {
+                        if tries > SLOT_ATTEMPTS {
                             let reason = "the host refuses a session: check MaxSessions in its sshd_config";
                             return Err(LinkError::Start(reason.into()));
                         }
@@ -218,12 +221,12 @@ impl SshLink {
         let ended = async move {
             let _permit = permit;
             match child.wait().await {
-                Ok(status) => Ok(Ended::from(status)),
+                Ok(status) => Ok(Exit::from(status)),
                 // The openssh crate reports any exit code 127 this way.
-                Err(openssh::Error::Remote(_)) => Ok(Ended::Code(127)),
+                Err(openssh::Error::Remote(_)) => Ok(Exit::Code(127)),
                 // Without an exit code, either a signal ended the process or the connection was lost. If the master
                 // responds, it was a signal.
-                Err(openssh::Error::RemoteProcessTerminated) if session.check().await.is_ok() => Ok(Ended::Signal),
+                Err(openssh::Error::RemoteProcessTerminated) if session.check().await.is_ok() => Ok(Exit::Signal),
                 Err(error) => Err(LinkError::Lost(last_line(&read_log(&log)).unwrap_or_else(|| chain(&error)))),
             }
         };
@@ -250,18 +253,18 @@ impl Drop for SshLink {
 
 /// Starts the master with strict host key checking. The user's ssh configuration is only consulted for a more lenient
 /// setting if that fails, because querying it takes time and most hosts are known.
-async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), Trouble> {
+async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), ConnectFailure> {
     let log = dir.join(control_dir::LOG);
     let linked = plain_path::link_files(ssh, dir).map_err(|error| {
-        Trouble::new(
+        ConnectFailure::new(
             format!("cannot create a symbolic link in {}: {error}", dir.display()),
             "move the spec and its SSH files to a path without spaces, quotes, % or $",
         )
     })?;
     let strict = launch_with(ssh, &linked, dir, "yes").await;
     if strict.is_err()
-        && is_of_host_key(&String::from_utf8_lossy(&read_log(&log)))
-        && let Some(lenient) = lenience_of_config(&linked, dir).await
+        && is_host_key_error(&String::from_utf8_lossy(&read_log(&log)))
+        && let Some(lenient) = configured_host_key_policy(&linked, dir).await
     {
         let _ = std::fs::remove_file(&log);
         return launch_with(ssh, &linked, dir, lenient).await;
@@ -271,16 +274,16 @@ async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), Trouble> {
 
 /// Returns the host's `StrictHostKeyChecking` from the user's ssh configuration, if it accepts unknown keys. A
 /// known_hosts file that the spec names is always enforced.
-async fn lenience_of_config(ssh: &Ssh, dir: &Path) -> Option<&'static str> {
+async fn configured_host_key_policy(ssh: &Ssh, dir: &Path) -> Option<&'static str> {
     if ssh.known_hosts_file.is_some() {
         return None;
     }
     let mut command = ssh_command();
     // ssh uses the first value of an option, so pass none in order to see the configured one.
     let arguments = master_arguments(ssh, dir, None);
-    let asked = command.arg("-G").args(arguments).stdout(Stdio::piped()).output();
-    let answer = tokio::time::timeout(LOGIN_TIME, asked).await.ok()?.ok()?;
-    let text = String::from_utf8_lossy(&answer.stdout);
+    let query = command.arg("-G").args(arguments).stdout(Stdio::piped()).output();
+    let output = tokio::time::timeout(LOGIN_TIMEOUT, query).await.ok()?.ok()?;
+    let text = String::from_utf8_lossy(&output.stdout);
     match text.lines().find_map(|line| line.strip_prefix("stricthostkeychecking "))?.trim() {
         "accept-new" => Some("accept-new"),
         "false" | "no" | "off" => Some("no"),
@@ -295,27 +298,28 @@ fn ssh_command() -> tokio::process::Command {
 }
 
 /// `host_keys` is the value for `StrictHostKeyChecking`. `linked` is `ssh` with plain paths.
-async fn launch_with(ssh: &Ssh, linked: &Ssh, dir: &Path, host_keys: &str) -> Result<(), Trouble> {
+async fn launch_with(ssh: &Ssh, linked: &Ssh, dir: &Path, host_keys: &str) -> Result<(), ConnectFailure> {
     let log = dir.join(control_dir::LOG);
     let mut command = ssh_command();
     // Keep Ctrl-C away from ssh, because a reconnect in the middle of a step must survive it.
     command.args(master_arguments(linked, dir, Some(host_keys))).process_group(0);
     let mut master = command.spawn().map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => {
-            Trouble::new("the program `ssh` was not found", "install the OpenSSH client (package openssh-client)")
-        }
-        _ => Trouble::new(format!("cannot start ssh: {error}"), "see the reason above"),
+        std::io::ErrorKind::NotFound => ConnectFailure::new(
+            "the program `ssh` was not found",
+            "install the OpenSSH client (package openssh-client)",
+        ),
+        _ => ConnectFailure::new(format!("cannot start ssh: {error}"), "see the reason above"),
     })?;
-    let bound = ssh.connect_timeout.duration() + LOGIN_TIME;
-    match tokio::time::timeout(bound, master.wait()).await {
+    let limit = ssh.connect_timeout.duration() + LOGIN_TIMEOUT;
+    match tokio::time::timeout(limit, master.wait()).await {
         Ok(Ok(status)) if status.success() => Ok(()),
         Ok(Ok(_)) => {
             let log = plain_path::with_declared_paths(&String::from_utf8_lossy(&read_log(&log)), linked, ssh);
             Err(explain(ssh, &log))
         }
-        Ok(Err(error)) => Err(Trouble::new(format!("waiting for ssh: {error}"), "see the reason above")),
-        Err(_) => Err(Trouble::new(
-            format!("the login did not complete within {bound:?}"),
+        Ok(Err(error)) => Err(ConnectFailure::new(format!("waiting for ssh: {error}"), "see the reason above")),
+        Err(_) => Err(ConnectFailure::new(
+            format!("the login did not complete within {limit:?}"),
             "run `ssh` by hand to check whether it prompts for something (a passphrase, or a touch of a security \
              key), or raise connect_timeout",
         )),

@@ -86,7 +86,7 @@ async fn hostile_arguments_arrive_as_they_are() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn what_no_argument_can_hold_is_refused_before_anything_runs() {
+async fn invalid_arguments_are_refused_before_anything_runs() {
     for (host, _sshd) in hosts().await {
         for command in [Command::new("echo", &["a\0b"]), Command::new("-c", &[]), Command::new("", &[])] {
             assert!(matches!(host.run(&command).await, Err(HostError::Start { .. })), "{command:?}");
@@ -120,7 +120,7 @@ async fn exit_codes_signals_and_locale_come_through() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_command_that_is_overdue_ends_on_its_host() {
+async fn timed_out_command_is_stopped_on_its_host() {
     for (host, _sshd) in hosts().await {
         let dir = tempfile::tempdir().unwrap();
         let pid_file = dir.path().join("pid");
@@ -145,7 +145,7 @@ async fn wait_until(what: &str, done: impl Fn() -> bool) {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn endless_output_is_cut_off_and_the_command_ended() {
+async fn endless_output_stops_the_command() {
     for (host, _sshd) in hosts().await {
         let started = Instant::now();
         let error = host.run(&Command::new("yes", &[])).await.unwrap_err();
@@ -159,7 +159,7 @@ async fn endless_output_is_cut_off_and_the_command_ended() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn receive_streams_up_to_its_bound() {
+async fn receive_streams_up_to_its_limit() {
     for (host, _sshd) in hosts().await {
         let command = Command::new("head", &["-c", "20000000", "/dev/zero"]);
         let mut sink = Vec::new();
@@ -230,7 +230,7 @@ fn noise(length: u32) -> Vec<u8> {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_file_arrives_on_a_host_whose_dd_cannot_count_whole_pieces() {
+async fn file_arrives_if_dd_lacks_fullblock() {
     let dir = tempfile::tempdir().unwrap();
     let bin = dir.path().join("bin");
     std::fs::create_dir(&bin).unwrap();
@@ -254,23 +254,24 @@ fn mode(path: &Path) -> u32 {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_file_with_another_digest_never_gets_its_name() {
+async fn file_with_a_wrong_digest_is_discarded() {
     for (host, _sshd) in hosts().await {
         let dir = tempfile::tempdir().unwrap();
         let source = dir.path().join("source");
         std::fs::write(&source, b"flipped").unwrap();
-        let folder = dir.path().join("to");
-        let target = folder.join("etcd");
+        let target_dir = dir.path().join("to");
+        let target = target_dir.join("etcd");
         let remote = target.to_str().unwrap().to_owned();
         let error = host.send_file(&source, &remote, 0o755, sha256(b"as promised"), &|_| {}).await.unwrap_err();
         assert!(error.to_string().contains("different digest"), "{error}");
-        assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0, "nothing is left");
+        assert_eq!(std::fs::read_dir(&target_dir).unwrap().count(), 0, "nothing is left");
 
         std::fs::write(&target, b"old").unwrap();
         host.send_file(&source, &remote, 0o755, sha256(b"as promised"), &|_| {}).await.unwrap_err();
         assert_eq!(std::fs::read(&target).unwrap(), b"old", "the existing file is unchanged");
 
-        let error = host.send_file(&source, folder.to_str().unwrap(), 0o755, sha256(b"x"), &|_| {}).await.unwrap_err();
+        let error =
+            host.send_file(&source, target_dir.to_str().unwrap(), 0o755, sha256(b"x"), &|_| {}).await.unwrap_err();
         assert!(error.to_string().contains("directory with that name"), "{error}");
         let error = host.send_file(&source, "/proc/x/y", 0o755, sha256(b"flipped"), &|_| {}).await.unwrap_err();
         assert!(error.to_string().contains("directory cannot be created"), "{error}");
@@ -351,7 +352,7 @@ async fn paths_that_ssh_would_expand_are_used_as_they_are() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_port_where_nothing_listens_is_said_to_be_one() {
+async fn closed_port_is_reported_as_refused() {
     for (host, _sshd) in hosts().await {
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let reason = match host.dial("127.0.0.1", port, Duration::from_secs(10)).await {
@@ -388,20 +389,20 @@ async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
     assert!(changed.contains("host key has changed") && changed.contains("ssh-keygen -R"), "{changed}");
 
     // If the user's ssh configuration accepts unknown hosts, so does quorate.
-    for (checking, is_taken) in [("no", true), ("accept-new", true), ("ask", false)] {
+    for (checking, is_accepted) in [("no", true), ("accept-new", true), ("ask", false)] {
         let config = sshd.path("config");
         let text = format!("StrictHostKeyChecking {checking}\nUserKnownHostsFile {}\n", sshd.path("none").display());
         std::fs::write(&config, text).unwrap();
         let _ = std::fs::remove_file(sshd.path("none"));
         let ssh = Ssh { known_hosts_file: None, config_file: Some(config), ..sshd.ssh() };
-        assert_eq!(sshd.connect_as(ssh).await.is_ok(), is_taken, "{checking}");
+        assert_eq!(sshd.connect_as(ssh).await.is_ok(), is_accepted, "{checking}");
     }
 
     let refused = connect_error(Ssh { identity_file: Some(sshd.path("stranger")), ..sshd.ssh() }).await;
     assert!(refused.contains("none of the offered keys") && refused.contains("authorized_keys"), "{refused}");
 
-    let nobody = connect_error(Ssh { destination: "no-such-host.invalid".into(), ..sshd.ssh() }).await;
-    assert!(nobody.contains("no-such-host.invalid") && nobody.contains("do: correct the name"), "{nobody}");
+    let unresolved = connect_error(Ssh { destination: "no-such-host.invalid".into(), ..sshd.ssh() }).await;
+    assert!(unresolved.contains("no-such-host.invalid") && unresolved.contains("do: correct the name"), "{unresolved}");
 
     let dash = connect_error(Ssh { destination: "-oProxyCommand=touch /tmp/pwned".into(), ..sshd.ssh() }).await;
     assert!(dash.contains("starts with a dash"), "{dash}");
@@ -424,7 +425,7 @@ async fn what_a_login_shell_prints_is_not_the_commands_output() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn an_account_without_a_shell_is_told_from_a_command_that_fails() {
+async fn account_without_a_shell_is_an_access_error() {
     let sshd = Sshd::start("ForceCommand echo 'This account is currently not available.'; exit 1");
     let host = sshd.connect().await;
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
@@ -434,7 +435,7 @@ async fn an_account_without_a_shell_is_told_from_a_command_that_fails() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn sudo_is_used_and_its_refusals_are_told_apart() {
+async fn sudo_is_used_and_its_refusals_are_classified() {
     let bin = tempfile::tempdir().unwrap();
     let sshd = Sshd::start(&format!("SetEnv HOME=/ PATH={}:/usr/bin:/bin", bin.path().display()));
     let with_sudo = |text: &str| {
@@ -469,7 +470,7 @@ async fn sudo_is_used_and_its_refusals_are_told_apart() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_command_whose_connection_is_killed_is_ended_there_and_the_connection_made_again() {
+async fn killed_connection_stops_the_command_and_reconnects() {
     let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let started = sshd.path("started");
@@ -493,7 +494,7 @@ async fn a_command_whose_connection_is_killed_is_ended_there_and_the_connection_
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_connection_that_went_while_nothing_ran_is_made_again() {
+async fn connection_lost_while_idle_is_reestablished() {
     let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -513,25 +514,25 @@ async fn a_connection_that_went_while_nothing_ran_is_made_again() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_host_that_stays_away_is_given_up_after_a_bounded_time() {
+async fn reconnecting_gives_up_after_the_limit() {
     let sshd = Sshd::start("");
-    let bound = Span::from_secs(4);
-    let host = sshd.connect_as(Ssh { reconnect_for: bound, ..sshd.ssh() }).await.unwrap();
+    let limit = Span::from_secs(4);
+    let host = sshd.connect_as(Ssh { reconnect_for: limit, ..sshd.ssh() }).await.unwrap();
     sshd.end_sessions();
     drop(sshd);
-    let begun = Instant::now();
+    let started = Instant::now();
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
     assert!(
         matches!(error, HostError::Lost { .. }) && error.to_string().contains("could not reconnect within 4s"),
         "{error}"
     );
-    let took = begun.elapsed();
-    assert!(took > bound.duration() / 2 && took < bound.duration() * 10, "{took:?}");
+    let took = started.elapsed();
+    assert!(took > limit.duration() / 2 && took < limit.duration() * 10, "{took:?}");
 }
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_host_that_takes_one_session_at_a_time_is_served_one_by_one() {
+async fn commands_are_serialized_if_the_host_allows_one_session() {
     let sshd = Sshd::start("MaxSessions 1");
     let host = sshd.connect().await;
     let mut running = tokio::task::JoinSet::new();
@@ -545,7 +546,7 @@ async fn a_host_that_takes_one_session_at_a_time_is_served_one_by_one() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn the_connection_goes_with_its_last_clone() {
+async fn connection_closes_with_its_last_clone() {
     let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let clone = host.clone();
@@ -606,7 +607,7 @@ async fn an_idle_connection_stays_open() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn times_of_connecting_and_of_a_command() {
+async fn measures_connect_and_command_times() {
     let sshd = Sshd::start("");
     let started = Instant::now();
     let host = sshd.connect().await;

@@ -8,7 +8,7 @@ use tokio::io::AsyncWrite;
 use super::command::{Output, Privilege};
 use super::error::last_line;
 use super::link::Link;
-use super::pace::{PIECE, pace, pieces};
+use super::pace::{CHUNK_SIZE, pace, paced_chunks};
 use super::perform::{Input, Job};
 use super::{Host, HostError};
 use crate::units::{Bytes, Sha256};
@@ -34,7 +34,7 @@ const STORE: &str = "t=$1; p=$2; fail() { rm -f \"$p\"; exit \"$1\"; }; trap \"f
     mv -f \"$p\" \"$t\" || fail 10; LC_ALL=C stat -c %d:%i:%s:%y:%z \"$t\" 2>/dev/null; exit 0";
 
 /// The slowest connection that a transfer's timeout allows for, in bytes per second.
-const SLOWEST: u64 = 32 * 1024;
+const MIN_BYTES_PER_SECOND: u64 = 32 * 1024;
 
 /// The extra time for a transfer beyond sending its bytes: reading them back and waiting for the disk.
 const OVERHEAD: Duration = Duration::from_secs(120);
@@ -73,19 +73,19 @@ impl Host {
         let (_, size) = self.open_local(local, remote).await?;
         let check = ["-c", CHECK, "sh", remote, &digest.to_string(), &format!("{mode:04o}")];
         let mut nothing = tokio::io::sink();
-        let there =
+        let existing =
             self.transfer_step("check for", &check, Input::Bytes(&[]), &mut nothing, remote, deadline(size)).await?;
-        match there.status {
+        match existing.status {
             Some(0) => Ok(Sent::AlreadyThere),
             Some(4) => {
-                let stored = self.put_anew(local, remote, mode, digest, progress).await?;
+                let stored = self.put_new(local, remote, mode, digest, progress).await?;
                 Ok(Sent::Whole(stored.size))
             }
-            _ => Err(self.transfer(remote, why_not_stored(&there))),
+            _ => Err(self.transfer(remote, why_not_stored(&existing))),
         }
     }
 
-    pub(super) async fn put_anew(
+    pub(super) async fn put_new(
         &self,
         local: &Path,
         remote: &str,
@@ -98,16 +98,16 @@ impl Host {
             .map_err(|error| self.transfer(remote, format!("cannot generate random numbers: {error}")))?;
         let part = format!("{remote}.part-{suffix}");
         // A local transfer does not go through sshd, so it needs no pacing.
-        let pieces = if matches!(self.link(), Link::Local) { 0 } else { pieces(size) };
-        let (mut told, pace) = pace(pieces);
+        let chunks = if matches!(self.link(), Link::Local) { 0 } else { paced_chunks(size) };
+        let (mut acks, pace) = pace(chunks);
         let (digest, mode) = (digest.to_string(), format!("{mode:04o}"));
-        let store = ["-c", STORE, "sh", remote, &part, &digest, &mode, &pieces.to_string(), &PIECE.0.to_string()];
+        let store = ["-c", STORE, "sh", remote, &part, &digest, &mode, &chunks.to_string(), &CHUNK_SIZE.0.to_string()];
         let input = Input::File { file, pace, progress };
-        let stored = self.transfer_step("store", &store, input, &mut told, remote, deadline(size)).await?;
+        let stored = self.transfer_step("store", &store, input, &mut acks, remote, deadline(size)).await?;
         if !stored.success() {
             return Err(self.transfer(remote, why_not_stored(&stored)));
         }
-        Ok(Stored { size, print: told.rest() })
+        Ok(Stored { size, print: acks.rest() })
     }
 
     async fn open_local(&self, local: &Path, remote: &str) -> Result<(tokio::fs::File, Bytes), HostError> {
@@ -137,7 +137,7 @@ impl Host {
             input,
             deadline,
             stall: Some(TRANSFER_STALL),
-            most: Bytes(64 * 1024),
+            max_output: Bytes(64 * 1024),
         };
         self.perform(job, sink).await
     }
@@ -145,7 +145,7 @@ impl Host {
 
 /// Describes an exit code of [`CHECK`] or [`STORE`], with the host's error message.
 fn why_not_stored(output: &Output) -> String {
-    let said = last_line(&output.stderr).map(|line| format!(" ({line})")).unwrap_or_default();
+    let stderr = last_line(&output.stderr).map(|line| format!(" ({line})")).unwrap_or_default();
     let reason = match output.status {
         Some(3) => "a directory with that name exists",
         Some(5) => "its digest cannot be computed on the host",
@@ -157,11 +157,11 @@ fn why_not_stored(output: &Output) -> String {
         Some(11) => "its mode cannot be set",
         Some(_) => "it could not be stored",
     };
-    format!("{reason}{said}")
+    format!("{reason}{stderr}")
 }
 
 fn deadline(size: Bytes) -> Duration {
-    OVERHEAD + Duration::from_secs(size.0 / SLOWEST)
+    OVERHEAD + Duration::from_secs(size.0 / MIN_BYTES_PER_SECOND)
 }
 
 fn random_suffix() -> std::io::Result<String> {

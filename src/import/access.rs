@@ -2,55 +2,56 @@
 //!
 //! The hints of connection and etcd client errors suggest changing the spec, which does not exist yet.
 
-use super::{Asked, PASSWORD, Reach};
+use super::{ImportRequest, PASSWORD, Reach};
 use crate::observe::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::checks::advice::BECOME_ROOT;
 use crate::units::Advised;
 
 /// Explains why the member cannot be imported, if the cause is missing permissions or credentials.
-pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
+pub(super) fn denial(view: &MemberView, request: &ImportRequest) -> Option<String> {
     let host = view.host.known()?;
-    let explained = |seen: &str, advice: &str| Advised::new(format!("{}: {seen}", view.host_label), advice).pack();
+    let with_hint =
+        |message: &str, advice: &str| Advised::new(format!("{}: {message}", view.host_label), advice).pack();
     let why = match view.etcd.known() {
-        Some(etcd) if host.member.is_some() => return Some(explained(etcd.denied.as_ref()?, &to_log_in(asked))),
+        Some(etcd) if host.member.is_some() => return Some(with_hint(etcd.denied.as_ref()?, &login_hint(request))),
         _ => view.etcd.why().unwrap_or_default(),
     };
     let is_running = host.processes.iter().any(|process| process.is_declared_member);
     let notes = host.notes.join("; ");
     if host.member.is_none() && is_running {
-        let advice = if host.unprivileged { as_root(asked) } else { "fix that on the host, then import again" };
-        return Some(explained(&format!("etcd is running, but its configuration is unknown: {notes}"), advice));
+        let advice = if host.unprivileged { root_hint(request) } else { "fix that on the host, then import again" };
+        return Some(with_hint(&format!("etcd is running, but its configuration is unknown: {notes}"), advice));
     }
     let kind = &view.failure.kind;
-    if let FailureKind::Denied { error: seen } = kind {
-        return Some(explained(seen, &to_log_in(asked)));
+    if let FailureKind::Denied { error: message } = kind {
+        return Some(with_hint(message, &login_hint(request)));
     }
     if host.unprivileged {
         if !is_running && host.service().is_some_and(|service| service.is_reported_running()) {
-            return Some(explained("the unit is active, but this account cannot see its process", as_root(asked)));
+            return Some(with_hint("the unit is active, but this account cannot see its process", root_hint(request)));
         }
         if host.member.as_ref().is_some_and(|facts| facts.environment_unread && facts.config_file.is_none()) {
-            let seen = format!("this account cannot read the environment of etcd, and etcd is unreachable: {why}");
-            return Some(explained(&seen, as_root(asked)));
+            let message = format!("this account cannot read the environment of etcd, and etcd is unreachable: {why}");
+            return Some(with_hint(&message, root_hint(request)));
         }
         if *kind == FailureKind::NotAsked {
-            return Some(explained(why, as_root(asked)));
+            return Some(with_hint(why, root_hint(request)));
         }
     }
     (is_running && matches!(kind, FailureKind::Tls | FailureKind::FileMissing))
-        .then(|| explained(why, to_pass_tls(asked)))
+        .then(|| with_hint(why, tls_hint(request)))
 }
 
-fn as_root(asked: &Asked) -> &'static str {
-    match asked.reach {
+fn root_hint(request: &ImportRequest) -> &'static str {
+    match request.reach {
         Reach::Local => "run the import as root",
         Reach::Ssh { .. } => "import again with -sudo, or log in as root",
     }
 }
 
-fn to_log_in(asked: &Asked) -> String {
+fn login_hint(request: &ImportRequest) -> String {
     let password = format!("the environment variable QUORATE_VAR_{PASSWORD}");
-    match &asked.etcd_user {
+    match &request.etcd_user {
         None => format!(
             "authentication is enabled: import again with -etcd-user=root (or another user with the root role), and \
              that user's password in {password}"
@@ -59,8 +60,8 @@ fn to_log_in(asked: &Asked) -> String {
     }
 }
 
-fn to_pass_tls(asked: &Asked) -> &'static str {
-    if asked.certificates.is_empty() {
+fn tls_hint(request: &ImportRequest) -> &'static str {
+    if request.certificates.is_empty() {
         "check the member's certificates, or name other files on the hosts with -client-ca, -client-cert and -client-key"
     } else {
         "check that -client-ca, -client-cert and -client-key name files on the hosts that the member accepts"
@@ -76,7 +77,7 @@ pub(super) fn is_data_dir_known(facts: &MemberFacts) -> bool {
 
 /// Describes the hosts on which the account lacks the permissions to import everything, or to upgrade.
 #[must_use]
-pub(crate) fn missing_rights(inventory: &Inventory) -> Option<String> {
+pub(crate) fn missing_permissions(inventory: &Inventory) -> Option<String> {
     let is_limited = |host: &HostFacts| {
         let is_hidden = host.member.as_ref().is_some_and(|facts| facts.environment_unread || facts.binary.unseen);
         is_hidden || (host.unprivileged && host.store_read_only)

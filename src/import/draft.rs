@@ -2,9 +2,9 @@
 
 use std::str::FromStr;
 
-use super::runner::{name_by_processes, nobody, note_runners, somebody_serves};
+use super::runner::{check_endpoints_served, explain_no_member, name_by_processes, record_runners};
 use super::text::{client, connection, password, quoted};
-use super::{Asked, ImportError, Reach};
+use super::{ImportError, ImportRequest, Reach};
 use crate::observe::inventory::{Inventory, ListedMember};
 use crate::plan::host_of;
 use crate::plan::survey::Survey;
@@ -40,14 +40,20 @@ impl Target {
 
     /// Whether the target is the local machine and sets no SSH user or port.
     #[must_use]
-    pub fn is_plainly_here(&self) -> bool {
+    pub fn is_local(&self) -> bool {
         let is_loopback = self.destination.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback());
         (is_loopback || self.destination == "localhost") && self.port.is_none() && self.user.is_none()
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `is_local`"]
+    pub fn is_plainly_here(&self) -> bool {
+        self.is_local()
+    }
+
     /// Returns the member's name, or a placeholder while the name is unknown.
-    pub(super) fn label(&self, place: usize) -> String {
-        self.name.as_ref().map_or_else(|| format!("host-{}", place + 1), MemberName::to_string)
+    pub(super) fn label(&self, index: usize) -> String {
+        self.name.as_ref().map_or_else(|| format!("host-{}", index + 1), MemberName::to_string)
     }
 }
 
@@ -67,7 +73,7 @@ pub enum TargetError {
 }
 
 /// The client and peer ports of etcd, including the legacy ports of 2.0.
-const PORTS_OF_ETCD: [u16; 4] = [2379, 2380, 4001, 7001];
+const ETCD_PORTS: [u16; 4] = [2379, 2380, 4001, 7001];
 
 /// Returns the host and port of an endpoint URL. The port is etcd's, not the SSH port.
 fn endpoint(text: &str) -> Option<(&str, Option<u16>)> {
@@ -81,9 +87,9 @@ impl FromStr for Target {
     type Err = TargetError;
 
     fn from_str(text: &str) -> Result<Self, TargetError> {
-        let wrong = || TargetError::NoHost(text.chars().take(80).collect());
+        let invalid = || TargetError::NoHost(text.chars().take(80).collect());
         let (name, rest) = match text.split_once('=') {
-            Some((name, rest)) => (Some(name.parse().map_err(|_| wrong())?), rest),
+            Some((name, rest)) => (Some(name.parse().map_err(|_| invalid())?), rest),
             None => (None, text),
         };
         let (rest, client_port) = endpoint(rest).unwrap_or((rest, None));
@@ -93,7 +99,7 @@ impl FromStr for Target {
         };
         let (host, port) = match rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             Some((host, "")) => (host, None),
-            Some((host, port)) => (host, Some(port.strip_prefix(':').ok_or_else(wrong)?)),
+            Some((host, port)) => (host, Some(port.strip_prefix(':').ok_or_else(invalid)?)),
             None => match rest.split_once(':') {
                 // More than one colon means an IPv6 address without a port.
                 Some((host, port)) if !port.contains(':') => (host, Some(port)),
@@ -101,16 +107,16 @@ impl FromStr for Target {
             },
         };
         // ssh must not mistake the host or the user for an option.
-        let plain = |text: &str| {
+        let is_safe = |text: &str| {
             !text.is_empty()
                 && !text.starts_with('-')
                 && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:%".contains(c))
         };
-        if !plain(host) || user.is_some_and(|user| !plain(user)) {
-            return Err(wrong());
+        if !is_safe(host) || user.is_some_and(|user| !is_safe(user)) {
+            return Err(invalid());
         }
-        let port = port.map(|port| port.parse().ok().filter(|&port: &u16| port > 0).ok_or_else(wrong)).transpose()?;
-        if let Some(port) = port.filter(|port| PORTS_OF_ETCD.contains(port)) {
+        let port = port.map(|port| port.parse().ok().filter(|&port: &u16| port > 0).ok_or_else(invalid)).transpose()?;
+        if let Some(port) = port.filter(|port| ETCD_PORTS.contains(port)) {
             let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
             return Err(TargetError::PortOfEtcd { host, port });
         }
@@ -119,37 +125,37 @@ impl FromStr for Target {
 }
 
 /// The first of the placeholder ports that a draft uses while the real ports are unknown.
-const FIRST_PORT: usize = 20_000;
+const FIRST_PLACEHOLDER_PORT: usize = 20_000;
 
 /// Returns a draft spec to observe with. Its version is a placeholder, because nothing is planned from it.
 #[must_use]
-pub fn draft(asked: &Asked, state_dir: &str) -> String {
+pub fn draft(request: &ImportRequest, state_dir: &str) -> String {
     let mut out = format!("quorate {{\n  state \"local\" {{ path = {} }}\n}}\n", quoted(state_dir));
-    out.push_str(&password(asked));
-    out.push_str(&format!("cluster {} {{\n  version = \"0.0.0\"\n", quoted(asked.cluster.as_str())));
-    out.push_str(&client(asked));
-    out.push_str(&connection(&asked.reach));
-    out.push_str(&asked.run_by.spec_block());
-    for (place, target) in asked.targets.iter().enumerate() {
+    out.push_str(&password(request));
+    out.push_str(&format!("cluster {} {{\n  version = \"0.0.0\"\n", quoted(request.cluster.as_str())));
+    out.push_str(&client(request));
+    out.push_str(&connection(&request.reach));
+    out.push_str(&request.run_by.spec_block());
+    for (index, target) in request.targets.iter().enumerate() {
         // On the local machine, the address only serves to keep members distinct.
-        let address = match asked.reach {
-            Reach::Local => format!("127.0.0.{}", place + 1),
+        let address = match request.reach {
+            Reach::Local => format!("127.0.0.{}", index + 1),
             Reach::Ssh { .. } => target.destination.clone(),
         };
-        let label = target.label(place);
+        let label = target.label(index);
         out.push_str(&format!("  member {} {{\n    address = {}\n", quoted(&label), quoted(&address)));
         // Members that share a host need distinct URLs. Each member reports its real ports when it is observed.
-        if asked.targets[..place].iter().any(|other| !address.is_empty() && other.destination == address) {
+        if request.targets[..index].iter().any(|other| !address.is_empty() && other.destination == address) {
             let host = if address.contains(':') { format!("[{address}]") } else { address };
-            for (name, port) in [("client_url", 2 * place), ("peer_url", 2 * place + 1)] {
-                let port = FIRST_PORT + port;
+            for (name, port) in [("client_url", 2 * index), ("peer_url", 2 * index + 1)] {
+                let port = FIRST_PLACEHOLDER_PORT + port;
                 out.push_str(&format!("    {name} = {}\n", quoted(&format!("http://{host}:{port}"))));
             }
         }
         if let Some(unit) = &target.unit {
             out.push_str(&format!("    unit = {}\n", quoted(unit)));
         }
-        out.push_str(&of_target(target));
+        out.push_str(&connection_override(target));
         out.push_str("  }\n");
     }
     out.push_str("}\n");
@@ -157,7 +163,7 @@ pub fn draft(asked: &Asked, state_dir: &str) -> String {
 }
 
 /// Returns the `connection` block with the host's own user and port, if it has any.
-pub(super) fn of_target(target: &Target) -> String {
+pub(super) fn connection_override(target: &Target) -> String {
     let mut lines = String::new();
     if let Some(user) = &target.user {
         lines.push_str(&format!("      user = {}\n", quoted(user)));
@@ -170,31 +176,31 @@ pub(super) fn of_target(target: &Target) -> String {
 
 /// Returns the request for the next observation: members under their real names, members that the user did not name,
 /// and the unit that runs them. Returns `None` if that is what was just observed.
-pub fn follow(asked: &Asked, inventory: &Inventory) -> Result<Option<Asked>, ImportError> {
-    somebody_serves(asked, inventory)?;
-    let mut next = asked.clone();
+pub fn follow(request: &ImportRequest, inventory: &Inventory) -> Result<Option<ImportRequest>, ImportError> {
+    check_endpoints_served(request, inventory)?;
+    let mut next = request.clone();
     // A member can only be observed under its own unit or its own name.
-    note_runners(&mut next, inventory)?;
+    record_runners(&mut next, inventory)?;
     name_by_processes(&mut next, inventory);
-    if next != *asked {
+    if next != *request {
         return Ok(Some(next));
     }
-    let survey = Survey::of(inventory);
+    let survey = Survey::from_inventory(inventory);
     let Some((first, etcd)) = survey.serving().next() else {
         let each = inventory.members.iter().enumerate();
-        let each = each.map(|(place, view)| nobody(view, asked.targets.get(place), asked));
+        let each = each.map(|(index, view)| explain_no_member(view, request.targets.get(index), request));
         return Err(ImportError(each.collect()));
     };
-    if let Some((other, _)) = survey.serving().find(|(_, seen)| seen.cluster_id != etcd.cluster_id) {
-        let seen = format!("{} and {} run members of different clusters", first.host_label, other.host_label);
-        return Err(ImportError(vec![seen]));
+    if let Some((other, _)) = survey.serving().find(|(_, observed)| observed.cluster_id != etcd.cluster_id) {
+        let observed = format!("{} and {} run members of different clusters", first.host_label, other.host_label);
+        return Err(ImportError(vec![observed]));
     }
-    let own_name = |listed: &ListedMember| {
-        listed.name.parse::<MemberName>().map_err(|wrong| {
+    let member_name = |listed: &ListedMember| {
+        listed.name.parse::<MemberName>().map_err(|error| {
             let why = if listed.name.is_empty() {
                 "without a name, so it has never started".to_owned()
             } else {
-                format!("as {:?}, which is not a valid member name in a spec: {wrong}", listed.name)
+                format!("as {:?}, which is not a valid member name in a spec: {error}", listed.name)
             };
             ImportError(vec![format!("{} lists member {} {why}", first.name, listed.id)])
         })
@@ -203,59 +209,59 @@ pub fn follow(asked: &Asked, inventory: &Inventory) -> Result<Option<Asked>, Imp
     let mut members: Vec<&ListedMember> = etcd.members.iter().collect();
     members.sort_by_key(|listed| &listed.name);
     for listed in members {
-        let name = own_name(listed)?;
-        let place =
+        let name = member_name(listed)?;
+        let index =
             inventory.members.iter().position(|view| view.etcd.known().is_some_and(|etcd| etcd.member_id == listed.id));
         let is_named = next.targets.iter().any(|target| target.name.as_ref() == Some(&name));
-        match place.and_then(|place| next.targets.get_mut(place)) {
+        match index.and_then(|index| next.targets.get_mut(index)) {
             Some(target) => target.name = Some(name),
             // The user named this member, but it does not respond.
             None if is_named => {}
-            None => match silent_host_of(&next, inventory, listed) {
-                Some(place) => next.targets[place].name = Some(name),
-                None => next.targets.push(unnamed(asked, inventory, listed, name)?),
+            None => match unresponsive_host_index(&next, inventory, listed) {
+                Some(index) => next.targets[index].name = Some(name),
+                None => next.targets.push(discovered_target(request, inventory, listed, name)?),
             },
         }
     }
-    Ok((next != *asked).then_some(next))
+    Ok((next != *request).then_some(next))
 }
 
 /// Returns the index of an unresponsive member's host, if the user named the host but not the member.
-fn silent_host_of(asked: &Asked, inventory: &Inventory, listed: &ListedMember) -> Option<usize> {
+fn unresponsive_host_index(request: &ImportRequest, inventory: &Inventory, listed: &ListedMember) -> Option<usize> {
     let is_at = |target: &Target| listed.peer_urls.iter().any(|url| host_of(url) == Some(&target.destination));
-    inventory.members.iter().zip(&asked.targets).position(|(view, target)| {
+    inventory.members.iter().zip(&request.targets).position(|(view, target)| {
         view.etcd.known().is_none() && target.name.is_none() && !target.destination.is_empty() && is_at(target)
     })
 }
 
 /// Returns the target for a member that the user did not name: the host of another member with the same address, or
 /// otherwise the host of its peer URL.
-fn unnamed(
-    asked: &Asked,
+fn discovered_target(
+    request: &ImportRequest,
     inventory: &Inventory,
     listed: &ListedMember,
     name: MemberName,
 ) -> Result<Target, ImportError> {
     let address = listed.peer_urls.iter().find_map(|url| host_of(url)).filter(|host| !host.is_empty());
-    let same_address = |place: &usize| {
-        let seen = inventory.members[*place].etcd.known();
-        let own = seen.and_then(|etcd| etcd.members.iter().find(|one| one.id == etcd.member_id));
+    let same_address = |index: &usize| {
+        let observed = inventory.members[*index].etcd.known();
+        let own = observed.and_then(|etcd| etcd.members.iter().find(|one| one.id == etcd.member_id));
         own.is_some_and(|own| own.peer_urls.iter().any(|url| host_of(url) == address))
     };
-    let beside = (0..inventory.members.len()).find(same_address).and_then(|place| asked.targets.get(place));
-    let target = match (&asked.reach, beside, address) {
-        (Reach::Local, ..) if asked.run_by.members_dir().is_some() => Target::unnamed_here(),
+    let colocated = (0..inventory.members.len()).find(same_address).and_then(|index| request.targets.get(index));
+    let target = match (&request.reach, colocated, address) {
+        (Reach::Local, ..) if request.run_by.members_dir().is_some() => Target::unnamed_here(),
         (Reach::Local, ..) => {
-            let seen = format!("member {name} at {} is on another host", listed.peer_urls.join(", "));
-            return Err(ImportError(vec![seen, "name the hosts to import them over SSH".to_owned()]));
+            let observed = format!("member {name} at {} is on another host", listed.peer_urls.join(", "));
+            return Err(ImportError(vec![observed, "name the hosts to import them over SSH".to_owned()]));
         }
-        (Reach::Ssh { .. }, Some(beside), Some(_)) => beside.clone(),
+        (Reach::Ssh { .. }, Some(colocated), Some(_)) => colocated.clone(),
         (Reach::Ssh { .. }, None, Some(address)) => Target {
             name: None,
             destination: address.to_owned(),
             port: None,
             client_port: None,
-            user: asked.targets.first().and_then(|target| target.user.clone()),
+            user: request.targets.first().and_then(|target| target.user.clone()),
             unit: None,
         },
         (Reach::Ssh { .. }, _, None) => {

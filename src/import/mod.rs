@@ -20,7 +20,7 @@ use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::survey::Survey;
 use crate::units::{Advised, ClusterName, Hinted, Version};
 
-pub(crate) use access::missing_rights;
+pub(crate) use access::missing_permissions;
 pub use draft::{Target, TargetError, draft, follow};
 pub use text::spec_text;
 
@@ -58,7 +58,7 @@ pub const PASSWORD: &str = "etcd_password";
 
 /// The parameters of an import.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Asked {
+pub struct ImportRequest {
     pub cluster: ClusterName,
     pub reach: Reach,
     pub run_by: RunBy,
@@ -73,10 +73,10 @@ pub struct Asked {
 
 /// The reasons why no spec can be generated, one sentence each. A reason may include a hint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("cannot generate a spec: {}", together(.0))]
+#[error("cannot generate a spec: {}", join_reasons(.0))]
 pub struct ImportError(pub Vec<String>);
 
-fn together(reasons: &[String]) -> String {
+fn join_reasons(reasons: &[String]) -> String {
     reasons.iter().map(|reason| Advised::of(reason).seen).collect::<Vec<_>>().join("; ")
 }
 
@@ -89,18 +89,20 @@ impl Hinted for ImportError {
 
 /// Returns the newest version that a member runs. If versions differ, as during an upgrade, also returns each member's
 /// version.
-fn version(asked: &Asked, inventory: &Inventory) -> Result<(Version, Option<String>), ImportError> {
-    let survey = Survey::of(inventory);
-    let is_silent = |(_, view): &(usize, &MemberView)| {
+fn version(request: &ImportRequest, inventory: &Inventory) -> Result<(Version, Option<String>), ImportError> {
+    let survey = Survey::from_inventory(inventory);
+    let is_unresponsive = |(_, view): &(usize, &MemberView)| {
         view.etcd.known().is_none_or(|etcd| etcd.denied.is_some())
             || view.host.known().is_none_or(|host| host.member.is_none())
     };
-    let silent = inventory.members.iter().enumerate().filter(is_silent);
-    let silent: Vec<String> = silent
-        .map(|(place, view)| format!("{}: {}", view.name, runner::nobody(view, asked.targets.get(place), asked)))
+    let unresponsive = inventory.members.iter().enumerate().filter(is_unresponsive);
+    let unresponsive: Vec<String> = unresponsive
+        .map(|(index, view)| {
+            format!("{}: {}", view.name, runner::explain_no_member(view, request.targets.get(index), request))
+        })
         .collect();
-    if !silent.is_empty() {
-        return Err(ImportError(silent));
+    if !unresponsive.is_empty() {
+        return Err(ImportError(unresponsive));
     }
     let each = survey.serving().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version));
     let each: Vec<String> = each.collect();
@@ -110,3 +112,7 @@ fn version(asked: &Asked, inventory: &Inventory) -> Result<(Version, Option<Stri
         None => Err(ImportError(each)),
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::ImportRequest as Asked;

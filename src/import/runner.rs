@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use super::text::quoted;
-use super::{Asked, ImportError, RunBy, Target, access};
+use super::{ImportError, ImportRequest, RunBy, Target, access};
 use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
 use crate::units::{Advised, MemberName};
 
 /// Units that run logins or scheduled jobs. An etcd that was started by hand may belong to one of them, and stopping
 /// that unit could lock all users out.
-const OF_PEOPLE: [&str; 10] =
+const SESSION_UNITS: [&str; 10] =
     ["ssh.", "sshd.", "ssh@", "sshd@", "dropbear.", "cron.", "crond.", "atd.", "user@", "console-getty."];
 
 impl RunBy {
@@ -36,45 +36,45 @@ impl RunBy {
     }
 }
 
-impl Asked {
+impl ImportRequest {
     /// Returns the unit that runs the member on a host, as far as it is known.
     pub(super) fn unit_of<'a>(&'a self, target: &'a Target) -> Option<&'a str> {
         match &self.run_by {
-            RunBy::Unit(usual) => Some(target.unit.as_ref().unwrap_or(usual)),
+            RunBy::Unit(default_unit) => Some(target.unit.as_ref().unwrap_or(default_unit)),
             RunBy::Folder(_) => None,
         }
     }
 }
 
-fn own_unit(process: &EtcdProcess) -> Option<&str> {
+fn dedicated_unit(process: &EtcdProcess) -> Option<&str> {
     let unit = process.unit.as_deref().filter(|unit| unit.ends_with(".service"))?;
-    (!OF_PEOPLE.iter().any(|other| unit.starts_with(other))).then_some(unit)
+    (!SESSION_UNITS.iter().any(|other| unit.starts_with(other))).then_some(unit)
 }
 
 /// Returns the candidate etcd processes on a host. If the user gave an endpoint, this is the process that serves it,
 /// provided that its arguments show that.
-fn meant<'a>(host: &'a HostFacts, target: Option<&Target>) -> Vec<&'a EtcdProcess> {
+fn candidates<'a>(host: &'a HostFacts, target: Option<&Target>) -> Vec<&'a EtcdProcess> {
     let Some(port) = target.and_then(|target| target.client_port) else { return host.processes.iter().collect() };
-    let (told, untold): (Vec<_>, Vec<_>) =
+    let (with_urls, without_urls): (Vec<_>, Vec<_>) =
         host.processes.iter().partition(|process| process.listen_client_urls.is_some());
-    let there: Vec<&EtcdProcess> = told.into_iter().filter(|process| serves(process, port)).collect();
-    if there.is_empty() { untold } else { there }
+    let matching: Vec<&EtcdProcess> = with_urls.into_iter().filter(|process| listens_on(process, port)).collect();
+    if matching.is_empty() { without_urls } else { matching }
 }
 
-fn serves(process: &EtcdProcess, port: u16) -> bool {
+fn listens_on(process: &EtcdProcess, port: u16) -> bool {
     let urls = process.listen_client_urls.as_deref().unwrap_or_default();
     urls.split(',').any(|url| url.trim().trim_end_matches('/').ends_with(&format!(":{port}")))
 }
 
 /// Refuses an endpoint that no etcd on its host listens on, because another etcd there is not the one that the user
 /// asked for.
-pub(super) fn somebody_serves(asked: &Asked, inventory: &Inventory) -> Result<(), ImportError> {
-    for (place, view) in inventory.members.iter().enumerate() {
-        let target = asked.targets.get(place);
+pub(super) fn check_endpoints_served(request: &ImportRequest, inventory: &Inventory) -> Result<(), ImportError> {
+    for (index, view) in inventory.members.iter().enumerate() {
+        let target = request.targets.get(index);
         let (Some(host), Some(port)) = (view.host.known(), target.and_then(|target| target.client_port)) else {
             continue;
         };
-        if host.processes.is_empty() || !meant(host, target).is_empty() {
+        if host.processes.is_empty() || !candidates(host, target).is_empty() {
             continue;
         }
         let each = host.processes.iter().filter_map(|process| process.listen_client_urls.as_deref());
@@ -91,10 +91,10 @@ pub(super) fn somebody_serves(asked: &Asked, inventory: &Inventory) -> Result<()
 
 /// Records what runs the existing etcd processes, if it differs from the request: a unit on each host, or one process
 /// directory for all.
-pub(super) fn note_runners(asked: &mut Asked, inventory: &Inventory) -> Result<(), ImportError> {
+pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory) -> Result<(), ImportError> {
     let mut found: Vec<(usize, RunBy)> = Vec::new();
-    for (place, (view, target)) in inventory.members.iter().zip(&asked.targets).enumerate() {
-        let others = asked.unit_of(target).map(|unit| other_runners(view, target, unit)).unwrap_or_default();
+    for (index, (view, target)) in inventory.members.iter().zip(&request.targets).enumerate() {
+        let others = request.unit_of(target).map(|unit| other_runners(view, target, unit)).unwrap_or_default();
         if others.len() > 1 {
             return Err(ImportError(vec![format!(
                 "{}: several etcd processes are running; select one with {}, or name each host by its endpoint URL",
@@ -102,43 +102,43 @@ pub(super) fn note_runners(asked: &mut Asked, inventory: &Inventory) -> Result<(
                 options(&others)
             )]));
         }
-        found.extend(others.into_iter().map(|other| (place, other)));
+        found.extend(others.into_iter().map(|other| (index, other)));
     }
     let different: BTreeSet<RunBy> = found.iter().map(|(_, other)| other.clone()).collect();
     if different.len() > 1 && different.iter().any(|other| matches!(other, RunBy::Folder(_))) {
-        let seen = format!("several etcd processes are running; select one with {}", options(&different));
-        return Err(ImportError(vec![seen]));
+        let observed = format!("several etcd processes are running; select one with {}", options(&different));
+        return Err(ImportError(vec![observed]));
     }
     if found.is_empty() {
         return Ok(());
     }
-    for (place, other) in found {
+    for (index, other) in found {
         match other {
-            RunBy::Unit(unit) => asked.targets[place].unit = Some(unit),
-            RunBy::Folder(_) => asked.run_by = other,
+            RunBy::Unit(unit) => request.targets[index].unit = Some(unit),
+            RunBy::Folder(_) => request.run_by = other,
         }
     }
-    share_unit(asked);
+    choose_default_unit(request);
     Ok(())
 }
 
 /// Returns what runs the candidate processes on a host, if the observed unit runs none of them.
 fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<RunBy> {
     let Some(host) = view.host.known() else { return BTreeSet::new() };
-    let meant = meant(host, Some(target));
+    let meant = candidates(host, Some(target));
     // It is not enough that the unit exists. It may run a different etcd than the given endpoint, and a template unit
     // has an idle instance for any name.
     if meant.iter().any(|process| process.is_declared_member) {
         return BTreeSet::new();
     }
-    let looked_for = RunBy::Unit(unit.to_owned());
-    meant.into_iter().filter_map(runner).filter(|other| *other != looked_for).collect()
+    let requested = RunBy::Unit(unit.to_owned());
+    meant.into_iter().filter_map(runner).filter(|other| *other != requested).collect()
 }
 
 /// Returns what runs a process, if quorate can adopt it.
 fn runner(process: &EtcdProcess) -> Option<RunBy> {
-    let folder = own_folder(process).map(|dir| RunBy::Folder(dir.to_owned()));
-    folder.or_else(|| own_unit(process).map(|unit| RunBy::Unit(unit.to_owned())))
+    let folder = managed_dir(process).map(|dir| RunBy::Folder(dir.to_owned()));
+    folder.or_else(|| dedicated_unit(process).map(|unit| RunBy::Unit(unit.to_owned())))
 }
 
 /// Returns the command-line options that select each of the runners.
@@ -151,50 +151,50 @@ fn options(runners: &BTreeSet<RunBy>) -> String {
 }
 
 /// Makes the most common unit the default, preferring the first on a tie. The other members keep their own.
-fn share_unit(asked: &mut Asked) {
+fn choose_default_unit(request: &mut ImportRequest) {
     let units: Vec<Option<String>> =
-        asked.targets.iter().map(|target| asked.unit_of(target).map(str::to_owned)).collect();
+        request.targets.iter().map(|target| request.unit_of(target).map(str::to_owned)).collect();
     let count = |unit: &Option<String>| units.iter().filter(|other| *other == unit).count();
     // `max_by_key` returns the last of several equal maxima.
-    let usual = units.iter().rev().max_by_key(|unit| count(unit)).cloned().flatten();
-    for (target, unit) in asked.targets.iter_mut().zip(units) {
-        target.unit = unit.filter(|unit| usual.as_ref() != Some(unit));
+    let default_unit = units.iter().rev().max_by_key(|unit| count(unit)).cloned().flatten();
+    for (target, unit) in request.targets.iter_mut().zip(units) {
+        target.unit = unit.filter(|unit| default_unit.as_ref() != Some(unit));
     }
-    if let Some(usual) = usual {
-        asked.run_by = RunBy::Unit(usual);
+    if let Some(default_unit) = default_unit {
+        request.run_by = RunBy::Unit(default_unit);
     }
 }
 
 /// Returns the process directory and the member name, if the binary's path has quorate's layout: `DIR/NAME/etcd`.
-fn laid_out(process: &EtcdProcess) -> Option<(&str, MemberName)> {
+fn parse_layout(process: &EtcdProcess) -> Option<(&str, MemberName)> {
     let (dir, name) = process.exe.strip_suffix("/etcd")?.rsplit_once('/')?;
     (process.name.as_deref() == Some(name) && !dir.is_empty()).then_some((dir, name.parse().ok()?))
 }
 
 /// Returns the process directory only if the data directory also has quorate's layout, which rules out a chance match.
-fn own_folder(process: &EtcdProcess) -> Option<&str> {
-    let (dir, name) = laid_out(process)?;
+fn managed_dir(process: &EtcdProcess) -> Option<&str> {
+    let (dir, name) = parse_layout(process)?;
     (process.data_dir.as_deref()? == format!("{dir}/{name}/data")).then_some(dir)
 }
 
 /// Names each unnamed target after the process on its host, because members in a process directory are found by name.
-pub(super) fn name_by_processes(asked: &mut Asked, inventory: &Inventory) {
-    let RunBy::Folder(dir) = &asked.run_by else { return };
-    for place in 0..asked.targets.len() {
-        let host = inventory.members.get(place).and_then(|view| view.host.known());
-        let Some(host) = host.filter(|_| asked.targets[place].name.is_none()) else { continue };
-        let meant = meant(host, asked.targets.get(place)).into_iter();
-        let names = meant.filter_map(laid_out).filter(|(at, _)| at == dir).map(|(_, name)| name);
+pub(super) fn name_by_processes(request: &mut ImportRequest, inventory: &Inventory) {
+    let RunBy::Folder(dir) = &request.run_by else { return };
+    for index in 0..request.targets.len() {
+        let host = inventory.members.get(index).and_then(|view| view.host.known());
+        let Some(host) = host.filter(|_| request.targets[index].name.is_none()) else { continue };
+        let processes = candidates(host, request.targets.get(index)).into_iter();
+        let names = processes.filter_map(parse_layout).filter(|(at, _)| at == dir).map(|(_, name)| name);
         // Several hosts may be the same machine.
-        let is_taken = |name: &MemberName| asked.targets.iter().any(|target| target.name.as_ref() == Some(name));
+        let is_taken = |name: &MemberName| request.targets.iter().any(|target| target.name.as_ref() == Some(name));
         let name = names.filter(|name| !is_taken(name)).min();
-        asked.targets[place].name = name;
+        request.targets[index].name = name;
     }
 }
 
 /// Explains why no member was found on a host.
-pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) -> String {
-    if let Some(denial) = access::denial(view, asked) {
+pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, request: &ImportRequest) -> String {
+    if let Some(denial) = access::denial(view, request) {
         return denial;
     }
     let why = view.host.why().or(view.etcd.why()).unwrap_or("nothing was observed");
@@ -203,9 +203,9 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
         facts.member.is_some() && !facts.processes.iter().any(|process| process.is_declared_member)
     };
     if let Some(facts) = view.host.known().filter(is_down)
-        && let RunBy::Unit(usual) = &asked.run_by
+        && let RunBy::Unit(default_unit) = &request.run_by
     {
-        let unit = target.and_then(|target| asked.unit_of(target)).unwrap_or(usual);
+        let unit = target.and_then(|target| request.unit_of(target)).unwrap_or(default_unit);
         let ended = facts.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
         return Advised::new(
             format!("{host}: {unit} is not running{ended}"),
@@ -213,8 +213,8 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
         )
         .pack();
     }
-    match (view.host.known().filter(|host| host.member.is_none()), &asked.run_by) {
-        (Some(facts), RunBy::Unit(usual)) => match meant(facts, target).first() {
+    match (view.host.known().filter(|host| host.member.is_none()), &request.run_by) {
+        (Some(facts), RunBy::Unit(default_unit)) => match candidates(facts, target).first() {
             Some(process) if process.in_container => {
                 let message = format!("{host}: process {} runs {} in a container", process.pid, process.exe);
                 Advised::new(message, IN_A_CONTAINER).pack()
@@ -225,14 +225,14 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
                 process.pid, process.exe
             ),
             None => {
-                let unit = target.and_then(|target| asked.unit_of(target)).unwrap_or(usual);
+                let unit = target.and_then(|target| request.unit_of(target)).unwrap_or(default_unit);
                 format!("{host}: no etcd is running, under {unit} or otherwise")
             }
         },
         (Some(_), RunBy::Folder(dir)) => format!("{host}: no member started by quorate is running under {dir}"),
         (None, _) => {
-            let seen = if why.starts_with(host.as_str()) { why.to_owned() } else { format!("{host}: {why}") };
-            Advised { seen, advice: view.failure.hints.clone() }.pack()
+            let observed = if why.starts_with(host.as_str()) { why.to_owned() } else { format!("{host}: {why}") };
+            Advised { seen: observed, advice: view.failure.hints.clone() }.pack()
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::spec;
 use crate::units::Version;
 
 /// Options that describe one member and not the cluster.
-const OF_THE_MEMBER: [&str; 2] = ["wal-dir", "strict-reconfig-check"];
+const PER_MEMBER_OPTIONS: [&str; 2] = ["wal-dir", "strict-reconfig-check"];
 
 /// The members' options, grouped by whether the spec can declare them.
 #[derive(Debug, Default)]
@@ -28,8 +28,9 @@ pub(super) struct ImportedSettings {
 pub(super) fn select_settings(inventory: &Inventory, version: &Version, knowledge: &Knowledge) -> ImportedSettings {
     let members: Vec<&MemberFacts> =
         inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref()).collect();
-    let is_setting =
-        |name: &&str| knowledge.flag(name).is_some() && !spec::is_said_elsewhere(name) && !OF_THE_MEMBER.contains(name);
+    let is_setting = |name: &&str| {
+        knowledge.flag(name).is_some() && !spec::is_reserved_option(name) && !PER_MEMBER_OPTIONS.contains(name)
+    };
     let options = members.iter().flat_map(|facts| &facts.options).filter(|option| option.effective);
     let names: BTreeSet<&str> = options.map(|option| option.name.as_str()).filter(is_setting).collect();
 

@@ -15,8 +15,8 @@ fn target(text: &str) -> Target {
     text.parse().unwrap()
 }
 
-fn asked(targets: &[&str]) -> Asked {
-    Asked {
+fn request(targets: &[&str]) -> ImportRequest {
+    ImportRequest {
         cluster: "prod".parse().unwrap(),
         reach: Reach::Ssh {
             user: Some("deploy".to_owned()),
@@ -32,8 +32,8 @@ fn asked(targets: &[&str]) -> Asked {
     }
 }
 
-fn named() -> Asked {
-    asked(&["m1=10.0.0.11", "m2=10.0.0.12", "m3=10.0.0.13"])
+fn named() -> ImportRequest {
+    request(&["m1=10.0.0.11", "m2=10.0.0.12", "m3=10.0.0.13"])
 }
 
 /// Returns the cluster that a spec declares.
@@ -43,32 +43,32 @@ fn declared(text: &str) -> Cluster {
     std::fs::write(dir.path().join("a.hcl"), text).unwrap();
     match load(dir.path(), &Inputs::default()) {
         Ok(mut loaded) => loaded.spec.clusters.remove(0),
-        Err(wrong) => panic!("{text}\n{wrong:?}"),
+        Err(errors) => panic!("{text}\n{errors:?}"),
     }
 }
 
 #[track_caller]
-fn text(situation: &Situation, asked: &Asked) -> String {
-    spec_text(asked, &situation.inventory, &KNOWLEDGE).unwrap()
+fn text(situation: &Situation, request: &ImportRequest) -> String {
+    spec_text(request, &situation.inventory, &KNOWLEDGE).unwrap()
 }
 
 #[test]
-fn a_host_is_written_as_for_ssh() {
+fn hosts_use_ssh_syntax() {
     let whole = target("m1=deploy@10.0.0.11:2222");
     assert_eq!((whole.name.unwrap().as_str(), whole.destination.as_str()), ("m1", "10.0.0.11"));
     assert_eq!((whole.user.as_deref(), whole.port), (Some("deploy"), Some(2222)));
     assert_eq!(target("db-1.example").destination, "db-1.example");
     assert_eq!((target("[fd00::1]:22").destination.as_str(), target("[fd00::1]:22").port), ("fd00::1", Some(22)));
     assert_eq!((target("fd00::1").destination.as_str(), target("fd00::1").port), ("fd00::1", None));
-    for wrong in
+    for invalid in
         ["", "=", "m1=", "-oProxyCommand=x", "m1=-x", "a@-x", "host:0", "host:x", "[::1", "a b", "$(x)", "m1=@h"]
     {
-        assert!(wrong.parse::<Target>().is_err(), "{wrong}");
+        assert!(invalid.parse::<Target>().is_err(), "{invalid}");
     }
 }
 
 #[test]
-fn an_endpoint_tells_its_host() {
+fn endpoint_url_names_its_host() {
     for (url, host) in [
         ("http://10.0.0.11:2379", "10.0.0.11"),
         ("https://db-1.example/", "db-1.example"),
@@ -79,21 +79,21 @@ fn an_endpoint_tells_its_host() {
         let target = target(url);
         assert_eq!((target.destination.as_str(), target.port), (host, None), "{url}");
     }
-    for wrong in ["http://", "http:///v2/keys", "http://10.0.0.11:2379/v2/keys", "https://:2379"] {
-        assert!(wrong.parse::<Target>().is_err(), "{wrong}");
+    for invalid in ["http://", "http:///v2/keys", "http://10.0.0.11:2379/v2/keys", "https://:2379"] {
+        assert!(invalid.parse::<Target>().is_err(), "{invalid}");
     }
     let port = "[fd00::1]:2379".parse::<Target>().unwrap_err().to_string();
     assert!(port.contains("is an etcd port") && port.ends_with("http://[fd00::1]:2379"), "{port}");
 }
 
 #[test]
-fn a_draft_is_a_spec_and_says_how_hosts_are_reached() {
-    let cluster = declared(&draft(&asked(&["10.0.0.11", "m2=root@10.0.0.12:2222"]), "/tmp/state"));
+fn draft_is_a_valid_spec_with_connections() {
+    let cluster = declared(&draft(&request(&["10.0.0.11", "m2=root@10.0.0.12:2222"]), "/tmp/state"));
     let names: Vec<&str> = cluster.members.iter().map(|member| member.name.as_str()).collect();
     assert_eq!(names, ["host-1", "m2"]);
     let Connection::Ssh(ssh) = &cluster.members[1].connection else { panic!("{cluster:?}") };
     assert_eq!((ssh.user.as_deref(), ssh.port), (Some("root"), Some(2222)));
-    let folder = Asked {
+    let folder = ImportRequest {
         reach: Reach::Local,
         run_by: RunBy::Folder("/srv/x".to_owned()),
         targets: vec![Target::here(name("m1")), Target::here(name("m2"))],
@@ -103,11 +103,11 @@ fn a_draft_is_a_spec_and_says_how_hosts_are_reached() {
 }
 
 #[test]
-fn the_first_look_tells_names_and_members_that_nobody_named() {
+fn first_observation_discovers_names_and_other_members() {
     let mut one = healthy("3.5.33");
     one.inventory.members.truncate(1);
     one.inventory.members[0].name = name("host-1");
-    let next = follow(&asked(&["ops@10.0.0.11"]), &one.inventory).unwrap().unwrap();
+    let next = follow(&request(&["ops@10.0.0.11"]), &one.inventory).unwrap().unwrap();
     let named: Vec<_> = next
         .targets
         .iter()
@@ -139,7 +139,7 @@ fn the_unit_that_runs_an_etcd_is_found() {
 }
 
 #[test]
-fn a_member_in_a_container_is_not_taken_over() {
+fn member_in_a_container_is_not_adopted() {
     let contained = healthy("3.5.33").every_host(|host| {
         host.member = None;
         let process = &mut host.processes[0];
@@ -152,7 +152,7 @@ fn a_member_in_a_container_is_not_taken_over() {
 
 /// Each member runs under its own unit, and none of these units was observed. A template unit has an instance for any
 /// name.
-fn under(units: [&str; 3]) -> Situation {
+fn under_units(units: [&str; 3]) -> Situation {
     let mut situation = healthy("3.5.33");
     for (member, unit) in ["m1", "m2", "m3"].into_iter().zip(units) {
         situation = situation.host(member, |host| {
@@ -164,8 +164,8 @@ fn under(units: [&str; 3]) -> Situation {
     situation
 }
 
-/// Like [`under`], once the right units are observed.
-fn seen_under(units: [&str; 3]) -> Situation {
+/// Like [`under_units`], once the right units are observed.
+fn observed_under_units(units: [&str; 3]) -> Situation {
     let mut situation = healthy("3.5.33");
     for (member, unit) in ["m1", "m2", "m3"].into_iter().zip(units) {
         situation = situation.host(member, |host| {
@@ -177,32 +177,32 @@ fn seen_under(units: [&str; 3]) -> Situation {
 }
 
 #[test]
-fn members_under_units_of_different_names_say_each_its_own() {
-    for (units, usual) in [
+fn members_with_different_units_each_declare_theirs() {
+    for (units, default_unit) in [
         (["etcd-two.service", "etcd-a.service", "etcd-a.service"], "etcd-a.service"),
         (["etcd@m1.service", "etcd@m2.service", "etcd@m3.service"], "etcd@m1.service"),
     ] {
-        let next = follow(&named(), &under(units).inventory).unwrap().unwrap();
-        assert_eq!(next.run_by, RunBy::Unit(usual.to_owned()));
-        let looked_with = declared(&draft(&next, "/tmp/state"));
-        let seen = seen_under(units);
-        assert_eq!(follow(&next, &seen.inventory), Ok(None));
-        let text = text(&seen, &next);
+        let next = follow(&named(), &under_units(units).inventory).unwrap().unwrap();
+        assert_eq!(next.run_by, RunBy::Unit(default_unit.to_owned()));
+        let drafted = declared(&draft(&next, "/tmp/state"));
+        let observed = observed_under_units(units);
+        assert_eq!(follow(&next, &observed.inventory), Ok(None));
+        let text = text(&observed, &next);
         let cluster = declared(&text);
         for (member, unit) in cluster.members.iter().zip(units) {
             assert_eq!(member.unit.as_deref(), Some(unit));
-            for cluster in [&looked_with, &cluster] {
+            for cluster in [&drafted, &cluster] {
                 let Runtime::Systemd(systemd) = cluster.runtime_of(&member.name) else { panic!("{cluster:?}") };
                 assert_eq!(systemd.unit, unit);
             }
         }
-        assert!(Situation { cluster, ..seen }.plan().unwrap().is_empty());
-        assert_snapshot!(format!("members_under_{}", usual.replace(['@', '.'], "_")), text);
+        assert!(Situation { cluster, ..observed }.plan().unwrap().is_empty());
+        assert_snapshot!(format!("members_under_{}", default_unit.replace(['@', '.'], "_")), text);
     }
 }
 
 #[test]
-fn hosts_of_different_clusters_are_told_apart() {
+fn hosts_of_different_clusters_are_refused() {
     let two = healthy("3.5.33").etcd("m3", |etcd| etcd.cluster_id = ClusterId(5));
     let error = follow(&named(), &two.inventory).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.11 and deploy@10.0.0.13 run members of different clusters"), "{error}");
@@ -211,18 +211,18 @@ fn hosts_of_different_clusters_are_told_apart() {
 /// The host was named only by its address. It is the member that the others list at that address, not an additional
 /// one.
 #[test]
-fn a_host_without_a_name_that_does_not_answer_is_no_second_member() {
-    let silent = healthy("3.5.33").unreachable("m3");
-    let next = follow(&asked(&["10.0.0.11", "10.0.0.12", "10.0.0.13"]), &silent.inventory).unwrap().unwrap();
+fn unnamed_unreachable_host_is_not_an_extra_member() {
+    let unreachable = healthy("3.5.33").unreachable("m3");
+    let next = follow(&request(&["10.0.0.11", "10.0.0.12", "10.0.0.13"]), &unreachable.inventory).unwrap().unwrap();
     let names: Vec<&str> = next.targets.iter().map(|target| target.name.as_ref().unwrap().as_str()).collect();
     assert_eq!(names, ["m1", "m2", "m3"]);
-    let error = spec_text(&next, &silent.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
+    let error = spec_text(&next, &unreachable.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
     assert!(error.contains("m3: ") && error.contains("no route to host"), "{error}");
 }
 
 /// As on Kubernetes hosts, where a separate etcd for events runs next to the main one.
 #[test]
-fn of_several_etcds_on_a_host_the_one_of_the_endpoint_is_meant() {
+fn endpoint_selects_among_several_etcds_on_a_host() {
     let two = healthy("3.5.33").every_host(|host| {
         let mut events = host.processes[0].clone();
         events.pid = 900;
@@ -233,7 +233,7 @@ fn of_several_etcds_on_a_host_the_one_of_the_endpoint_is_meant() {
     });
     let run_by = |two: &Situation, port: &str| {
         let targets = ["11", "12", "13"].map(|host| format!("http://10.0.0.{host}{port}"));
-        let next = follow(&asked(&targets.each_ref().map(String::as_str)), &two.inventory).unwrap().unwrap();
+        let next = follow(&request(&targets.each_ref().map(String::as_str)), &two.inventory).unwrap().unwrap();
         next.run_by
     };
     // The unit that was observed first serves a different port.
@@ -260,15 +260,15 @@ fn members_of_two_versions_are_in_the_middle_of_an_upgrade() {
 }
 
 #[test]
-fn what_cannot_be_seen_is_told_and_no_spec_is_made() {
-    let mut nobody = healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3");
-    let error = follow(&named(), &nobody.inventory).unwrap_err();
+fn unobservable_members_are_reported_and_prevent_a_spec() {
+    let mut situation = healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3");
+    let error = follow(&named(), &situation.inventory).unwrap_err();
     assert!(error.to_string().contains("no route to host"), "{error}");
-    nobody = healthy("3.5.33").down("m3");
-    assert!(spec_text(&named(), &nobody.inventory, &KNOWLEDGE).unwrap_err().advised().pack().contains("m3: "));
+    situation = healthy("3.5.33").down("m3");
+    assert!(spec_text(&named(), &situation.inventory, &KNOWLEDGE).unwrap_err().advised().pack().contains("m3: "));
     let never = healthy("3.5.33").also_listed(|fourth| fourth.name.clear());
     assert!(follow(&named(), &never.inventory).unwrap_err().advised().pack().contains("never started"));
-    let elsewhere = Asked { reach: Reach::Local, targets: vec![Target::unnamed_here()], ..named() };
+    let elsewhere = ImportRequest { reach: Reach::Local, targets: vec![Target::unnamed_here()], ..named() };
     let mut one = healthy("3.5.33");
     one.inventory.members.truncate(1);
     assert!(follow(&elsewhere, &one.inventory).unwrap_err().advised().pack().contains("on another host"));
@@ -302,7 +302,7 @@ fn a_spec_of_a_cluster_with_tls_by_other_names() {
         facts.certificates = vec![certificate("cert-file", &["10.0.0.11"])];
         facts.config_file = Some("/etc/etcd/etcd.yml".to_owned());
     });
-    let text = text(&situation, &asked(&["m1=10.0.0.11", "m2=root@10.0.0.12:2222", "m3=10.0.0.13"]));
+    let text = text(&situation, &request(&["m1=10.0.0.11", "m2=root@10.0.0.12:2222", "m3=10.0.0.13"]));
     assert_snapshot!(text);
     let cluster = declared(&text);
     assert_eq!(cluster.members[0].client_url.as_deref(), Some("https://m1.internal:2379"));
@@ -311,13 +311,13 @@ fn a_spec_of_a_cluster_with_tls_by_other_names() {
 }
 
 #[test]
-fn a_load_balancer_is_no_address_of_a_member() {
+fn load_balancer_is_not_a_member_address() {
     let situation = healthy("3.2.32").every_etcd(|etcd| {
         for listed in &mut etcd.members {
             listed.client_urls = vec!["https://etcd.example.com:2379".to_owned()];
         }
     });
-    let text = text(&situation, &asked(&["m1=10.0.0.11", "m2=10.0.0.12", "m3=10.0.0.13"]));
+    let text = text(&situation, &request(&["m1=10.0.0.11", "m2=10.0.0.12", "m3=10.0.0.13"]));
     assert!(declared(&text).members.iter().all(|member| member.client_url.is_none()), "{text}");
 }
 
@@ -352,7 +352,7 @@ fn a_default_that_a_later_version_does_not_know_is_not_declared() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn a_quoted_text_is_read_as_it_was(text in "[ -~äé]{0,20}[$%]?[{]?[ -~]{0,20}") {
+    fn quoted_text_round_trips(text in "[ -~äé]{0,20}[$%]?[{]?[ -~]{0,20}") {
         let member = "member \"m1\" { address = \"10.0.0.11\" }";
         let settings = format!("settings = {{ log-level = {} }}", quoted(&text));
         let cluster = declared(&format!("cluster \"prod\" {{\n  version = \"3.5.33\"\n  {settings}\n  {member}\n}}\n"));
@@ -361,7 +361,7 @@ proptest! {
 }
 
 /// Members that quorate started over SSH as plain processes under `/srv/e`. systemd may assign them to sshd's unit.
-fn plain() -> Situation {
+fn plain_processes() -> Situation {
     healthy("3.5.33").every_host(|host| {
         host.member = None;
         host.unit = None;
@@ -374,12 +374,13 @@ fn plain() -> Situation {
 }
 
 #[test]
-fn members_that_quorate_started_as_plain_processes_are_found_by_their_folder() {
-    let next = follow(&asked(&["10.0.0.11", "own=10.0.0.12", "10.0.0.13"]), &plain().inventory).unwrap().unwrap();
+fn plain_processes_are_found_by_their_directory() {
+    let next =
+        follow(&request(&["10.0.0.11", "own=10.0.0.12", "10.0.0.13"]), &plain_processes().inventory).unwrap().unwrap();
     assert_eq!(next.run_by, RunBy::Folder("/srv/e".to_owned()));
     let names: Vec<&str> = next.targets.iter().map(|target| target.name.as_ref().unwrap().as_str()).collect();
     assert_eq!(names, ["m1", "own", "m3"]);
-    let mixed = plain().host("m3", |host| {
+    let mixed = plain_processes().host("m3", |host| {
         host.processes[0].data_dir = Some("/data".to_owned());
         host.processes[0].unit = Some("etcd-main.service".to_owned());
     });
@@ -388,9 +389,9 @@ fn members_that_quorate_started_as_plain_processes_are_found_by_their_folder() {
 }
 
 #[test]
-fn a_process_that_somebody_started_by_hand_is_told_of_and_never_taken_for_sshds() {
+fn process_started_by_hand_is_reported_and_not_attributed_to_sshd() {
     for unit in [None, Some("ssh.service"), Some("user@1000.service")] {
-        let by_hand = plain().every_host(|host| {
+        let by_hand = plain_processes().every_host(|host| {
             host.processes[0].exe = "/usr/bin/etcd".to_owned();
             host.processes[0].unit = unit.map(str::to_owned);
         });
@@ -412,7 +413,7 @@ fn members_on_one_machine_are_reached_as_the_first_is() {
     }
     let whole = one.inventory.clone();
     one.inventory.members.truncate(1);
-    let folder = Asked { run_by: RunBy::Folder("/srv/e".to_owned()), ..asked(&["m1=ops@test-box:2222"]) };
+    let folder = ImportRequest { run_by: RunBy::Folder("/srv/e".to_owned()), ..request(&["m1=ops@test-box:2222"]) };
     let next = follow(&folder, &one.inventory).unwrap().unwrap();
     assert!(
         next.targets.iter().all(|target| target.destination == "test-box" && target.port == Some(2222)),
@@ -425,11 +426,11 @@ fn members_on_one_machine_are_reached_as_the_first_is() {
 }
 
 #[test]
-fn members_are_asked_as_the_command_line_says() {
+fn client_block_follows_the_command_line() {
     let certificates = vec![("cert", "/pki/client.crt".to_owned()), ("key", "/pki/client.key".to_owned())];
-    let asked = Asked { certificates, etcd_user: Some("root".to_owned()), ..named() };
+    let request = ImportRequest { certificates, etcd_user: Some("root".to_owned()), ..named() };
     let block = "  client {\n    cert = \"/pki/client.crt\"\n    key = \"/pki/client.key\"\n    user = \"root\"\n    password = var.etcd_password\n  }\n";
-    assert_eq!(super::text::client(&asked), block);
+    assert_eq!(super::text::client(&request), block);
 }
 
 /// Options from etcd's sample configuration and from common installers.
@@ -464,7 +465,7 @@ fn what_the_account_could_not_read_is_omitted() {
     }
     let found = found.facts("m2", |facts| facts.options.retain(|option| option.name != "data-dir"));
     let found = found.option("m3", "data-dir", "relative");
-    assert_eq!(missing_rights(&found.inventory), None);
+    assert_eq!(missing_permissions(&found.inventory), None);
 
     let found = without_root(found);
     let text = text(&found, &named());
@@ -473,7 +474,7 @@ fn what_the_account_could_not_read_is_omitted() {
     let data_dirs: Vec<_> = cluster.members.iter().map(|member| member.data_dir.as_deref()).collect();
     assert_eq!(data_dirs, [Some("/var/lib/etcd"), None, None]);
     assert!(!text.contains("store_dir"), "{text}");
-    assert!(missing_rights(&found.inventory).unwrap().contains("become = \"sudo\""));
+    assert!(missing_permissions(&found.inventory).unwrap().contains("become = \"sudo\""));
 }
 
 #[test]
@@ -483,9 +484,10 @@ fn a_store_that_root_cannot_write_to_is_moved() {
 }
 
 #[test]
-fn advice_names_options_of_import_and_none_that_was_given() {
-    let error =
-        |found: &Situation, asked: &Asked| spec_text(asked, &found.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
+fn hints_name_only_import_options_that_were_not_given() {
+    let error = |found: &Situation, request: &ImportRequest| {
+        spec_text(request, &found.inventory, &KNOWLEDGE).unwrap_err().advised().pack()
+    };
     let denied = "user name is empty".to_owned();
     let with_auth = healthy("3.5.33").every_etcd(|etcd| {
         etcd.denied = Some(denied.clone());
@@ -493,7 +495,7 @@ fn advice_names_options_of_import_and_none_that_was_given() {
     });
     let advice = error(&with_auth, &named());
     assert!(advice.contains("-etcd-user=root") && !advice.contains("`client` block"), "{advice}");
-    let advice = error(&with_auth, &Asked { etcd_user: Some("ann".to_owned()), ..named() });
+    let advice = error(&with_auth, &ImportRequest { etcd_user: Some("ann".to_owned()), ..named() });
     assert!(advice.contains("\"ann\" exists") && !advice.contains("-etcd-user"), "{advice}");
 
     let unreadable = healthy("3.5.33").every_host(|host| {
@@ -504,7 +506,7 @@ fn advice_names_options_of_import_and_none_that_was_given() {
     assert!(advice.contains("/etc/etcd.yml cannot be read") && !advice.contains("-sudo"), "{advice}");
     let unreadable = without_root(unreadable);
     assert!(error(&unreadable, &named()).ends_with("import again with -sudo, or log in as root"));
-    assert!(error(&unreadable, &Asked { reach: Reach::Local, ..named() }).ends_with("run the import as root"));
+    assert!(error(&unreadable, &ImportRequest { reach: Reach::Local, ..named() }).ends_with("run the import as root"));
 
     // /proc is mounted with hidepid.
     let hidden = without_root(healthy("3.5.33").down("m1").unit("m1", |unit| unit.active_state = "active".to_owned()));

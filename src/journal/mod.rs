@@ -126,7 +126,7 @@ pub enum Entry {
 impl Entry {
     /// Returns whether this entry and all earlier ones must be fsynced before the run continues. Other entries are
     /// synced with the next intent, and the run changes nothing until then.
-    pub fn is_kept_at_once(&self) -> bool {
+    pub fn needs_sync(&self) -> bool {
         match self {
             Self::ReadyFor { .. } | Self::Outcome { .. } | Self::StepDone { .. } | Self::Availability { .. } => false,
             Self::RunStarted { .. }
@@ -139,6 +139,12 @@ impl Entry {
             | Self::FellSilent { .. }
             | Self::RunEnded { .. } => true,
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `needs_sync`"]
+    pub fn is_kept_at_once(&self) -> bool {
+        self.needs_sync()
     }
 }
 
@@ -241,6 +247,7 @@ pub enum EffectResult {
 /// A way in which an effect can fail that later decisions depend on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub enum FailureCause {
     /// Every member exited right after it was started, so none of them has served.
     AllMembersExited,
@@ -248,7 +255,7 @@ pub enum FailureCause {
 
 /// Returns the first signal that asked the run to stop.
 #[must_use]
-pub fn asked_to_stop_by(lines: &[Line]) -> Option<&str> {
+pub fn stop_signal(lines: &[Line]) -> Option<&str> {
     lines.iter().find_map(|line| match &line.entry {
         Entry::StopRequested { signal } => Some(signal.as_str()),
         _ => None,
@@ -258,8 +265,14 @@ pub fn asked_to_stop_by(lines: &[Line]) -> Option<&str> {
 impl Effect {
     /// Returns whether the effect can be abandoned midway. Such an effect needs no cleanup, and may take minutes.
     #[must_use]
-    pub fn may_be_left_off(&self) -> bool {
+    pub fn can_be_abandoned(&self) -> bool {
         matches!(self, Self::TakeRaftSnapshots)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `can_be_abandoned`"]
+    pub fn may_be_left_off(&self) -> bool {
+        self.can_be_abandoned()
     }
 }
 
@@ -428,3 +441,7 @@ pub enum Ending {
         todo: Vec<String>,
     },
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::stop_signal as asked_to_stop_by;

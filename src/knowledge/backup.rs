@@ -58,7 +58,7 @@ impl BackupRule {
         if barrier_needed.is_some() != (barrier_reads > 0) {
             return Err(reader.problem("`barrier_needed` and `barrier_reads` must be set together"));
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, versions, saves, means, barrier_needed, barrier_reads })
     }
 }

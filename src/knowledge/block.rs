@@ -26,7 +26,7 @@ pub(super) struct Reader {
 }
 
 /// The maximum length of a descriptive text, in bytes.
-const LONGEST_TEXT: usize = 4000;
+const MAX_TEXT_BYTES: usize = 4000;
 
 impl File {
     pub fn parse(path: &str, text: &str) -> Result<Self, Problem> {
@@ -109,8 +109,8 @@ impl Reader {
     /// Reads a descriptive text, replacing line breaks with spaces.
     fn text(&mut self, key: &str) -> Result<Option<String>, Problem> {
         let Some(text) = self.optional::<String>(key)? else { return Ok(None) };
-        if text.len() > LONGEST_TEXT {
-            return Err(self.problem(format!("`{key}` is longer than {LONGEST_TEXT} bytes")));
+        if text.len() > MAX_TEXT_BYTES {
+            return Err(self.problem(format!("`{key}` is longer than {MAX_TEXT_BYTES} bytes")));
         }
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         if text.is_empty() { Err(self.problem(format!("`{key}` is empty"))) } else { Ok(Some(text)) }
@@ -152,7 +152,7 @@ impl Reader {
     }
 
     /// Checks that no attributes or blocks remain.
-    pub fn done(self) -> Result<(), Problem> {
+    pub fn finish(self) -> Result<(), Problem> {
         if let Some((key, _)) = self.attributes.first() {
             return Err(self.problem(format!("unknown attribute `{key}`")));
         }

@@ -154,12 +154,12 @@ impl ConfigRule {
         let effect = reader.required("effect")?;
         let looks_at = reader.optional("looks_at")?.unwrap_or_default();
         let rule = reader.rest()?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, versions, rule, effect, looks_at })
     }
 
     /// Returns the options that the rule refers to, so that the loader can check that they exist.
-    pub(super) fn options_named(&self) -> Vec<&str> {
+    pub(super) fn referenced_options(&self) -> Vec<&str> {
         match &self.rule {
             ConfigRuleKind::UrlHostsAreIps { options }
             | ConfigRuleKind::UrlsHaveHosts { options }

@@ -54,7 +54,7 @@ type Entry<'a> = (FactKind, &'a Fact, Option<&'a Versions>);
 
 /// Returns every fact. A fact that applies to every rung is repeated for each rung.
 fn entries(knowledge: &Knowledge) -> impl Iterator<Item = Entry<'_>> {
-    let of_rungs = knowledge.rungs.iter().flat_map(|rung| {
+    let rung_facts = knowledge.rungs.iter().flat_map(|rung| {
         let own = [(FactKind::Rung, &rung.fact, None), (FactKind::Rollback, &rung.rollback.fact, None)];
         let requirements = rung.requirements.iter().map(|x| (FactKind::Requirement, &x.fact, Some(&x.targets)));
         let hazards = rung.hazards.iter().map(|x| (FactKind::Hazard, &x.fact, Some(&x.targets)));
@@ -76,7 +76,7 @@ fn entries(knowledge: &Knowledge) -> impl Iterator<Item = Entry<'_>> {
     });
     let defects = knowledge.lines.iter().flat_map(|line| &line.defects);
     let timing = &knowledge.timing;
-    of_rungs
+    rung_facts
         .chain(defects.map(|x| (FactKind::Defect, &x.fact, Some(&x.versions))))
         .chain(knowledge.features.iter().map(|x| (FactKind::Feature, &x.fact, Some(&x.versions))))
         .chain(knowledge.config_rules.iter().map(|x| (FactKind::ConfigRule, &x.fact, Some(&x.versions))))
@@ -111,14 +111,14 @@ pub(super) fn option_written<'a>(knowledge: &'a Knowledge, text: &str) -> Option
 }
 
 fn since(knowledge: &Knowledge, kind: FactKind, name: &str) -> Option<Minor> {
-    let is_there = |rung: &&Rung| match kind {
+    let has_fact = |rung: &&Rung| match kind {
         FactKind::Requirement => rung.requirements.iter().any(|x| x.fact.name == name),
         FactKind::Hazard => rung.hazards.iter().any(|x| x.fact.name == name),
         FactKind::Change => rung.changes.iter().any(|x| x.fact.name == name),
         FactKind::Advisory => rung.advisories.iter().any(|x| x.fact.name == name),
         _ => false,
     };
-    let mut rungs = knowledge.rungs.iter().filter(is_there);
+    let mut rungs = knowledge.rungs.iter().filter(has_fact);
     let first = rungs.next()?;
     rungs.next().is_none().then_some(first.to)
 }

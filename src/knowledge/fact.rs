@@ -63,18 +63,18 @@ impl FromStr for Source {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || {
+        let invalid = || {
             let kinds = KINDS.map(|(word, _)| word).join(", ");
             format!(
                 "\"{text}\" is not a valid source: write one of {kinds}, followed by a reference, such as \"issue \
                  #9480\""
             )
         };
-        let (word, reference) = text.split_once(' ').ok_or_else(wrong)?;
-        let kind = KINDS.iter().find(|(name, _)| *name == word).ok_or_else(wrong)?.1;
+        let (word, reference) = text.split_once(' ').ok_or_else(invalid)?;
+        let kind = KINDS.iter().find(|(name, _)| *name == word).ok_or_else(invalid)?.1;
         let reference = reference.trim();
         if reference.is_empty() {
-            return Err(wrong());
+            return Err(invalid());
         }
         Ok(Self { kind, reference: reference.to_owned() })
     }

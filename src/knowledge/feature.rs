@@ -156,7 +156,7 @@ impl FeatureFact {
         let Some(feature) = feature else {
             return Err(reader.problem("the code uses no feature with this name"));
         };
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, feature, versions })
     }
 }

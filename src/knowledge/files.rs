@@ -10,9 +10,9 @@ use super::error::KnowledgeError;
 const BUILT_IN: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/knowledge.rs"));
 
 /// Limits on the files in a knowledge directory. A directory that exceeds them is probably the wrong one.
-const MOST_FILES: usize = 500;
-const LARGEST_FILE: u64 = 1024 * 1024;
-const DEEPEST: usize = 4;
+const MAX_FILES: usize = 500;
+const MAX_FILE_BYTES: u64 = 1024 * 1024;
+const MAX_DEPTH: usize = 4;
 
 /// The text of each file, by its path relative to the data directory.
 pub(super) type Files = BTreeMap<String, String>;
@@ -40,14 +40,14 @@ pub fn option_types() -> Vec<(String, &'static str)> {
 }
 
 /// Returns the built-in files, overlaid with those in `dir`. A file replaces the built-in file with the same path.
-pub(super) fn with_folder(dir: &Path) -> Result<Files, KnowledgeError> {
+pub(super) fn with_overlay(dir: &Path) -> Result<Files, KnowledgeError> {
     let mut files = built_in();
     let mut count = 0;
-    read_folder(dir, dir, DEEPEST, &mut count, &mut files)?;
+    read_directory(dir, dir, MAX_DEPTH, &mut count, &mut files)?;
     Ok(files)
 }
 
-fn read_folder(
+fn read_directory(
     root: &Path,
     dir: &Path,
     depth: usize,
@@ -57,23 +57,23 @@ fn read_folder(
     let failed = |path: &Path, why: String| KnowledgeError::Folder { dir: path.to_owned(), why };
     for entry in fs::read_dir(dir).map_err(|error| failed(dir, error.to_string()))? {
         let path = entry.map_err(|error| failed(dir, error.to_string()))?.path();
-        let about = fs::metadata(&path).map_err(|error| failed(&path, error.to_string()))?;
-        if about.is_dir() {
+        let metadata = fs::metadata(&path).map_err(|error| failed(&path, error.to_string()))?;
+        if metadata.is_dir() {
             if depth == 0 {
-                return Err(failed(&path, format!("directories are nested more than {DEEPEST} deep")));
+                return Err(failed(&path, format!("directories are nested more than {MAX_DEPTH} deep")));
             }
-            read_folder(root, &path, depth - 1, count, files)?;
+            read_directory(root, &path, depth - 1, count, files)?;
             continue;
         }
         if path.extension().is_none_or(|extension| extension != "hcl") {
             continue;
         }
         *count += 1;
-        if *count > MOST_FILES {
-            return Err(KnowledgeError::TooManyFiles { dir: root.to_owned(), limit: MOST_FILES });
+        if *count > MAX_FILES {
+            return Err(KnowledgeError::TooManyFiles { dir: root.to_owned(), limit: MAX_FILES });
         }
-        if about.len() > LARGEST_FILE {
-            return Err(failed(&path, format!("the file is larger than {LARGEST_FILE} bytes")));
+        if metadata.len() > MAX_FILE_BYTES {
+            return Err(failed(&path, format!("the file is larger than {MAX_FILE_BYTES} bytes")));
         }
         let text = fs::read_to_string(&path).map_err(|error| failed(&path, error.to_string()))?;
         files.insert(relative(root, &path), text);
@@ -91,10 +91,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_file_of_the_folder_is_built_in() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules/etcd");
+    fn every_data_file_is_built_in() {
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules/etcd");
         let (mut found, mut count) = (Files::new(), 0);
-        read_folder(&folder, &folder, DEEPEST, &mut count, &mut found).unwrap();
+        read_directory(&dir, &dir, MAX_DEPTH, &mut count, &mut found).unwrap();
         assert!(found.len() > 30 && built_in() == found, "build.rs must list every file in modules/etcd");
     }
 }

@@ -190,7 +190,7 @@ impl Flag {
         let body: Body = reader.rest()?;
         let replacement = replacement(&reader, &body)?;
         let defaults = defaults(&reader, &body)?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self {
             env: body.env.unwrap_or_else(|| format!("ETCD_{}", name.replace(['-', '.'], "_").to_uppercase())),
             name,
@@ -212,7 +212,8 @@ impl Flag {
 
     #[must_use]
     pub fn state(&self, version: &Version) -> FlagState<'_> {
-        let holds = |versions: &Option<Versions>| versions.as_ref().is_some_and(|versions| versions.contains(version));
+        let applies =
+            |versions: &Option<Versions>| versions.as_ref().is_some_and(|versions| versions.contains(version));
         if !self.versions.contains(version) {
             return FlagState::Absent {
                 gone_after: self.versions.ended_before(version),
@@ -222,9 +223,9 @@ impl Flag {
                 advice: self.advice.as_deref(),
             };
         }
-        if holds(&self.ignored) {
+        if applies(&self.ignored) {
             FlagState::Ignored
-        } else if holds(&self.deprecated) {
+        } else if applies(&self.deprecated) {
             FlagState::Deprecated { instead: self.replacement.as_ref() }
         } else {
             FlagState::Accepted
@@ -285,7 +286,7 @@ impl Flag {
             .chain(self.defaults.iter().map(|default| &default.versions))
     }
 
-    pub(super) fn options_named(&self) -> Vec<&str> {
+    pub(super) fn referenced_options(&self) -> Vec<&str> {
         match &self.replacement {
             Some(Replacement::Renamed { to }) => vec![to],
             Some(Replacement::Options { set, .. }) => set.keys().map(String::as_str).collect(),

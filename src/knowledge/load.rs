@@ -15,7 +15,7 @@ use super::log::LogPattern;
 use super::release::Line;
 use super::restore::RestoreRule;
 use super::rung::{Parts, Rung};
-use super::timing::{SettleRule, StopBound, Timing, VersionCheck};
+use super::timing::{SettleRule, StopTimeout, Timing, VersionCheck};
 use super::versions::Versions;
 use crate::units::Minor;
 
@@ -32,7 +32,7 @@ struct Draft {
     backups: Vec<BackupRule>,
     restores: Vec<RestoreRule>,
     version_checks: Vec<VersionCheck>,
-    stops: Vec<StopBound>,
+    stops: Vec<StopTimeout>,
     settles: Vec<SettleRule>,
     notes: Vec<Fact>,
     /// Maps each fact's name to the place where it is defined.
@@ -51,7 +51,7 @@ pub(super) fn assemble(from: &str, files: &Files) -> Result<Knowledge, Knowledge
     draft.sort();
     // Skip these checks after a read error, or every reference to the unreadable block would be reported too.
     if draft.problems.is_empty() {
-        draft.check_ladder();
+        draft.check_rungs();
         draft.check_references();
         draft.check_ranges();
     }
@@ -67,7 +67,7 @@ impl Draft {
     }
 
     fn read_block(&mut self, kind: &str, mut reader: Reader) -> Result<(), Problem> {
-        let place = format!("{}: {}", reader.file, reader.path);
+        let location = format!("{}: {}", reader.file, reader.path);
         let (file, path) = (reader.file.clone(), reader.path.clone());
         let mut facts: Vec<Fact> = Vec::new();
         match kind {
@@ -77,12 +77,12 @@ impl Draft {
             "rung" => self.rungs.push(read_with(Rung::read, reader, &mut facts, rung_facts)?),
             "every_rung" => {
                 let parts = Parts::read(&mut reader)?;
-                if parts.has_ways_down() {
+                if parts.has_rollback_or_downgrade() {
                     return Err(reader.problem("`rollback` and `downgrade` must be in a specific rung"));
                 }
                 facts.extend(parts_facts(&parts));
                 self.every_rung.append(parts);
-                reader.done()?;
+                reader.finish()?;
             }
             "flag" => self.flags.push(Flag::read(reader)?),
             "feature" => self.features.push(read_with(FeatureFact::read, reader, &mut facts, |x| one(&x.fact))?),
@@ -93,18 +93,18 @@ impl Draft {
             "version_check" => {
                 self.version_checks.push(read_with(VersionCheck::read, reader, &mut facts, |x| one(&x.fact))?);
             }
-            "stop_bound" => self.stops.push(read_with(StopBound::read, reader, &mut facts, |x| one(&x.fact))?),
+            "stop_bound" => self.stops.push(read_with(StopTimeout::read, reader, &mut facts, |x| one(&x.fact))?),
             "settle" => self.settles.push(read_with(SettleRule::read, reader, &mut facts, |x| one(&x.fact))?),
             "note" => {
                 let fact = reader.fact()?;
-                reader.done()?;
+                reader.finish()?;
                 facts.push(fact.clone());
                 self.notes.push(fact);
             }
             other => return Err(reader.problem(format!("unknown block `{other}`"))),
         }
         for fact in facts {
-            if let Some(first) = self.names.insert(fact.name.clone(), place.clone()) {
+            if let Some(first) = self.names.insert(fact.name.clone(), location.clone()) {
                 let what = format!("the name \"{}\" is already used by {first}", fact.name);
                 self.problems.push(Problem { file: file.clone(), block: path.clone(), what });
             }
@@ -123,7 +123,7 @@ impl Draft {
     }
 
     /// Checks that every minor version has a `minor` block, and that a rung leads from each to the next.
-    fn check_ladder(&mut self) {
+    fn check_rungs(&mut self) {
         if self.lines.is_empty() {
             self.gap("releases.hcl", String::new(), "there is no `minor` block");
         }
@@ -141,8 +141,8 @@ impl Draft {
                 _ => self.gap("rungs/", name, "there are two blocks for this rung"),
             }
         }
-        let ladder: BTreeSet<(Minor, Minor)> = minors.windows(2).map(|pair| (pair[0], pair[1])).collect();
-        for (from, to) in steps.into_iter().filter(|step| !ladder.contains(step)) {
+        let expected: BTreeSet<(Minor, Minor)> = minors.windows(2).map(|pair| (pair[0], pair[1])).collect();
+        for (from, to) in steps.into_iter().filter(|step| !expected.contains(step)) {
             let what = "it does not lead from a known minor version to the next one (releases.hcl lists them)";
             self.gap("rungs/", format!("rung \"{from}\" \"{to}\""), what);
         }
@@ -180,28 +180,30 @@ impl Draft {
     fn unknown_options(&self) -> Vec<(String, String)> {
         let mut named: Vec<(String, &str)> = Vec::new();
         for flag in &self.flags {
-            named.extend(flag.options_named().into_iter().map(|to| (format!("flag \"{}\"", flag.name), to)));
+            named.extend(flag.referenced_options().into_iter().map(|to| (format!("flag \"{}\"", flag.name), to)));
         }
         for rule in &self.config_rules {
-            let place = format!("config_rule \"{}\"", rule.fact.name);
-            named.extend(rule.options_named().into_iter().map(|option| (place.clone(), option)));
+            let location = format!("config_rule \"{}\"", rule.fact.name);
+            named.extend(rule.referenced_options().into_iter().map(|option| (location.clone(), option)));
         }
-        let of_downgrades =
-            self.rungs.iter().filter_map(|rung| rung.downgrade.as_ref()).flat_map(|way| &way.requirements);
+        let downgrade_requirements =
+            self.rungs.iter().filter_map(|rung| rung.downgrade.as_ref()).flat_map(|downgrade| &downgrade.requirements);
         let requirements = self.rungs.iter().flat_map(|rung| &rung.requirements).chain(&self.every_rung.requirements);
-        for item in requirements.chain(of_downgrades) {
-            named.extend(item.option_named().map(|option| (item.fact.name.clone(), option)));
+        for item in requirements.chain(downgrade_requirements) {
+            named.extend(item.referenced_option().map(|option| (item.fact.name.clone(), option)));
         }
         for item in self.rungs.iter().flat_map(|rung| &rung.hazards).chain(&self.every_rung.hazards) {
-            named.extend(item.option_named().map(|option| (item.fact.name.clone(), option)));
+            named.extend(item.referenced_option().map(|option| (item.fact.name.clone(), option)));
         }
         for item in self.rungs.iter().flat_map(|rung| &rung.changes).chain(&self.every_rung.changes) {
-            named.extend(item.options_named().iter().map(|option| (item.fact.name.clone(), option.as_str())));
+            named.extend(item.referenced_options().iter().map(|option| (item.fact.name.clone(), option.as_str())));
         }
         let known = |option: &str| self.flags.binary_search_by(|flag| flag.name.as_str().cmp(option)).is_ok();
         let missing = named.into_iter().filter(|(_, option)| !known(option));
         missing
-            .map(|(place, option)| (place, format!("it refers to the option \"{option}\", which has no `flag` block")))
+            .map(|(location, option)| {
+                (location, format!("it refers to the option \"{option}\", which has no `flag` block"))
+            })
             .collect()
     }
 
@@ -237,12 +239,12 @@ impl Draft {
                 );
             }
         }
-        let bare: Vec<Minor> = minors
+        let without_backup: Vec<Minor> = minors
             .iter()
             .copied()
             .filter(|minor| !self.backups.iter().any(|rule| rule.versions.touches(*minor)))
             .collect();
-        for minor in bare {
+        for minor in without_backup {
             self.gap("(all files)", format!("minor \"{minor}\""), "no `backup` block covers this version");
         }
     }
@@ -294,10 +296,10 @@ fn read_with<T>(
     read: fn(Reader) -> Result<T, Problem>,
     reader: Reader,
     facts: &mut Vec<Fact>,
-    of: impl Fn(&T) -> Vec<Fact>,
+    facts_of: impl Fn(&T) -> Vec<Fact>,
 ) -> Result<T, Problem> {
     let value = read(reader)?;
-    facts.extend(of(&value));
+    facts.extend(facts_of(&value));
     Ok(value)
 }
 
@@ -317,10 +319,10 @@ fn parts_facts(parts: &Parts) -> Vec<Fact> {
 /// Returns each fact of a rung once.
 pub(super) fn rung_facts(rung: &Rung) -> Vec<Fact> {
     let downgrade = rung.downgrade.iter();
-    let of_downgrade =
+    let downgrade_facts =
         downgrade.flat_map(|item| std::iter::once(&item.fact).chain(item.requirements.iter().map(|x| &x.fact)));
     let parts = rung.requirements.iter().map(|x| &x.fact).chain(rung.hazards.iter().map(|x| &x.fact));
     let parts = parts.chain(rung.changes.iter().map(|x| &x.fact)).chain(rung.advisories.iter().map(|x| &x.fact));
     let parts = parts.chain(rung.proofs.iter().map(|x| &x.fact));
-    [&rung.fact, &rung.rollback.fact].into_iter().chain(parts).chain(of_downgrade).cloned().collect()
+    [&rung.fact, &rung.rollback.fact].into_iter().chain(parts).chain(downgrade_facts).cloned().collect()
 }

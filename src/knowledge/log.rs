@@ -76,7 +76,7 @@ pub enum LogLevel {
 }
 
 /// Only this many bytes of a line are matched.
-const LONGEST_LINE: usize = 4096;
+const MAX_LINE_BYTES: usize = 4096;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -99,7 +99,7 @@ impl LogPattern {
         let fact = reader.fact()?;
         let Body { versions, class, moment, regex, cause } = reader.rest()?;
         let regex = Pattern::parse(&regex).map_err(|error| reader.problem(format!("`regex`: {error}")))?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, versions, class, moment, regex, cause })
     }
 }
@@ -108,7 +108,7 @@ impl LogLevel {
     /// Parses the level of a log line. Supports etcd's two formats (`DATE TIME.MICROS W | package: text` and JSON) and
     /// those of its libraries (`raftDATE TIME INFO: text` and `WARNING: DATE TIME text`).
     #[must_use]
-    pub fn of(line: &str) -> Self {
+    pub fn from_line(line: &str) -> Self {
         let line = line.trim_start();
         if line.starts_with('{') {
             return json_level(line);
@@ -126,6 +126,12 @@ impl LogLevel {
             },
             _ => line.split(' ').take(3).find_map(level_word).unwrap_or(Self::Unmarked),
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `from_line`"]
+    pub fn of(line: &str) -> Self {
+        Self::from_line(line)
     }
 
     const fn is_worth_showing(self) -> bool {
@@ -158,7 +164,7 @@ fn json_level(line: &str) -> LogLevel {
 /// Classifies a log line of a member with this version. Trouble takes precedence over success, and success over
 /// expected.
 pub(super) fn classify<'a>(patterns: &'a [LogPattern], version: &Version, line: &str) -> LogVerdict<'a> {
-    let end = (0..=line.len().min(LONGEST_LINE)).rev().find(|at| line.is_char_boundary(*at)).unwrap_or(0);
+    let end = (0..=line.len().min(MAX_LINE_BYTES)).rev().find(|at| line.is_char_boundary(*at)).unwrap_or(0);
     let line = &line[..end];
     let find = |class| {
         let known = |pattern: &&LogPattern| pattern.class == class && pattern.versions.contains(version);
@@ -170,7 +176,7 @@ pub(super) fn classify<'a>(patterns: &'a [LogPattern], version: &Version, line: 
     if let Some(pattern) = find(LogClass::Success) {
         return LogVerdict::Success(pattern);
     }
-    let level = LogLevel::of(line);
+    let level = LogLevel::from_line(line);
     let suspect = level == LogLevel::Unmarked && find(LogClass::Suspect).is_some();
     if !suspect && !level.is_worth_showing() {
         return find(LogClass::Expected).map_or(LogVerdict::Ordinary, LogVerdict::Expected);
@@ -195,7 +201,7 @@ mod tests {
             ("", LogLevel::Unmarked),
             ("{", LogLevel::Unmarked),
         ] {
-            assert_eq!(LogLevel::of(line), level, "{line}");
+            assert_eq!(LogLevel::from_line(line), level, "{line}");
         }
     }
 }

@@ -11,7 +11,6 @@
 mod backup;
 mod block;
 mod config;
-mod demand;
 mod error;
 mod explain;
 mod fact;
@@ -22,6 +21,7 @@ mod load;
 mod log;
 mod pattern;
 mod release;
+mod requirement;
 mod restore;
 mod rung;
 mod timing;
@@ -36,7 +36,6 @@ use crate::units::{Minor, Version};
 
 pub use backup::{BackupMeans, BackupRule, KeySpace};
 pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
-pub use demand::{Check, Cure, Hazard, HazardKind, Requirement, Severity, When};
 pub use error::{KnowledgeError, Problem};
 pub use explain::{Explanation, FactKind};
 pub use fact::{Fact, Source, SourceKind};
@@ -44,13 +43,14 @@ pub use feature::{ClientApi, Feature, FeatureFact, Features};
 pub use files::option_types;
 pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};
 pub use log::{LogClass, LogLevel, LogMoment, LogPattern, LogVerdict};
-pub use release::{Defect, Line, ReleaseStanding, Support, Weight};
+pub use release::{Defect, Line, ReleaseStatus, Support, Weight};
+pub use requirement::{Check, Cure, Hazard, HazardKind, Requirement, Severity, When};
 pub use restore::{RestoreMeans, RestoreRule};
 pub use rung::{
     Advisory, Affected, Audience, Change, Downgrade, DowngradeMeans, MixedRollback, OldBinary, Proof, ProofKind,
-    RollbackRule, Rung, WayBack,
+    RollbackMethod, RollbackRule, Rung,
 };
-pub use timing::{SettleRule, StopBound, Timing, VersionCheck};
+pub use timing::{SettleRule, StopTimeout, Timing, VersionCheck};
 pub use versions::{Versions, VersionsError};
 
 /// All known facts. They are loaded once and then shared read-only.
@@ -81,7 +81,7 @@ impl Knowledge {
     pub fn load(dir: Option<&Path>) -> Result<Self, KnowledgeError> {
         match dir {
             None => Self::embedded(),
-            Some(dir) => load::assemble(&dir.display().to_string(), &files::with_folder(dir)?),
+            Some(dir) => load::assemble(&dir.display().to_string(), &files::with_overlay(dir)?),
         }
     }
 
@@ -93,14 +93,14 @@ impl Knowledge {
 
     #[must_use]
     pub fn next_minor(&self, minor: Minor) -> Option<Minor> {
-        let at = self.minors.binary_search(&minor).ok()?;
-        self.minors.get(at + 1).copied()
+        let index = self.minors.binary_search(&minor).ok()?;
+        self.minors.get(index + 1).copied()
     }
 
     #[must_use]
     pub fn previous_minor(&self, minor: Minor) -> Option<Minor> {
-        let at = self.minors.binary_search(&minor).ok()?;
-        self.minors.get(at.checked_sub(1)?).copied()
+        let index = self.minors.binary_search(&minor).ok()?;
+        self.minors.get(index.checked_sub(1)?).copied()
     }
 
     #[must_use]
@@ -110,9 +110,15 @@ impl Knowledge {
 
     /// Returns whether any version on the upgrade path, up to and including `to`, rejects user data in the v2 store.
     #[must_use]
-    pub fn ends_v2_content(&self, from: Minor, to: &Version) -> bool {
+    pub fn path_rejects_v2_content(&self, from: Minor, to: &Version) -> bool {
         let ahead = self.rungs.iter().filter(|rung| rung.from >= from && rung.to <= to.minor());
-        ahead.flat_map(|rung| &rung.requirements).any(|demand| matches!(demand.check, Check::NoV2Content {}))
+        ahead.flat_map(|rung| &rung.requirements).any(|requirement| matches!(requirement.check, Check::NoV2Content {}))
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `path_rejects_v2_content`"]
+    pub fn ends_v2_content(&self, from: Minor, to: &Version) -> bool {
+        self.path_rejects_v2_content(from, to)
     }
 
     /// Whether the rung from `from` toward `to` depends on the v2 entries in the members' WALs.
@@ -150,10 +156,16 @@ impl Knowledge {
     }
 
     #[must_use]
-    pub fn standing(&self, version: &Version) -> ReleaseStanding<'_> {
+    pub fn release_status(&self, version: &Version) -> ReleaseStatus<'_> {
         let released = self.lines.iter().filter(|line| line.support != Support::PreRelease);
         let newest = released.map(|line| line.minor).max().unwrap_or(version.minor());
-        self.line(version.minor()).map_or(ReleaseStanding::UnknownMinor { newest }, |line| line.standing(version))
+        self.line(version.minor()).map_or(ReleaseStatus::UnknownMinor { newest }, |line| line.release_status(version))
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `release_status`"]
+    pub fn standing(&self, version: &Version) -> ReleaseStatus<'_> {
+        self.release_status(version)
     }
 
     /// Returns the latest patch release of a minor version, which a multi-version upgrade uses.
@@ -193,7 +205,7 @@ impl Knowledge {
 
     #[must_use]
     pub fn flag(&self, name: &str) -> Option<&Flag> {
-        self.flags.binary_search_by(|flag| flag.name.as_str().cmp(name)).ok().and_then(|at| self.flags.get(at))
+        self.flags.binary_search_by(|flag| flag.name.as_str().cmp(name)).ok().and_then(|index| self.flags.get(index))
     }
 
     #[must_use]
@@ -229,13 +241,17 @@ impl Knowledge {
 
     /// Returns how to restore a backup of one version to another, or `None` if that is not allowed.
     #[must_use]
-    pub fn restore_rule(&self, saves: KeySpace, of: &Version, into: &Version) -> Option<&RestoreRule> {
-        self.restores.iter().find(|rule| rule.saves == saves && rule.of.contains(of) && rule.into.contains(into))
+    pub fn restore_rule(&self, saves: KeySpace, taken_on: &Version, into: &Version) -> Option<&RestoreRule> {
+        self.restores.iter().find(|rule| rule.saves == saves && rule.of.contains(taken_on) && rule.into.contains(into))
     }
 
     /// Returns all rules for restoring a backup that was taken on this version.
-    pub fn restore_rules<'a>(&'a self, saves: KeySpace, of: &'a Version) -> impl Iterator<Item = &'a RestoreRule> {
-        self.restores.iter().filter(move |rule| rule.saves == saves && rule.of.contains(of))
+    pub fn restore_rules<'a>(
+        &'a self,
+        saves: KeySpace,
+        taken_on: &'a Version,
+    ) -> impl Iterator<Item = &'a RestoreRule> {
+        self.restores.iter().filter(move |rule| rule.saves == saves && rule.of.contains(taken_on))
     }
 
     #[must_use]
@@ -272,3 +288,7 @@ impl Knowledge {
         explain::names(self)
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{ReleaseStatus as ReleaseStanding, RollbackMethod as WayBack, StopTimeout as StopBound};

@@ -44,13 +44,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn grammar_is_checked_at_once() {
+    fn syntax_is_checked_on_parse() {
         assert!(Pattern::parse("a(b|c)+ [0-9]{2}").unwrap().is_match("xabc 42"));
         assert!(Pattern::parse("a(b").unwrap_err().contains("unclosed group"));
     }
 
     #[test]
-    fn every_pattern_that_is_built_in_can_be_used() {
+    fn every_built_in_pattern_compiles() {
         let knowledge = crate::knowledge::Knowledge::embedded().unwrap();
         for log in &knowledge.logs {
             let _ = log.regex.is_match("");

@@ -56,7 +56,7 @@ pub enum Weight {
 
 /// The status of a version, relative to the known releases.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ReleaseStanding<'a> {
+pub enum ReleaseStatus<'a> {
     Latest,
     /// An older patch release of a known minor version, with no defect that rules it out.
     Older {
@@ -117,7 +117,7 @@ impl Line {
                 other => return Err(child.problem(format!("unknown block `{other}`: only `defect` is allowed here"))),
             }
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self {
             minor,
             latest: body.latest,
@@ -131,20 +131,20 @@ impl Line {
         })
     }
 
-    pub(super) fn standing(&self, version: &Version) -> ReleaseStanding<'_> {
+    pub(super) fn release_status(&self, version: &Version) -> ReleaseStatus<'_> {
         if self.support == Support::PreRelease || version.pre_release().is_some() {
-            return ReleaseStanding::PreRelease { latest: &self.latest };
+            return ReleaseStatus::PreRelease { latest: &self.latest };
         }
         let defects = || self.defects.iter().filter(|defect| defect.versions.contains(version));
         let refused: Vec<_> = defects().filter(|defect| defect.weight == Weight::Refuse).collect();
         if !refused.is_empty() {
-            ReleaseStanding::KnownBad { defects: refused }
+            ReleaseStatus::KnownBad { defects: refused }
         } else if *version == self.latest {
-            ReleaseStanding::Latest
+            ReleaseStatus::Latest
         } else if *version > self.latest {
-            ReleaseStanding::NewerPatch { latest: &self.latest }
+            ReleaseStatus::NewerPatch { latest: &self.latest }
         } else {
-            ReleaseStanding::Older { latest: &self.latest, mentions: defects().collect() }
+            ReleaseStatus::Older { latest: &self.latest, mentions: defects().collect() }
         }
     }
 }
@@ -161,7 +161,7 @@ impl Defect {
             return Err(reader
                 .problem(format!("`use_instead` is {use_instead}, which is not an unaffected release of {minor}")));
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, versions, use_instead, weight })
     }
 }

@@ -60,7 +60,7 @@ impl RestoreRule {
         if (saves == KeySpace::V2) != (means == RestoreMeans::ForceNewCluster) {
             return Err(reader.problem("`force-new-cluster` must be used for v2 keys, and only for them"));
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, of, into, saves, means })
     }
 }

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
-use super::demand::{Hazard, Requirement};
 use super::error::Problem;
 use super::fact::Fact;
 use super::pattern::Pattern;
+use super::requirement::{Hazard, Requirement};
 use super::versions::Versions;
 use crate::units::{Minor, Version};
 
@@ -135,7 +135,7 @@ pub struct RollbackRule {
     /// The rollback method while at least one member still runs the old version.
     pub mixed: MixedRollback,
     /// The rollback methods once the cluster version has changed, best first.
-    pub after_completion: Vec<WayBack>,
+    pub after_completion: Vec<RollbackMethod>,
     /// What the old binary does if it is started on a member of a fully upgraded cluster.
     pub old_binary: OldBinary,
     /// After a rollback, upgrade again only to this version or a later one.
@@ -156,7 +156,7 @@ pub enum MixedRollback {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
-pub enum WayBack {
+pub enum RollbackMethod {
     /// A downgrade with the Downgrade API (see the rung's `downgrade` block).
     DowngradeApi,
     /// A downgrade with old binaries that accept a newer cluster version (see the rung's `downgrade` block).
@@ -233,7 +233,7 @@ impl Parts {
     }
 
     /// Returns whether there is a `rollback` or `downgrade` block, which only a specific rung may have.
-    pub fn has_ways_down(&self) -> bool {
+    pub fn has_rollback_or_downgrade(&self) -> bool {
         !self.rollbacks.is_empty() || !self.downgrades.is_empty()
     }
 }
@@ -257,8 +257,8 @@ impl Rung {
             return Err(reader.problem("at most one `downgrade` block is allowed"));
         }
         let downgrade = downgrades.into_iter().next();
-        check_ways_back(&reader, &rollback, downgrade.as_ref())?;
-        reader.done()?;
+        check_downgrade_method(&reader, &rollback, downgrade.as_ref())?;
+        reader.finish()?;
         Ok(Self { fact, from, to, requirements, hazards, changes, advisories, proofs, rollback, downgrade })
     }
 
@@ -271,11 +271,17 @@ impl Rung {
     /// Returns the option that lets an older binary join a cluster that is still at the higher minor version, if that
     /// is how this rung is downgraded.
     #[must_use]
-    pub fn borne_by(&self) -> Option<&str> {
+    pub fn compatibility_option(&self) -> Option<&str> {
         match &self.downgrade.as_ref()?.means {
             DowngradeMeans::NextVersionCompatible { option } => Some(option),
             DowngradeMeans::DowngradeApi {} => None,
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `compatibility_option`"]
+    pub fn borne_by(&self) -> Option<&str> {
+        self.compatibility_option()
     }
 
     /// Returns the advisories for a target release. Some apply only from a certain patch release.
@@ -303,16 +309,16 @@ fn minor(reader: &Reader, text: &str) -> Result<Minor, Problem> {
     text.parse().map_err(|error| reader.problem(format!("invalid label: {error}")))
 }
 
-fn check_ways_back(reader: &Reader, rule: &RollbackRule, downgrade: Option<&Downgrade>) -> Result<(), Problem> {
+fn check_downgrade_method(reader: &Reader, rule: &RollbackRule, downgrade: Option<&Downgrade>) -> Result<(), Problem> {
     let means = downgrade.map(|downgrade| match downgrade.means {
-        DowngradeMeans::DowngradeApi {} => WayBack::DowngradeApi,
-        DowngradeMeans::NextVersionCompatible { .. } => WayBack::NextVersionCompatible,
+        DowngradeMeans::DowngradeApi {} => RollbackMethod::DowngradeApi,
+        DowngradeMeans::NextVersionCompatible { .. } => RollbackMethod::NextVersionCompatible,
     });
     let named = rule
         .after_completion
         .iter()
         .copied()
-        .find(|way| matches!(way, WayBack::DowngradeApi | WayBack::NextVersionCompatible));
+        .find(|method| matches!(method, RollbackMethod::DowngradeApi | RollbackMethod::NextVersionCompatible));
     if means == named {
         return Ok(());
     }
@@ -333,12 +339,12 @@ impl Change {
         let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
         let general = reader.optional("general")?.unwrap_or(false);
         let affects = reader.rest()?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, targets, affects, general })
     }
 
     /// Returns the options that the change refers to, so that the loader can check that they exist.
-    pub(super) fn options_named(&self) -> &[String] {
+    pub(super) fn referenced_options(&self) -> &[String] {
         match &self.affects {
             Affected::MembersWithout { options } | Affected::MembersWith { options } => options,
             Affected::EveryMember {}
@@ -354,7 +360,7 @@ impl Advisory {
     fn read(mut reader: Reader) -> Result<Self, Problem> {
         let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
         let audience = reader.required("audience")?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, targets, audience })
     }
 }
@@ -363,7 +369,7 @@ impl Proof {
     fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
         let proof = reader.required("proof")?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, proof })
     }
 }
@@ -372,7 +378,7 @@ impl RollbackRule {
     fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
         let mixed = reader.required("mixed")?;
-        let after_completion: Vec<WayBack> = reader.required("after_completion")?;
+        let after_completion: Vec<RollbackMethod> = reader.required("after_completion")?;
         let up_again_at_least = reader.optional("up_again_at_least")?;
         let old_binary = reader.rest()?;
         if let OldBinary::Refuses { message, .. } = &old_binary {
@@ -381,7 +387,7 @@ impl RollbackRule {
         if after_completion.is_empty() {
             return Err(reader.problem("`after_completion` is empty: list at least \"restore\""));
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, mixed, after_completion, old_binary, up_again_at_least })
     }
 }
@@ -401,7 +407,7 @@ impl Downgrade {
                 }
             }
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, means, old_at_least, requirements })
     }
 }

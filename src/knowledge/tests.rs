@@ -1,11 +1,11 @@
 mod binaries;
-mod calls;
-mod demands;
+mod config_rules;
+mod features;
 mod gaps;
-mod guards;
-mod ladder;
 mod log_lines;
+mod old_binary;
 mod options;
+mod rungs;
 
 use super::Knowledge;
 use crate::units::Version;

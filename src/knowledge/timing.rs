@@ -23,7 +23,7 @@ pub struct VersionCheck {
 
 /// How long a member may take to stop gracefully.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct StopBound {
+pub struct StopTimeout {
     #[serde(flatten)]
     pub fact: Fact,
     pub at_least: Span,
@@ -39,7 +39,7 @@ pub struct StopBound {
     pub drains_streams_in: Option<Versions>,
 }
 
-impl StopBound {
+impl StopTimeout {
     /// Returns the shortest stop timeout that is safe for a member with this election timeout.
     #[must_use]
     pub fn deadline(&self, election_timeout: Duration) -> Duration {
@@ -84,7 +84,7 @@ impl SettleRule {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Timing {
     pub version_checks: Vec<VersionCheck>,
-    pub stop: StopBound,
+    pub stop: StopTimeout,
     pub settle: Vec<SettleRule>,
 }
 
@@ -136,16 +136,16 @@ impl VersionCheck {
         if interval.is_zero() || patience < interval {
             return Err(reader.problem("`patience` must not be shorter than `interval`, and neither can be zero"));
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, versions, interval, patience })
     }
 }
 
-impl StopBound {
+impl StopTimeout {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
         let StopBody { at_least, request, request_elections, requests, margin, drains_streams_in } = reader.rest()?;
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, at_least, request, request_elections, requests, margin, drains_streams_in })
     }
 }
@@ -159,7 +159,7 @@ impl SettleRule {
                 "`large_over_bytes` must be above `over_bytes`, and `large_wait` must not be shorter than `wait`",
             ));
         }
-        reader.done()?;
+        reader.finish()?;
         Ok(Self { fact, targets: to, over: over_bytes, wait, large_over: large_over_bytes, large_wait })
     }
 }

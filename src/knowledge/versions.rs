@@ -57,7 +57,7 @@ pub enum VersionsError {
 impl Versions {
     #[must_use]
     pub fn contains(&self, version: &Version) -> bool {
-        self.holds((version.minor(), version.patch()))
+        self.contains_point((version.minor(), version.patch()))
     }
 
     /// Returns whether the set contains any release of this minor version.
@@ -72,7 +72,7 @@ impl Versions {
     #[must_use]
     pub fn since(&self, version: &Version) -> Option<String> {
         let point = (version.minor(), version.patch());
-        self.parts.iter().find(|part| part.holds(point)).map(|part| show(part.first))
+        self.parts.iter().find(|part| part.contains(point)).map(|part| show(part.first))
     }
 
     /// Returns the minor version in which the last range before `version` ends.
@@ -100,13 +100,13 @@ impl Versions {
         self.text == "all"
     }
 
-    fn holds(&self, point: Point) -> bool {
-        self.parts.iter().any(|part| part.holds(point))
+    fn contains_point(&self, point: Point) -> bool {
+        self.parts.iter().any(|part| part.contains(point))
     }
 }
 
 impl Part {
-    fn holds(&self, point: Point) -> bool {
+    fn contains(&self, point: Point) -> bool {
         self.first <= point && self.last.is_none_or(|last| point <= last)
     }
 }
@@ -117,11 +117,11 @@ fn show((minor, patch): Point) -> String {
 
 /// Parses one end of a range, such as `3.2` or `3.2.5`. A minor version stands for its first patch release, or for its
 /// last one at the end of a range.
-fn point(text: &str, of_minor: u32) -> Option<Point> {
+fn point(text: &str, default_patch: u32) -> Option<Point> {
     if let Ok(version) = text.parse::<Version>() {
         return version.pre_release().is_none().then_some((version.minor(), version.patch()));
     }
-    text.parse::<Minor>().ok().map(|minor| (minor, of_minor))
+    text.parse::<Minor>().ok().map(|minor| (minor, default_patch))
 }
 
 fn part(text: &str) -> Option<Part> {
@@ -181,12 +181,12 @@ impl fmt::Display for Versions {
 mod tests {
     use super::*;
 
-    fn holds(range: &str, version: &str) -> bool {
+    fn contains(range: &str, version: &str) -> bool {
         range.parse::<Versions>().unwrap().contains(&version.parse().unwrap())
     }
 
     #[test]
-    fn a_range_holds_what_its_text_says() {
+    fn a_range_contains_the_versions_in_its_text() {
         for (range, inside, outside) in [
             ("all", &["2.0.0", "3.8.0-alpha.0"][..], &[][..]),
             ("3.2", &["3.2.0", "3.2.32"], &["3.1.20", "3.3.0"]),
@@ -197,16 +197,16 @@ mod tests {
             ("3.4.25..3.4, 3.5.8+", &["3.4.45", "3.5.8", "3.6.0"], &["3.4.24", "3.5.7"]),
         ] {
             for version in inside {
-                assert!(holds(range, version), "{version} is in {range}");
+                assert!(contains(range, version), "{version} is in {range}");
             }
             for version in outside {
-                assert!(!holds(range, version), "{version} is not in {range}");
+                assert!(!contains(range, version), "{version} is not in {range}");
             }
         }
     }
 
     #[test]
-    fn says_where_a_fact_begins_and_ends() {
+    fn reports_the_start_and_end_of_a_range() {
         let range: Versions = "3.4.25..3.4, 3.5.8..3.6".parse().unwrap();
         assert_eq!(range.since(&Version::new(3, 4, 30)).as_deref(), Some("3.4.25"));
         assert_eq!(range.since(&Version::new(3, 5, 7)), None);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_not_a_range() {
+    fn rejects_invalid_ranges() {
         let error = |text: &str| text.parse::<Versions>().unwrap_err();
         for text in ["", "3", "x", ">= 3.2", "3.2..", "3.2,,3.3", "3.2.0-rc.1", "3.2-3.4", "99999.1+"] {
             assert!(matches!(error(text), VersionsError::Form(_)), "{text:?}");

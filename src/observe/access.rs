@@ -71,21 +71,21 @@ pub fn target(
     const OPTION: &str = "listen-client-urls";
     let Some(facts) = facts else {
         let url = parse(declared).ok_or_else(|| format!("{declared:?} is not a client URL"))?;
-        return Ok(made(&url, url.host.clone()));
+        return Ok(dial_target(&url, url.host.clone()));
     };
     let option = |name: &str| facts.option(name).map(|option| option.value.as_str()).filter(|value| !value.is_empty());
     // Before 3.0, an address option may set the URL.
-    let mut of_addresses = facts.options.iter().filter(|set| set.effective).flat_map(|set| {
+    let mut from_addresses = facts.options.iter().filter(|set| set.effective).flat_map(|set| {
         match knowledge.flag(&set.name).and_then(|flag| flag.replacement.as_ref()) {
             Some(Replacement::Url(url)) => url.options(&set.value, |name| option(name).is_some()),
             _ => Vec::new(),
         }
     });
-    let of_address = of_addresses.find_map(|(name, url)| (name == OPTION).then_some(url));
-    let listen = option(OPTION).or(of_address.as_deref()).unwrap_or(DEFAULT_CLIENT_URL);
+    let from_address = from_addresses.find_map(|(name, url)| (name == OPTION).then_some(url));
+    let listen = option(OPTION).or(from_address.as_deref()).unwrap_or(DEFAULT_CLIENT_URL);
     let url = listen.split(',').find_map(|url| parse(url.trim()));
     let url = url.ok_or_else(|| format!("none of the member's listen-client-urls can be dialed: {listen:?}"))?;
-    Ok(made(&url, server_name(Some(facts), member)))
+    Ok(dial_target(&url, server_name(Some(facts), member)))
 }
 
 /// Returns the endpoints where the member may serve HTTP, most likely first, or nothing if `target` is the only
@@ -98,19 +98,19 @@ pub fn http_targets(
     member: &Member,
 ) -> Vec<Target> {
     const OPTION: &str = "listen-client-http-urls";
-    let place = |urls: &str| {
+    let endpoint = |urls: &str| {
         let url = urls.split(',').find_map(|url| parse(url.trim()))?;
-        Some(made(&url, server_name(facts, member)))
+        Some(dial_target(&url, server_name(facts, member)))
     };
-    let now = facts.and_then(|facts| facts.option(OPTION)).and_then(|option| place(&option.value));
-    let declared = settings.get(OPTION).and_then(|urls| place(urls));
-    let mut places: Vec<Target> = Vec::new();
-    for place in now.into_iter().chain([target.clone()]).chain(declared) {
-        if !places.contains(&place) {
-            places.push(place);
+    let current = facts.and_then(|facts| facts.option(OPTION)).and_then(|option| endpoint(&option.value));
+    let declared = settings.get(OPTION).and_then(|urls| endpoint(urls));
+    let mut endpoints: Vec<Target> = Vec::new();
+    for endpoint in current.into_iter().chain([target.clone()]).chain(declared) {
+        if !endpoints.contains(&endpoint) {
+            endpoints.push(endpoint);
         }
     }
-    if places.len() > 1 { places } else { Vec::new() }
+    if endpoints.len() > 1 { endpoints } else { Vec::new() }
 }
 
 /// Returns the name that the member's server certificate should be valid for.
@@ -119,11 +119,11 @@ fn server_name(facts: Option<&MemberFacts>, member: &Member) -> String {
         let urls = &facts?.option("advertise-client-urls")?.value;
         urls.split(',').find_map(|url| parse(url.trim()))
     };
-    let by_spec = member.client_url.as_deref().and_then(parse);
-    by_spec.or_else(advertised).map_or_else(|| member.address.clone(), |url| url.host)
+    let declared = member.client_url.as_deref().and_then(parse);
+    declared.or_else(advertised).map_or_else(|| member.address.clone(), |url| url.host)
 }
 
-fn made(url: &Url, server_name: String) -> Target {
+fn dial_target(url: &Url, server_name: String) -> Target {
     // A wildcard listen address is dialed on the loopback address of the member's host.
     let address = match url.host.as_str() {
         "0.0.0.0" | "localhost" => "127.0.0.1",
@@ -159,10 +159,10 @@ fn parse(text: &str) -> Option<Url> {
         None if host.contains(':') => return None,
         None => host,
     };
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-._:%".contains(c);
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-._:%".contains(c);
     // `:2379` without a host means all addresses.
     let host = if host.is_empty() { "0.0.0.0" } else { host };
-    (host.chars().all(plain) && !host.starts_with('-')).then_some(())?;
+    (host.chars().all(is_safe) && !host.starts_with('-')).then_some(())?;
     Some(Url { tls, host: host.to_owned(), port: port.parse().ok().filter(|port| *port != 0)? })
 }
 
@@ -181,7 +181,7 @@ pub fn materials(
         (!value.is_empty()).then(|| Material::OnHost(absolute(value, base)))
     };
     let own_ca = || own("trusted-ca-file").or_else(|| own("ca-file"));
-    let shown = own("cert-file").or_else(|| made_by_itself(facts?, base));
+    let shown = own("cert-file").or_else(|| auto_tls_certificate(facts?, base));
     if client.ca.is_some() || client.cert.is_some() || client.key.is_some() {
         let material = |pem: &Option<Pem>| match pem {
             None => Ok(None),
@@ -196,19 +196,19 @@ pub fn materials(
         return Ok(Materials { ca, cert: material(&client.cert)?, key: material(&client.key)?, shown });
     }
     let (cert, key) =
-        if only_peers_may_ask(facts) { ("peer-cert-file", "peer-key-file") } else { ("cert-file", "key-file") };
+        if must_use_peer_certificate(facts) { ("peer-cert-file", "peer-key-file") } else { ("cert-file", "key-file") };
     Ok(Materials { ca: own_ca(), cert: own(cert), key: own(key), shown })
 }
 
 /// Returns the self-signed certificate that etcd generates at its first start with `--auto-tls` (server/embed/etcd.go).
-fn made_by_itself(facts: &MemberFacts, base: &str) -> Option<Material> {
+fn auto_tls_certificate(facts: &MemberFacts, base: &str) -> Option<Material> {
     let is_on = facts.option("auto-tls").is_some_and(|option| matches!(option.value.as_str(), "true" | "1" | ""));
     is_on.then(|| Material::OnHost(absolute(&format!("{}/fixtures/client/cert.pem", facts.data_dir.path), base)))
 }
 
 /// Whether the member's client-facing certificate is for server authentication only, as is common, while its peer
 /// certificate is not.
-fn only_peers_may_ask(facts: Option<&MemberFacts>) -> bool {
+fn must_use_peer_certificate(facts: Option<&MemberFacts>) -> bool {
     let is_server_only = |option: &str| {
         let certificate = facts?.certificates.iter().find(|certificate| certificate.option == option)?;
         certificate.problem.is_none().then_some(certificate.server_only)
@@ -235,12 +235,12 @@ mod tests {
     use crate::observe::inventory::{CertificateFacts, OptionFact, OptionSource};
 
     #[test]
-    fn reads_urls_of_etcd() {
+    fn parses_etcd_urls() {
         let url = |text: &str| parse(text).map(|url| (url.tls, url.host, url.port));
         assert_eq!(url("http://10.0.0.1:2379"), Some((false, "10.0.0.1".to_owned(), 2379)));
         assert_eq!(url("https://[::1]:2379/"), Some((true, "::1".to_owned(), 2379)));
         assert_eq!(url("http://:2379"), Some((false, "0.0.0.0".to_owned(), 2379)));
-        for none in [
+        for invalid in [
             "unix://x:1",
             "http://a",
             "http://a:0",
@@ -250,13 +250,13 @@ mod tests {
             "http://::1:2379",
             "http://a;b:1",
         ] {
-            assert_eq!(url(none), None, "{none}");
+            assert_eq!(url(invalid), None, "{invalid}");
         }
     }
 
     #[test]
-    fn what_listens_everywhere_is_dialed_on_loopback() {
-        let dialed = |text: &str| made(&parse(text).unwrap(), "m1".to_owned());
+    fn wildcard_address_is_dialed_on_loopback() {
+        let dialed = |text: &str| dial_target(&parse(text).unwrap(), "m1".to_owned());
         assert_eq!(dialed("https://0.0.0.0:2379").url, "https://127.0.0.1:2379");
         assert_eq!(dialed("https://0.0.0.0:2379").tls_server_name.as_deref(), Some("m1"));
         assert_eq!(dialed("http://[::]:2379").url, "http://[::1]:2379");
@@ -264,17 +264,17 @@ mod tests {
     }
 
     #[test]
-    fn http_may_have_a_port_of_its_own() {
+    fn http_may_have_a_dedicated_port() {
         let cluster = crate::plan::testing::cluster("3.5.33", &["m1".to_owned()]);
         let member = &cluster.members[0];
-        let target = made(&parse("http://10.0.0.1:2379").unwrap(), "m1".to_owned());
-        let places = |urls: &[(&str, &str)]| {
+        let target = dial_target(&parse("http://10.0.0.1:2379").unwrap(), "m1".to_owned());
+        let endpoints = |urls: &[(&str, &str)]| {
             let settings = urls.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-            http_targets(None, &settings, &target, member).into_iter().map(|place| place.url).collect::<Vec<_>>()
+            http_targets(None, &settings, &target, member).into_iter().map(|endpoint| endpoint.url).collect::<Vec<_>>()
         };
-        assert_eq!(places(&[]), Vec::<String>::new());
+        assert_eq!(endpoints(&[]), Vec::<String>::new());
         assert_eq!(
-            places(&[("listen-client-http-urls", "http://0.0.0.0:2381")]),
+            endpoints(&[("listen-client-http-urls", "http://0.0.0.0:2381")]),
             ["http://10.0.0.1:2379", "http://127.0.0.1:2381"]
         );
     }
@@ -288,26 +288,27 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_for_servers_alone_is_not_asked_with_where_the_one_for_peers_does() {
+    fn peer_certificate_is_used_instead_of_a_server_only_one() {
         use crate::plan::tests::builders::certificate;
 
-        let of = |option: &str, server_only| CertificateFacts { server_only, ..certificate(option, &[]) };
-        let asked_with = |peers_server_only| {
+        let certificate_for = |option: &str, server_only| CertificateFacts { server_only, ..certificate(option, &[]) };
+        let paths_used = |peers_server_only| {
             let mut facts = crate::plan::testing::member_facts(1, "3.1.20");
             for option in ["cert-file", "key-file", "peer-cert-file", "peer-key-file"] {
                 let (name, value) = (option.to_owned(), format!("/pki/{option}"));
                 facts.options.push(OptionFact { name, value, source: OptionSource::Argument, effective: true });
             }
-            facts.certificates = vec![of("cert-file", true), of("peer-cert-file", peers_server_only)];
+            facts.certificates =
+                vec![certificate_for("cert-file", true), certificate_for("peer-cert-file", peers_server_only)];
             let materials = materials(Some(&facts), (&ClientAccess::default(), &BTreeMap::new()), "/").unwrap();
             materials.paths().map(str::to_owned).collect::<Vec<_>>()
         };
-        assert_eq!(asked_with(false), ["/pki/peer-cert-file", "/pki/peer-key-file", "/pki/cert-file"]);
-        assert_eq!(asked_with(true), ["/pki/cert-file", "/pki/key-file"]);
+        assert_eq!(paths_used(false), ["/pki/peer-cert-file", "/pki/peer-key-file", "/pki/cert-file"]);
+        assert_eq!(paths_used(true), ["/pki/cert-file", "/pki/key-file"]);
     }
 
     #[test]
-    fn a_member_that_is_to_be_made_is_asked_with_the_certificates_that_it_will_have() {
+    fn new_member_uses_its_declared_certificates() {
         let settings = [("cert-file", "/pki/m.crt"), ("key-file", "/pki/m.key"), ("trusted-ca-file", "/pki/ca.crt")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let materials = materials(None, (&ClientAccess::default(), &settings), "/").unwrap();

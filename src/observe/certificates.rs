@@ -6,12 +6,12 @@ use time::format_description::well_known::Rfc3339;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use crate::observe::answer::File;
 use crate::observe::inventory::CertificateFacts;
+use crate::observe::probe_output::File;
 use crate::units::Sha256;
 
 /// The maximum number of names that are kept for one certificate.
-const MOST_NAMES: usize = 200;
+const MAX_NAMES: usize = 200;
 
 /// Returns the facts of a certificate file. A read or parse failure is recorded in `problem`.
 pub fn facts(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
@@ -42,14 +42,16 @@ pub fn facts(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime)
 }
 
 /// Adds what is known about the certificate's private key.
-pub fn with_key(facts: &mut CertificateFacts, path: &str, certificate: Option<&File>, key: Option<&File>) {
+pub fn add_key_facts(facts: &mut CertificateFacts, path: &str, certificate: Option<&File>, key: Option<&File>) {
     let Some(key) = key else { return };
-    let fits = |certificate: &File| certificate.public_key.zip(key.public_key).is_none_or(|(of, its)| of == its);
+    let is_match = |certificate: &File| {
+        certificate.public_key.zip(key.public_key).is_none_or(|(of_certificate, of_key)| of_certificate == of_key)
+    };
     let problem = if key.missing {
         Some(format!("its key {path} does not exist"))
     } else if key.denied.is_some() {
         Some(format!("its key {path}: {}", denied(key)))
-    } else if !certificate.is_none_or(fits) {
+    } else if !certificate.is_none_or(is_match) {
         Some(format!("it does not match its key {path}: the key belongs to another certificate"))
     } else {
         None
@@ -64,10 +66,11 @@ pub fn with_key(facts: &mut CertificateFacts, path: &str, certificate: Option<&F
 pub fn authorities(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
     let mut first = facts(option, path, file, now);
     if let Some(file) = file.filter(|_| first.problem.is_none() && !first.valid_now) {
-        let mut others = x509_parser::pem::Pem::iter_from_buffer(&file.content).take(MOST_NAMES).flatten();
+        let mut others = x509_parser::pem::Pem::iter_from_buffer(&file.content).take(MAX_NAMES).flatten();
         first.valid_now = others.any(|pem| {
             let validity = pem.parse_x509().ok().map(|certificate| certificate.validity().clone());
-            validity.is_some_and(|is| is.not_before.to_datetime() <= now && now <= is.not_after.to_datetime())
+            validity
+                .is_some_and(|period| period.not_before.to_datetime() <= now && now <= period.not_after.to_datetime())
         });
     }
     first
@@ -101,18 +104,18 @@ fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Re
     let (_, certificate) =
         X509Certificate::from_der(&pem.contents).map_err(|_| "it contains no X.509 certificate".to_owned())?;
     let validity = certificate.validity();
-    let moment = |time: OffsetDateTime| time.format(&Rfc3339).unwrap_or_default();
+    let timestamp = |time: OffsetDateTime| time.format(&Rfc3339).unwrap_or_default();
     let (from, until) = (validity.not_before.to_datetime(), validity.not_after.to_datetime());
     facts.subject = certificate.subject().to_string();
-    facts.not_before = moment(from);
-    facts.not_after = moment(until);
+    facts.not_before = timestamp(from);
+    facts.not_after = timestamp(until);
     facts.valid_now = from <= now && now <= until;
     let usage = certificate.extended_key_usage().ok().flatten().map(|usage| usage.value);
     facts.server_only = usage.is_some_and(|usage| usage.server_auth && !usage.client_auth && !usage.any);
     let names = certificate
         .subject_alternative_name()
         .map_err(|_| "its subject alternative names cannot be read".to_owned())?;
-    for name in names.iter().flat_map(|names| &names.value.general_names).take(MOST_NAMES) {
+    for name in names.iter().flat_map(|names| &names.value.general_names).take(MAX_NAMES) {
         match name {
             GeneralName::DNSName(name) => facts.dns_names.push((*name).to_owned()),
             GeneralName::IPAddress(bytes) => facts.ip_addresses.extend(address(bytes)),
@@ -123,10 +126,10 @@ fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Re
 }
 
 fn address(bytes: &[u8]) -> Option<String> {
-    if let Ok(four) = <[u8; 4]>::try_from(bytes) {
-        return Some(std::net::Ipv4Addr::from(four).to_string());
+    if let Ok(v4) = <[u8; 4]>::try_from(bytes) {
+        return Some(std::net::Ipv4Addr::from(v4).to_string());
     }
-    <[u8; 16]>::try_from(bytes).ok().map(|sixteen| std::net::Ipv6Addr::from(sixteen).to_string())
+    <[u8; 16]>::try_from(bytes).ok().map(|v6| std::net::Ipv6Addr::from(v6).to_string())
 }
 
 #[cfg(test)]
@@ -135,23 +138,23 @@ mod tests {
 
     use super::*;
 
-    fn of(content: &[u8]) -> CertificateFacts {
+    fn facts_from(content: &[u8]) -> CertificateFacts {
         let file = File { content: content.to_vec(), ..File::default() };
         facts("cert-file", "/c", Some(&file), OffsetDateTime::UNIX_EPOCH)
     }
 
     #[test]
-    fn what_is_no_certificate_is_a_problem() {
-        assert_eq!(of(b"").problem.as_deref(), Some("it contains no PEM certificate"));
+    fn invalid_certificate_is_a_problem() {
+        assert_eq!(facts_from(b"").problem.as_deref(), Some("it contains no PEM certificate"));
         let not_der = b"-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n";
-        assert_eq!(of(not_der).problem.as_deref(), Some("it contains no X.509 certificate"));
+        assert_eq!(facts_from(not_der).problem.as_deref(), Some("it contains no X.509 certificate"));
         let unreadable = File { unreadable: true, ..File::default() };
         let facts = facts("cert-file", "/c", Some(&unreadable), OffsetDateTime::UNIX_EPOCH);
         assert!(facts.problem.unwrap().contains("cannot read"));
     }
 
     #[test]
-    fn what_the_members_own_account_cannot_read_is_a_problem() {
+    fn file_unreadable_by_the_member_is_a_problem() {
         let denied = File {
             denied: Some("etcd".to_owned()),
             mode: "600".to_owned(),
@@ -164,23 +167,23 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_has_a_key_that_fits_it() {
+    fn key_must_match_its_certificate() {
         let keyed = |key: u8| File { public_key: Some(Sha256([key; 32])), ..File::default() };
-        let judged = |certificate: &File, key: &File| {
-            let mut facts = of(b"");
+        let check = |certificate: &File, key: &File| {
+            let mut facts = facts_from(b"");
             facts.problem = None;
-            with_key(&mut facts, "/k", Some(certificate), Some(key));
+            add_key_facts(&mut facts, "/k", Some(certificate), Some(key));
             (facts.problem, facts.sha256)
         };
-        let (fits, digest) = judged(&keyed(1), &keyed(1));
-        assert_eq!(fits, None);
-        let (other, other_digest) = judged(&keyed(1), &keyed(2));
+        let (problem, digest) = check(&keyed(1), &keyed(1));
+        assert_eq!(problem, None);
+        let (other, other_digest) = check(&keyed(1), &keyed(2));
         assert!(other.unwrap().contains("does not match its key /k"));
         assert_ne!(digest, other_digest);
         // Without openssl on the host, the public key is unknown.
-        assert_eq!(judged(&keyed(1), &File::default()).0, None);
+        assert_eq!(check(&keyed(1), &File::default()).0, None);
         let denied = File { denied: Some("etcd".to_owned()), ..keyed(1) };
-        assert!(judged(&keyed(1), &denied).0.unwrap().starts_with("its key /k: the account etcd"));
+        assert!(check(&keyed(1), &denied).0.unwrap().starts_with("its key /k: the account etcd"));
     }
 
     proptest! {
@@ -188,7 +191,7 @@ mod tests {
         fn never_panics(body in proptest::collection::vec(any::<u8>(), 0..300)) {
             use base64::Engine as _;
             let body = base64::engine::general_purpose::STANDARD.encode(body);
-            let _ = of(format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n").as_bytes());
+            let _ = facts_from(format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n").as_bytes());
         }
     }
 }

@@ -10,9 +10,9 @@ use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::units::{GoDuration, Version};
 
 /// The maximum number of entries that are read from a config file.
-const MOST_ENTRIES: usize = 2000;
+const MAX_ENTRIES: usize = 2000;
 /// The maximum nesting depth. etcd's own options go four levels deep.
-const DEEPEST: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// One value of a config file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +46,7 @@ impl Entry {
 /// ignores it: a key without a value, a key that is repeated later, or a key that it does not read there, such as
 /// `client-cert-auth` outside its section.
 pub fn options(entries: &[Entry], version: Option<&Version>, knowledge: &Knowledge) -> Vec<OptionFact> {
-    let option = |(place, entry): (usize, &Entry)| {
+    let option = |(index, entry): (usize, &Entry)| {
         let flag = knowledge.flags().iter().find(|flag| flag.key() == entry.key);
         let is_read = match flag {
             Some(flag) => version.is_none_or(|version| flag.is_read_from_config(version)),
@@ -57,7 +57,7 @@ pub fn options(entries: &[Entry], version: Option<&Version>, knowledge: &Knowled
             name: flag.map_or(&entry.key, |flag| &flag.name).clone(),
             value: flag.map_or_else(|| entry.value.clone(), |flag| entry.value_for(flag)),
             source: OptionSource::ConfigFile { key: entry.key.clone(), yaml_type: entry.yaml_type.to_owned() },
-            effective: is_read && !entry.is_null() && entries[place + 1..].iter().all(|later| later.key != entry.key),
+            effective: is_read && !entry.is_null() && entries[index + 1..].iter().all(|later| later.key != entry.key),
         }
     };
     entries.iter().enumerate().map(option).collect()
@@ -71,13 +71,13 @@ pub enum ConfigFileError {
     Unread { line: usize, what: &'static str },
     #[error("it does not consist of `key: value` lines")]
     NotAMap,
-    #[error("it contains more than {MOST_ENTRIES} values")]
+    #[error("it contains more than {MAX_ENTRIES} values")]
     TooMany,
 }
 
 /// The location of an entry's key and value, as half-open ranges of characters from the start of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct Location {
     pub key: Range<usize>,
     pub value: Range<usize>,
 }
@@ -88,38 +88,38 @@ type Key = (String, Range<usize>);
 /// A map or list that the parser has not closed yet.
 enum Open {
     Map { key: Option<Key> },
-    List { items: Vec<String>, began: usize },
+    List { items: Vec<String>, start: usize },
 }
 
 /// Parses a config file.
 pub fn parse(text: &str) -> Result<Vec<Entry>, ConfigFileError> {
-    Ok(parse_placed(text)?.into_iter().map(|(entry, _)| entry).collect())
+    Ok(parse_with_locations(text)?.into_iter().map(|(entry, _)| entry).collect())
 }
 
 /// Like [`parse`], but also returns the location of each entry. A leading byte order mark is not counted.
-pub fn parse_placed(text: &str) -> Result<Vec<(Entry, Place)>, ConfigFileError> {
+pub fn parse_with_locations(text: &str) -> Result<Vec<(Entry, Location)>, ConfigFileError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut reader = Reader { open: Vec::new(), entries: Vec::new() };
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| ConfigFileError::Syntax {
             line: error.marker().line(),
-            problem: super::text::shown(error.info().as_bytes()),
+            problem: super::text::sanitize(error.info().as_bytes()),
         })?;
         if matches!(event, Event::DocumentEnd) {
             break;
         }
-        reader.take(event, span.start.line(), span.start.index()..span.end.index())?;
+        reader.handle(event, span.start.line(), span.start.index()..span.end.index())?;
     }
     Ok(reader.entries)
 }
 
 struct Reader {
     open: Vec<Open>,
-    entries: Vec<(Entry, Place)>,
+    entries: Vec<(Entry, Location)>,
 }
 
 impl Reader {
-    fn take(&mut self, event: Event<'_>, line: usize, at: Range<usize>) -> Result<(), ConfigFileError> {
+    fn handle(&mut self, event: Event<'_>, line: usize, at: Range<usize>) -> Result<(), ConfigFileError> {
         match event {
             Event::Alias(_) => return Err(ConfigFileError::Unread { line, what: "an alias (*name)" }),
             Event::Scalar(text, style, _, tag) => {
@@ -131,7 +131,7 @@ impl Reader {
                 self.scalar(text.into_owned(), yaml_type, at)?;
             }
             Event::MappingStart(..) => self.start(Open::Map { key: None }, line)?,
-            Event::SequenceStart(..) => self.start(Open::List { items: Vec::new(), began: at.start }, line)?,
+            Event::SequenceStart(..) => self.start(Open::List { items: Vec::new(), start: at.start }, line)?,
             Event::MappingEnd | Event::SequenceEnd => self.end(at.end)?,
             _ => {}
         }
@@ -156,7 +156,7 @@ impl Reader {
     }
 
     fn start(&mut self, container: Open, line: usize) -> Result<(), ConfigFileError> {
-        if self.open.len() == DEEPEST {
+        if self.open.len() == MAX_DEPTH {
             return Err(ConfigFileError::Unread { line, what: "nesting this deep" });
         }
         match (self.open.last(), &container) {
@@ -173,8 +173,8 @@ impl Reader {
     fn end(&mut self, end: usize) -> Result<(), ConfigFileError> {
         let ended = self.open.pop();
         match (ended, self.open.last_mut()) {
-            (Some(Open::List { items, began }), Some(Open::Map { key: Some(_) })) => {
-                self.add(items.join(","), "list", began..end)
+            (Some(Open::List { items, start }), Some(Open::Map { key: Some(_) })) => {
+                self.add(items.join(","), "list", start..end)
             }
             (Some(Open::Map { .. }), Some(Open::Map { key })) => {
                 *key = None;
@@ -186,7 +186,7 @@ impl Reader {
     }
 
     fn add(&mut self, value: String, yaml_type: &'static str, at: Range<usize>) -> Result<(), ConfigFileError> {
-        if self.entries.len() == MOST_ENTRIES {
+        if self.entries.len() == MAX_ENTRIES {
             return Err(ConfigFileError::TooMany);
         }
         let keys: Vec<&str> = self
@@ -198,14 +198,14 @@ impl Reader {
             })
             .collect();
         let in_list = self.open.iter().any(|open| matches!(open, Open::List { .. }));
-        let of_key = match self.open.last() {
+        let key_range = match self.open.last() {
             Some(Open::Map { key: Some((_, at)) }) => at.clone(),
             _ => 0..0,
         };
         if !in_list {
             let value = if yaml_type == "null" { String::new() } else { value };
             let entry = Entry { key: keys.join("."), value, yaml_type };
-            self.entries.push((entry, Place { key: of_key, value: at }));
+            self.entries.push((entry, Location { key: key_range, value: at }));
         }
         if let Some(Open::Map { key }) = self.open.last_mut() {
             *key = None;
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_the_file_have_names_on_the_command_line() {
+    fn file_keys_map_to_flag_names() {
         let option = |key: &str| options(&[entry(key, "", "string")], None, &KNOWLEDGE).remove(0).name;
         assert_eq!(option("client-transport-security.cert-file"), "cert-file");
         assert_eq!(option("peer-transport-security.cert-file"), "peer-cert-file");
@@ -275,20 +275,20 @@ mod tests {
     }
 
     #[test]
-    fn only_what_the_version_reads_counts() {
+    fn only_options_that_the_version_reads_are_effective() {
         let text = "name: a\nname: b\nclient-cert-auth: true\nclient-crl-file: /crl\nwal-dir: null\nenable-v2: yes\n\
                     grpc-keepalive-timeout: 30000000000\npeer-transport-security:\n  allowed-cn: [x]\n";
-        let counts = |release: &str| -> Vec<String> {
+        let effective_options = |release: &str| -> Vec<String> {
             let all = options(&parse(text).unwrap(), Some(&version(release)), &KNOWLEDGE);
             all.iter().filter(|set| set.effective).map(|set| format!("{}={}", set.name, set.value)).collect()
         };
         let all = ["name=b", "enable-v2=true", "grpc-keepalive-timeout=30s", "peer-cert-allowed-cn=x"];
-        assert_eq!(counts("3.5.33"), all);
-        assert_eq!(counts("3.4.23"), all[..3]);
+        assert_eq!(effective_options("3.5.33"), all);
+        assert_eq!(effective_options("3.4.23"), all[..3]);
     }
 
     #[test]
-    fn refuses_what_it_would_misread() {
+    fn rejects_unsupported_yaml() {
         assert!(matches!(parse("a: &x 1\nb: *x\n"), Err(ConfigFileError::Unread { line: 2, .. })));
         assert!(matches!(parse("just words"), Err(ConfigFileError::NotAMap)));
         assert!(matches!(parse("- a\n- b\n"), Err(ConfigFileError::NotAMap)));
@@ -315,7 +315,7 @@ mod tests {
         }
 
         #[test]
-        fn never_panics_on_what_looks_like_yaml(text in "([a-c]: |[-\\[\\]{},&*!\"'#|>\n ]|1){0,80}") {
+        fn never_panics_on_yaml_like_input(text in "([a-c]: |[-\\[\\]{},&*!\"'#|>\n ]|1){0,80}") {
             let _ = parse(&text);
         }
     }

@@ -108,7 +108,7 @@ pub(super) mod tests {
     ];
 
     #[test]
-    fn follows_the_grammar_of_systemd() {
+    fn follows_the_systemd_grammar() {
         let mut found = variables(SAMPLE);
         found.retain(|(name, _)| name != "OTHER");
         assert_eq!(found, EXPECTED.map(|(name, value)| (name.to_owned(), value.to_owned())));

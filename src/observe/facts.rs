@@ -5,26 +5,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use time::OffsetDateTime;
 
 use crate::knowledge::Knowledge;
-use crate::observe::answer::{Answer, DataDir, End, Point, Process};
 use crate::observe::certificates;
 use crate::observe::inventory::{
-    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, HostFacts, MemberFacts, NextStart, RollbackPointFacts,
-    Room, SnapFile, UNKNOWN_FILE_SYSTEM,
+    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, HostFacts, MemberFacts, NextStart,
+    RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM,
 };
 use crate::observe::member::{
     AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, resolve, version_of,
 };
 use crate::observe::options::Sources;
+use crate::observe::probe_output::{DataDir, Point, ProbeOutput, Process, ProcessExit};
 use crate::observe::runtimes::{observer, text_file};
-use crate::observe::settings::{SettingsFile, SettingsKind, read_note};
+use crate::observe::settings::{SettingsFile, SettingsKind, parse_marker};
 use crate::observe::text;
 use crate::observe::wal;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute};
 
 /// Builds the facts of one host.
-pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
+pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
     let mut notes = setup.notes.clone();
-    let facts = match member_facts(answer, setup, declared, now) {
+    let facts = match member_facts(output, setup, declared, now) {
         Some(Ok(facts)) => Some(facts),
         Some(Err(why)) => {
             notes.push(why);
@@ -32,77 +32,82 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
         }
         None => None,
     };
-    let left = declared_data_dir(declared.member, declared.runtime);
+    let declared_dir = declared_data_dir(declared.member, declared.runtime);
     let mut host = HostFacts {
-        hostname: answer.hostname.clone(),
-        arch: arch(&answer.machine),
-        os: answer.os.clone(),
-        systemd: answer.systemd,
-        processes: answer
+        hostname: output.hostname.clone(),
+        arch: arch(&output.machine),
+        os: output.os.clone(),
+        systemd: output.systemd,
+        processes: output
             .processes
             .iter()
-            .filter_map(|process| listed(answer, process, setup.pid, declared.knowledge))
+            .filter_map(|process| etcd_process(output, process, setup.pid, declared.knowledge))
             .collect(),
         unit: None,
         managed: None,
-        beside: answer.beside.clone(),
+        beside: output.beside.clone(),
         data_without_member: match &facts {
             Some(_) => None,
-            None => answer.data.get(&left).map(|data| data_dir_facts(answer, &left, data)),
+            None => output.data.get(&declared_dir).map(|data| data_dir_facts(output, &declared_dir, data)),
         },
         binary_without_member: match &facts {
             Some(_) => None,
             None => declared
                 .runtime
                 .shared_install_path()
-                .map(|path| binary_facts(answer, &path))
+                .map(|path| binary_facts(output, &path))
                 .filter(|binary| binary.size.is_some()),
         },
         certificates_without_member: match &facts {
             Some(_) => Vec::new(),
-            None => certificates_of(answer, setup, &Resolved::declared(declared.settings), now),
+            None => certificates_of(output, setup, &Resolved::declared(declared.settings), now),
         },
-        elsewhere: answer.elsewhere.clone(),
+        elsewhere: output.elsewhere.clone(),
         member: facts,
-        store_read_only: answer.store_read_only,
-        unprivileged: answer.unprivileged,
-        store_free: answer.store.as_ref().map(|space| space.free),
-        store_device: answer.store.as_ref().and_then(|space| space.device),
-        scratch_free: answer.scratch.as_ref().map(|space| space.free),
-        scratch_device: answer.scratch.as_ref().and_then(|space| space.device),
-        staged: staged(answer),
-        kept_as: kept_as(answer),
-        kept_settings: answer.kept_settings.iter().filter_map(|(_, note)| read_note(note)).collect(),
+        store_read_only: output.store_read_only,
+        unprivileged: output.unprivileged,
+        store_free: output.store.as_ref().map(|space| space.free),
+        store_device: output.store.as_ref().and_then(|space| space.device),
+        scratch_free: output.scratch.as_ref().map(|space| space.free),
+        scratch_device: output.scratch.as_ref().and_then(|space| space.device),
+        staged: staged(output),
+        kept_as: kept_as(output),
+        kept_settings: output.kept_settings.iter().filter_map(|(_, note)| parse_marker(note)).collect(),
         client_certificate: None,
-        listening: answer.listening.clone(),
-        ended: answer.ended.as_ref().map(ended),
-        held_by: answer.held_by.clone(),
+        listening: output.listening.clone(),
+        ended: output.ended.as_ref().map(describe_exit),
+        held_by: output.held_by.clone(),
         notes,
     };
-    observer(declared.runtime).record_service(answer, setup, &mut host);
+    observer(declared.runtime).record_service(output, setup, &mut host);
     host
 }
 
 /// The signals that ask a process to stop: SIGHUP, SIGINT and SIGTERM.
-const TERMINATED: [u32; 3] = [1, 2, 15];
-const KILLED: u32 = 9;
+const STOP_SIGNALS: [u32; 3] = [1, 2, 15];
+const SIGKILL: u32 = 9;
 
-fn ended(end: &End) -> String {
+fn describe_exit(end: &ProcessExit) -> String {
     let number = end.number;
     let how = match end.how.as_str() {
         "unknown" if end.said.is_empty() => "its exit status was not recorded".to_owned(),
         "unknown" => "it exited".to_owned(),
         "memory" => "the kernel killed it: out of memory".to_owned(),
-        "signal" if TERMINATED.contains(&number) => "it was asked to stop".to_owned(),
-        "signal" if number == KILLED => "it was killed (signal 9), by another process or the OOM killer".to_owned(),
+        "signal" if STOP_SIGNALS.contains(&number) => "it was asked to stop".to_owned(),
+        "signal" if number == SIGKILL => "it was killed (signal 9), by another process or the OOM killer".to_owned(),
         "signal" => format!("it was terminated by signal {number}"),
         _ if number == 0 => "it exited with status 0".to_owned(),
         _ => format!("it exited with status {number}"),
     };
-    if end.said.is_empty() { how } else { format!("{how}, after logging: {}", text::shown(&end.said)) }
+    if end.said.is_empty() { how } else { format!("{how}, after logging: {}", text::sanitize(&end.said)) }
 }
 
-fn listed(answer: &Answer, process: &Process, member: Option<u32>, knowledge: &Knowledge) -> Option<EtcdProcess> {
+fn etcd_process(
+    output: &ProbeOutput,
+    process: &Process,
+    member: Option<u32>,
+    knowledge: &Knowledge,
+) -> Option<EtcdProcess> {
     if !process.looks_like_etcd() {
         return None;
     }
@@ -120,7 +125,7 @@ fn listed(answer: &Answer, process: &Process, member: Option<u32>, knowledge: &K
         exe: process.exe.clone(),
         exe_replaced: process.exe_replaced,
         suspended: process.suspended,
-        exe_sha256: answer.digest(process.inode.as_ref()),
+        exe_sha256: output.digest(process.inode.as_ref()),
         unit: process.unit.clone(),
         in_container: process.in_container,
         user: process.user.clone(),
@@ -131,18 +136,18 @@ fn listed(answer: &Answer, process: &Process, member: Option<u32>, knowledge: &K
     })
 }
 
-fn staged(answer: &Answer) -> BTreeMap<Version, Sha256> {
-    let of = |(folder, inode): &(String, String)| Some((folder.parse().ok()?, answer.digest(Some(inode))?));
-    answer.staged.iter().filter_map(of).collect()
+fn staged(output: &ProbeOutput) -> BTreeMap<Version, Sha256> {
+    let entry = |(dir, inode): &(String, String)| Some((dir.parse().ok()?, output.digest(Some(inode))?));
+    output.staged.iter().filter_map(entry).collect()
 }
 
-fn kept_as(answer: &Answer) -> BTreeMap<Version, Sha256> {
-    let of = |(folder, digest): &(String, String)| Some((folder.parse().ok()?, digest.parse().ok()?));
-    answer.kept_as.iter().filter_map(of).collect()
+fn kept_as(output: &ProbeOutput) -> BTreeMap<Version, Sha256> {
+    let entry = |(dir, digest): &(String, String)| Some((dir.parse().ok()?, digest.parse().ok()?));
+    output.kept_as.iter().filter_map(entry).collect()
 }
 
 fn member_facts(
-    answer: &Answer,
+    output: &ProbeOutput,
     setup: &Setup,
     declared: &Declared<'_>,
     now: OffsetDateTime,
@@ -150,47 +155,47 @@ fn member_facts(
     let knowledge = declared.knowledge;
     let sources = setup.sources.as_ref()?;
     let path = setup.binary.as_ref()?;
-    let resolved = match resolve(answer, setup, sources, knowledge) {
+    let resolved = match resolve(output, setup, sources, knowledge) {
         Ok(resolved) => resolved,
         Err(why) => return Some(Err(why)),
     };
     let data_dir = resolved.data_dir(&setup.base);
-    let Some(data) = answer.data.get(&data_dir) else {
+    let Some(data) = output.data.get(&data_dir) else {
         return Some(Err(format!("the data directory {data_dir:?} could not be inspected")));
     };
-    let mut data = data_dir_facts(answer, &data_dir, data);
+    let mut data = data_dir_facts(output, &data_dir, data);
     if let Some(wal) = resolved.value("wal-dir").map(|path| absolute(path, &setup.base)) {
-        data.wal_size = answer.sizes.get(&wal).copied();
-        let beside = answer.data.get(&wal).and_then(|wal| wal.space_beside.as_ref().or(wal.space.as_ref()));
-        data.wal_room = beside.map(|space| Room { free: space.free, device: space.device });
-        data.has_served |= answer.data.get(&wal).is_some_and(|wal| wal.has_served);
-        data.lacks_log = data.has_member && !answer.data.get(&wal).is_some_and(|wal| wal.has_log);
-        data.log_ends = answer.data.get(&wal).and_then(|wal| wal.log_ends).or(data.log_ends);
-        let log_size = answer.data.get(&wal).and_then(|wal| wal.log_size);
+        data.wal_size = output.sizes.get(&wal).copied();
+        let beside = output.data.get(&wal).and_then(|wal| wal.space_beside.as_ref().or(wal.space.as_ref()));
+        data.wal_room = beside.map(|space| FreeSpace { free: space.free, device: space.device });
+        data.has_served |= output.data.get(&wal).is_some_and(|wal| wal.has_served);
+        data.lacks_log = data.has_member && !output.data.get(&wal).is_some_and(|wal| wal.has_log);
+        data.log_ends = output.data.get(&wal).and_then(|wal| wal.log_ends).or(data.log_ends);
+        let log_size = output.data.get(&wal).and_then(|wal| wal.log_size);
         data.log_size = log_size.filter(|_| data.newest_snap.is_none());
-        find_wal_copies(&mut data, &wal, answer);
-        data.ran_since |= answer.data.get(&wal).is_some_and(|wal| wal.ran_since);
-        data.set_aside.extend(answer.data.get(&wal).into_iter().flat_map(|wal| wal.set_aside.clone()));
-        data.laid_ready.extend(answer.data.get(&wal).into_iter().flat_map(|wal| wal.laid_ready.clone()));
-        if let Some(owner) = answer.data.get(&wal).and_then(|wal| wal::format::owner_of(&wal.log_head)) {
+        find_wal_copies(&mut data, &wal, output);
+        data.ran_since |= output.data.get(&wal).is_some_and(|wal| wal.ran_since);
+        data.set_aside.extend(output.data.get(&wal).into_iter().flat_map(|wal| wal.set_aside.clone()));
+        data.laid_ready.extend(output.data.get(&wal).into_iter().flat_map(|wal| wal.laid_ready.clone()));
+        if let Some(owner) = output.data.get(&wal).and_then(|wal| wal::format::owner_of(&wal.log_head)) {
             (data.member_id, data.cluster_id) = (Some(owner.0), Some(owner.1));
         }
         data.wal_dir = Some(wal);
     }
-    let files = settings_files(answer, setup, declared);
+    let files = settings_files(output, setup, declared);
     let next_start = setup.next.as_ref().filter(|next| setup.pid.is_some() && !next.same_as(sources));
     Some(Ok(MemberFacts {
-        binary: binary_facts(answer, path),
+        binary: binary_facts(output, path),
         options_sha256: sources.digest(resolved.config_text.as_deref()),
-        args: sources.shown_args(),
-        certificates: certificates_of(answer, setup, &resolved, now),
+        args: sources.redacted_args(),
+        certificates: certificates_of(output, setup, &resolved, now),
         next_start: next_start.map(|next| NextStart {
-            args: next.shown_args(),
-            options: resolve(answer, setup, next, knowledge).map(|resolved| resolved.options).unwrap_or_default(),
+            args: next.redacted_args(),
+            options: resolve(output, setup, next, knowledge).map(|resolved| resolved.options).unwrap_or_default(),
         }),
         started_by_other: setup.started_by_wrapper,
         environment_unread: setup.environment_unread,
-        restart: super::restart::facts(answer, setup, resolved.config_file.as_deref(), &data),
+        restart: super::restart::facts(output, setup, resolved.config_file.as_deref(), &data),
         options: resolved.options,
         config_file: resolved.config_file,
         data_dir: data,
@@ -200,10 +205,10 @@ fn member_facts(
 
 /// Returns the files that the next start reads its options from. Files that are not text are skipped, because they
 /// cannot be edited.
-fn settings_files(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<SettingsFile> {
-    let mut files = observer(declared.runtime).settings_files(answer, setup);
+fn settings_files(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> Vec<SettingsFile> {
+    let mut files = observer(declared.runtime).settings_files(output, setup);
     let sources = setup.next.as_ref().or(setup.sources.as_ref());
-    if let Some(resolved) = sources.and_then(|sources| resolve(answer, setup, sources, declared.knowledge).ok())
+    if let Some(resolved) = sources.and_then(|sources| resolve(output, setup, sources, declared.knowledge).ok())
         && let (Some(path), Some(text)) = (&resolved.config_file, &resolved.config_text)
     {
         files.extend(text_file(path, SettingsKind::ConfigFile, text));
@@ -212,55 +217,60 @@ fn settings_files(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Ve
 }
 
 /// Adds the WAL copy to each rollback point. It has the same suffix as the copy of the data directory.
-fn find_wal_copies(data: &mut DataDirFacts, wal: &str, answer: &Answer) {
-    let copies = answer.data.get(wal).map(|wal| wal.rollback_points.as_slice()).unwrap_or_default();
+fn find_wal_copies(data: &mut DataDirFacts, wal: &str, output: &ProbeOutput) {
+    let copies = output.data.get(wal).map(|wal| wal.rollback_points.as_slice()).unwrap_or_default();
     for point in &mut data.rollback_points {
-        let ending = point.path.rsplit_once(".quorate-").map(|(_, ending)| format!(".quorate-{ending}"));
-        if let Some(copy) = ending.and_then(|ending| copies.iter().find(|copy| copy.path.ends_with(&ending))) {
+        let suffix = point.path.rsplit_once(".quorate-").map(|(_, suffix)| format!(".quorate-{suffix}"));
+        if let Some(copy) = suffix.and_then(|suffix| copies.iter().find(|copy| copy.path.ends_with(&suffix))) {
             point.wal_path = Some(copy.path.clone());
             point.files += copy.files.unwrap_or_default();
         }
     }
 }
 
-fn certificates_of(answer: &Answer, setup: &Setup, resolved: &Resolved, now: OffsetDateTime) -> Vec<CertificateFacts> {
-    let own = CERTIFICATES.into_iter().filter_map(|pair| certificate(answer, setup, resolved, pair, now));
-    own.chain(AUTHORITIES.into_iter().filter_map(|option| authorities(answer, setup, resolved, option, now))).collect()
+fn certificates_of(
+    output: &ProbeOutput,
+    setup: &Setup,
+    resolved: &Resolved,
+    now: OffsetDateTime,
+) -> Vec<CertificateFacts> {
+    let own = CERTIFICATES.into_iter().filter_map(|pair| certificate(output, setup, resolved, pair, now));
+    own.chain(AUTHORITIES.into_iter().filter_map(|option| authorities(output, setup, resolved, option, now))).collect()
 }
 
 fn certificate(
-    answer: &Answer,
+    output: &ProbeOutput,
     setup: &Setup,
     resolved: &Resolved,
     (option, key): (&str, &str),
     now: OffsetDateTime,
 ) -> Option<CertificateFacts> {
     let path = absolute(resolved.value(option)?, &setup.base);
-    let file = answer.file("cert", &path);
+    let file = output.file("cert", &path);
     let mut facts = certificates::facts(option, &path, file, now);
     if let Some(key_path) = resolved.value(key).map(|path| absolute(path, &setup.base)) {
-        certificates::with_key(&mut facts, &key_path, file, answer.file("key", &key_path));
+        certificates::add_key_facts(&mut facts, &key_path, file, output.file("key", &key_path));
     }
     Some(facts)
 }
 
 fn authorities(
-    answer: &Answer,
+    output: &ProbeOutput,
     setup: &Setup,
     resolved: &Resolved,
     option: &str,
     now: OffsetDateTime,
 ) -> Option<CertificateFacts> {
     let path = absolute(resolved.value(option)?, &setup.base);
-    Some(certificates::authorities(option, &path, answer.file("cert", &path), now))
+    Some(certificates::authorities(option, &path, output.file("cert", &path), now))
 }
 
-fn binary_facts(answer: &Answer, path: &str) -> BinaryFacts {
-    let binary = answer.binaries.get(path).cloned().unwrap_or_default();
+fn binary_facts(output: &ProbeOutput, path: &str) -> BinaryFacts {
+    let binary = output.binaries.get(path).cloned().unwrap_or_default();
     BinaryFacts {
         path: path.to_owned(),
-        version: version_of(answer, path),
-        sha256: answer.digest(binary.inode.as_ref()),
+        version: version_of(output, path),
+        sha256: output.digest(binary.inode.as_ref()),
         print: binary.print.clone(),
         size: binary.size,
         owner: binary.owner,
@@ -276,14 +286,14 @@ fn binary_facts(answer: &Answer, path: &str) -> BinaryFacts {
     }
 }
 
-fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
+fn data_dir_facts(output: &ProbeOutput, path: &str, data: &DataDir) -> DataDirFacts {
     let owner = wal::format::owner_of(&data.log_head);
     DataDirFacts {
         path: path.to_owned(),
         has_member: data.has_member,
         owner: data.owner.clone(),
         mode: data.mode.clone(),
-        size: answer.sizes.get(path).copied().unwrap_or_default(),
+        size: output.sizes.get(path).copied().unwrap_or_default(),
         db_size: data.db,
         newest_snap: data.newest_snap.as_ref().and_then(|(size, name)| snap_file(*size, name, data.snap_v2_keys)),
         v2_hidden: hidden_paths(&data.v2_hidden),
@@ -298,7 +308,7 @@ fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
         wal_room: None,
         free: data.space.as_ref().map(|space| space.free).unwrap_or_default(),
         device: data.space.as_ref().and_then(|space| space.device),
-        beside: data.space_beside.as_ref().map(|space| Room { free: space.free, device: space.device }),
+        beside: data.space_beside.as_ref().map(|space| FreeSpace { free: space.free, device: space.device }),
         file_system: data
             .space
             .as_ref()
@@ -331,7 +341,7 @@ pub(super) fn hidden_paths(found: &[String]) -> Vec<String> {
 
 /// The fields of a rollback point's marker file that are needed here.
 #[derive(serde::Deserialize)]
-struct PointNote {
+struct PointMarker {
     format: u32,
     member: MemberName,
     run: String,
@@ -353,20 +363,20 @@ const POINT_FORMAT: u32 = 1;
 
 /// Returns `None` for a directory without a readable marker file, because it is unknown what it is a copy of.
 fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
-    let note: PointNote = serde_json::from_slice(point.note.as_ref()?).ok()?;
+    let note: PointMarker = serde_json::from_slice(point.note.as_ref()?).ok()?;
     (note.format == POINT_FORMAT).then(|| RollbackPointFacts {
         path: point.path.clone(),
         wal_path: None,
         member: note.member,
-        run: text::shown(note.run.as_bytes()),
+        run: text::sanitize(note.run.as_bytes()),
         version: note.version,
-        taken_at: text::shown(note.taken_at.as_bytes()),
+        taken_at: text::sanitize(note.taken_at.as_bytes()),
         raft_index: note.raft_index,
         cluster_id: note.cluster_id,
         member_id: note.member_id,
         listed: note.listed,
-        peer_urls: note.peer_urls.iter().map(|url| text::shown(url.as_bytes())).collect(),
-        given_up: note.given_up.map(|run| text::shown(run.as_bytes())),
+        peer_urls: note.peer_urls.iter().map(|url| text::sanitize(url.as_bytes())).collect(),
+        given_up: note.given_up.map(|run| text::sanitize(run.as_bytes())),
         changed_since: point.changed,
         files: point.files.unwrap_or_default(),
         files_then: note.files,

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use time::OffsetDateTime;
 use time::macros::datetime;
 
-use super::answer::{Answer, File};
 use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
 use super::options::Sources;
+use super::probe_output::{File, ProbeOutput};
 use super::records::RecordError;
 use super::wal::format::{Progress, Scan};
 use super::{access, certificates, config_file, facts, records, systemd};
-use crate::fuzzing::harmless;
+use crate::fuzzing::assert_no_control_chars;
 use crate::knowledge::Knowledge;
 use crate::spec::model::{ClientAccess, Member, Runtime};
 use crate::units::Version;
@@ -22,29 +22,24 @@ const NOW: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
 pub const NONCE: &str = "n";
 
 /// Parses a probe's output, and then merges the same output again as if it came from a second probe.
-pub fn host(
-    output: &[u8],
-    member: &Member,
-    runtime: &Runtime,
-    knowledge: &Knowledge,
-) -> Result<HostFacts, RecordError> {
-    let records = records::parse(output, NONCE).inspect_err(|error| harmless(&error.to_string()))?;
-    let mut answer = Answer::read(&records);
+pub fn host(bytes: &[u8], member: &Member, runtime: &Runtime, knowledge: &Knowledge) -> Result<HostFacts, RecordError> {
+    let records = records::parse(bytes, NONCE).inspect_err(|error| assert_no_control_chars(&error.to_string()))?;
+    let mut parsed = ProbeOutput::read(&records);
     let declared = Declared { member, runtime, knowledge, settings: &BTreeMap::new() };
     for _ in 0..2 {
-        let setup = member::find(&answer, &declared);
-        let seen = facts::host_facts(&answer, &setup, &declared, NOW);
-        for (_, path) in member::missing(&answer, &setup, &declared) {
+        let setup = member::find(&parsed, &declared);
+        let observed = facts::host_facts(&parsed, &setup, &declared, NOW);
+        for (_, path) in member::missing_paths(&parsed, &setup, &declared) {
             // The path becomes an argument of the second probe.
             assert!(path.starts_with('/') && !path.contains('\n'), "{path:?}");
         }
-        let target = access::target(seen.member.as_ref(), "http://127.0.0.1:2379", member, knowledge);
+        let target = access::target(observed.member.as_ref(), "http://127.0.0.1:2379", member, knowledge);
         assert!(target.is_err() || target.is_ok_and(|target| target.port != 0));
-        let _ = access::materials(seen.member.as_ref(), (&ClientAccess::default(), &BTreeMap::new()), &setup.base);
-        answer.absorb(answer.clone());
+        let _ = access::materials(observed.member.as_ref(), (&ClientAccess::default(), &BTreeMap::new()), &setup.base);
+        parsed.merge(parsed.clone());
     }
-    let setup = member::find(&answer, &declared);
-    Ok(facts::host_facts(&answer, &setup, &declared, NOW))
+    let setup = member::find(&parsed, &declared);
+    Ok(facts::host_facts(&parsed, &setup, &declared, NOW))
 }
 
 /// Scans a WAL file in two chunks.
@@ -63,13 +58,15 @@ pub fn config(text: &str) {
         Ok(entries) => {
             assert!(entries.len() <= 2000);
             let knowledge = &crate::plan::testing::KNOWLEDGE;
-            judge(&Sources::default().options(Some(config_file::options(&entries, None, knowledge)), knowledge));
+            assert_secrets_hidden(
+                &Sources::default().options(Some(config_file::options(&entries, None, knowledge)), knowledge),
+            );
         }
-        Err(error) => harmless(&error.to_string()),
+        Err(error) => assert_no_control_chars(&error.to_string()),
     }
 }
 
-fn judge(options: &[OptionFact]) {
+fn assert_secrets_hidden(options: &[OptionFact]) {
     for option in options {
         assert!(!is_secret(&option.name) || option.value == "(hidden)", "{option:?}");
     }
@@ -82,13 +79,13 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
     assert!(facts.main_pid != Some(0) && files.len() < 100_000);
     let environment = systemd::merged([
         systemd::variables(variables),
-        systemd::variables_of_busctl(variables),
+        systemd::parse_busctl_variables(variables),
         super::environment_file::variables(file),
     ]);
-    for (place, (name, _)) in environment.iter().enumerate() {
-        assert!(!environment[..place].iter().any(|(other, _)| other == name), "{name:?} occurs twice");
+    for (index, (name, _)) in environment.iter().enumerate() {
+        assert!(!environment[..index].iter().any(|(other, _)| other == name), "{name:?} occurs twice");
     }
-    for exec in [properties.exec_start(), systemd::exec_of_busctl(exec)].into_iter().flatten() {
+    for exec in [properties.exec_start(), systemd::parse_busctl_exec(exec)].into_iter().flatten() {
         command_line(&systemd::expanded(&exec.args, &environment), &environment);
     }
 }
@@ -100,8 +97,8 @@ pub fn command_line(args: &[String], environment: &[(String, String)]) {
     for version in [None, Some(&Version::new(3, 2, 32))] {
         let _ = sources.config_file(version, knowledge);
     }
-    judge(&sources.options(None, knowledge));
-    assert_eq!(sources.shown_args().len(), args.len());
+    assert_secrets_hidden(&sources.options(None, knowledge));
+    assert_eq!(sources.redacted_args().len(), args.len());
     assert!(sources.same_as(&sources));
 }
 
@@ -111,6 +108,6 @@ pub fn certificate(content: &[u8]) {
     let mut facts = certificates::facts("cert-file", "/c", Some(&file), NOW);
     assert!(facts.problem.is_some() || !facts.not_after.is_empty(), "{facts:?}");
     assert!(facts.dns_names.len() + facts.ip_addresses.len() <= 400);
-    certificates::with_key(&mut facts, "/k", Some(&file), Some(&File::default()));
+    certificates::add_key_facts(&mut facts, "/k", Some(&file), Some(&File::default()));
     let _ = certificates::authorities("trusted-ca-file", "/c", Some(&file), NOW);
 }

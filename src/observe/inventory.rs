@@ -23,7 +23,7 @@ use crate::units::{
 /// A value that was observed, or a human-readable reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Seen<T> {
+pub enum Observed<T> {
     Known(T),
     Unknown { why: String },
 }
@@ -46,7 +46,7 @@ pub fn kept_silent(why: &str) -> bool {
     !why.starts_with(NOT_ASKED) && !why.starts_with(NOT_LET_IN) && !why.contains(NO_TLS)
 }
 
-impl<T> Seen<T> {
+impl<T> Observed<T> {
     pub fn known(&self) -> Option<&T> {
         match self {
             Self::Known(value) => Some(value),
@@ -105,9 +105,9 @@ pub struct MemberView {
     pub name: MemberName,
     /// The host's name in messages: `root@10.0.0.1`, `local`.
     pub host_label: String,
-    pub host: Seen<HostFacts>,
+    pub host: Observed<HostFacts>,
     /// What etcd itself reports. `Unknown` if it is not running or does not respond.
-    pub etcd: Seen<EtcdFacts>,
+    pub etcd: Observed<EtcdFacts>,
     /// Why `etcd` is unknown, if it is. Not stored.
     #[serde(skip)]
     pub failure: Failure,
@@ -117,7 +117,7 @@ impl MemberView {
     /// Records that etcd's answers are unknown.
     pub(crate) fn set_unobserved(&mut self, unobserved: impl Into<Unobserved>) {
         let Unobserved { why, failure } = unobserved.into();
-        (self.etcd, self.failure) = (Seen::Unknown { why }, failure);
+        (self.etcd, self.failure) = (Observed::Unknown { why }, failure);
     }
 }
 
@@ -128,7 +128,7 @@ pub struct Device(pub u64);
 
 /// A file system and its free space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Room {
+pub struct FreeSpace {
     pub free: Bytes,
     pub device: Option<Device>,
 }
@@ -369,12 +369,12 @@ impl MemberFacts {
             let effective = options.iter().filter(|option| option.effective);
             effective.map(|option| format!("{}={}", option.name, option.value)).collect()
         };
-        let (now, then) = (set(&self.options), set(&self.next_start.as_ref()?.options));
-        let listed = |one: &BTreeSet<String>, other: &BTreeSet<String>| {
+        let (now, next) = (set(&self.options), set(&self.next_start.as_ref()?.options));
+        let difference = |one: &BTreeSet<String>, other: &BTreeSet<String>| {
             let only: Vec<&str> = one.difference(other).map(String::as_str).collect();
             if only.is_empty() { "nothing".to_owned() } else { only.join(", ") }
         };
-        (now != then).then(|| (listed(&then, &now), listed(&now, &then)))
+        (now != next).then(|| (difference(&next, &now), difference(&now, &next)))
     }
 
     /// Whether a running member's value for an option is uncertain, because it may come from an unreadable environment.
@@ -619,3 +619,7 @@ impl Serialize for ListedMembers {
         self.0.as_slice().serialize(serializer)
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{FreeSpace as Room, Observed as Seen};

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::Knowledge;
-use crate::observe::answer::{Answer, Process};
 use crate::observe::config_file;
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::observe::options::Sources;
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::observer;
 use crate::spec::model::{Member, Runtime};
 use crate::units::{Version, absolute};
@@ -28,7 +28,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    pub const fn word(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Data => "data",
             Self::Binary => "binary",
@@ -41,7 +41,7 @@ impl Kind {
     }
 }
 
-pub type Look = (Kind, String);
+pub type ProbePath = (Kind, String);
 
 /// What is declared and known about a member before its host is observed.
 #[derive(Clone, Copy)]
@@ -122,17 +122,17 @@ impl Resolved {
 }
 
 /// Finds the member in the probe's output.
-pub fn find(answer: &Answer, declared: &Declared<'_>) -> Setup {
+pub fn find(output: &ProbeOutput, declared: &Declared<'_>) -> Setup {
     let member = declared.member;
-    let mut setup = observer(declared.runtime).find_member(answer);
-    for lacking in &answer.lacks {
-        setup.notes.push(format!("`{lacking}` is not installed, so some facts cannot be observed"));
+    let mut setup = observer(declared.runtime).find_member(output);
+    for program in &output.lacks {
+        setup.notes.push(format!("`{program}` is not installed, so some facts cannot be observed"));
     }
-    if answer.more_processes {
+    if output.more_processes {
         setup.notes.push("more than 64 processes look like etcd; the rest were not inspected".to_owned());
     }
     let name = setup.sources.as_ref().and_then(|sources| {
-        let resolved = resolve(answer, &setup, sources, declared.knowledge).ok()?;
+        let resolved = resolve(output, &setup, sources, declared.knowledge).ok()?;
         Some(resolved.value("name").unwrap_or("default").to_owned())
     });
     if let Some(name) = name.filter(|name| name != member.name.as_str()) {
@@ -141,7 +141,7 @@ pub fn find(answer: &Answer, declared: &Declared<'_>) -> Setup {
     setup
 }
 
-pub(super) fn run_by(setup: &mut Setup, process: &Process) {
+pub(super) fn apply_process(setup: &mut Setup, process: &Process) {
     setup.pid = Some(process.pid);
     if process.cwd.starts_with('/') {
         setup.base.clone_from(&process.cwd);
@@ -154,19 +154,24 @@ pub(super) fn run_by(setup: &mut Setup, process: &Process) {
             process.pid
         ));
     }
-    let of_unit = || setup.next.as_ref().map(|next| next.environment.clone()).unwrap_or_default();
-    let environment = process.environment.clone().unwrap_or_else(of_unit);
+    let from_unit = || setup.next.as_ref().map(|next| next.environment.clone()).unwrap_or_default();
+    let environment = process.environment.clone().unwrap_or_else(from_unit);
     setup.sources = Some(Sources { args: process.argv.iter().skip(1).cloned().collect(), environment });
 }
 
 /// Resolves the sources into options, including those from the config file that they name.
-pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Knowledge) -> Result<Resolved, String> {
-    let version = setup.binary.as_ref().and_then(|path| version_of(answer, path));
+pub fn resolve(
+    output: &ProbeOutput,
+    setup: &Setup,
+    sources: &Sources,
+    knowledge: &Knowledge,
+) -> Result<Resolved, String> {
+    let version = setup.binary.as_ref().and_then(|path| version_of(output, path));
     let config_file = sources.config_file(version.as_ref(), knowledge).map(|path| absolute(&path, &setup.base));
     let Some(path) = config_file else {
         return Ok(Resolved { options: sources.options(None, knowledge), config_file: None, config_text: None });
     };
-    let file = answer.file("config", &path).filter(|file| !file.missing && !file.unreadable);
+    let file = output.file("config", &path).filter(|file| !file.missing && !file.unreadable);
     let file =
         file.ok_or_else(|| format!("the config file {path} cannot be read, so the member's options are unknown"))?;
     let text = std::str::from_utf8(&file.content).map_err(|_| format!("the config file {path} is not UTF-8"))?;
@@ -179,17 +184,17 @@ pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Kn
 }
 
 /// Returns the paths that the facts need and that the probe's output does not cover yet.
-pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<Look> {
-    let mut looks: Vec<Look> = Vec::new();
+pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> Vec<ProbePath> {
+    let mut paths: Vec<ProbePath> = Vec::new();
     let mut need = |kind: Kind, path: String| {
-        let there = match kind {
-            Kind::Data => answer.data.contains_key(&path),
-            Kind::Binary => answer.binaries.contains_key(&path),
-            _ => answer.file(kind.word(), &path).is_some(),
+        let is_covered = match kind {
+            Kind::Data => output.data.contains_key(&path),
+            Kind::Binary => output.binaries.contains_key(&path),
+            _ => output.file(kind.as_str(), &path).is_some(),
         };
         // A path with a line break cannot be passed to the probe.
-        if !there && path.starts_with('/') && !path.contains('\n') && !looks.contains(&(kind, path.clone())) {
-            looks.push((kind, path));
+        if !is_covered && path.starts_with('/') && !path.contains('\n') && !paths.contains(&(kind, path.clone())) {
+            paths.push((kind, path));
         }
     };
     for path in &setup.environment_files {
@@ -208,9 +213,9 @@ pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<L
         for (option, path) in files.filter_map(|option| Some((option, declared.settings.get(option)?))) {
             need(if keys.contains(&option) { Kind::Key } else { Kind::Cert }, path.clone());
         }
-        return looks;
+        return paths;
     };
-    match resolve(answer, setup, sources, declared.knowledge) {
+    match resolve(output, setup, sources, declared.knowledge) {
         Ok(resolved) => {
             need(Kind::Data, resolved.data_dir(&setup.base));
             if let Some(wal) = resolved.value("wal-dir") {
@@ -235,7 +240,7 @@ pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<L
             }
         }
     }
-    looks
+    paths
 }
 
 /// The options that name a member's own certificates, each paired with the option for its key.
@@ -250,8 +255,8 @@ pub fn declared_data_dir(member: &Member, runtime: &Runtime) -> String {
     member.data_dir.as_ref().map_or_else(|| runtime.default_data_dir(&member.name), |path| absolute(path, "/"))
 }
 
-pub fn version_of(answer: &Answer, path: &str) -> Option<Version> {
-    etcd_version(answer.versions.get(answer.binaries.get(path)?.inode.as_ref()?)?)
+pub fn version_of(output: &ProbeOutput, path: &str) -> Option<Version> {
+    etcd_version(output.versions.get(output.binaries.get(path)?.inode.as_ref()?)?)
 }
 
 /// Parses `etcd Version: 3.2.32`, or `etcd version 2.0.13` as 2.0 printed it.

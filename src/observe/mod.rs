@@ -10,24 +10,24 @@
 //! hidden. etcd itself is queried concurrently over forwarded connections.
 
 mod access;
-mod answer;
 mod certificates;
 pub(crate) mod config_file;
 pub(crate) mod environment_file;
-mod etcd_answers;
+mod etcd_query;
 mod facts;
+mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 pub mod inventory;
-mod look;
 mod member;
+mod observation;
 pub(crate) mod options;
 pub mod peer_names;
 mod probe;
+mod probe_output;
 mod records;
 mod restart;
 pub(crate) mod runtimes;
-mod seen_files;
 pub mod settings;
 mod specifiers;
 pub(crate) mod systemd;
@@ -38,9 +38,15 @@ pub mod v2_left;
 pub(crate) mod wal;
 
 pub use access::login;
-pub use etcd_answers::{QuickOptions, quick, served_as};
-pub use look::{Look, Observation, ObserveOptions, conclude, look_at};
+pub use etcd_query::{QuickOptions, quick, served_as};
+pub use file_cache::FileCache;
 pub use member::declared_data_dir;
-pub use seen_files::SeenFiles;
+pub use observation::{MemberObservation, Observation, ObserveOptions, combine_observations, observe_member};
 
 pub use crate::spec::capabilities::DEFAULT_DATA_DIR;
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{
+    FileCache as SeenFiles, MemberObservation as Look, combine_observations as conclude, observe_member as look_at,
+};

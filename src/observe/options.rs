@@ -31,7 +31,7 @@ pub fn flags(args: &[String], knowledge: &Knowledge) -> Vec<Flag> {
     let mut flags = Vec::new();
     let mut rest = args.iter().peekable();
     while let Some(arg) = rest.next() {
-        let left = rest.len();
+        let remaining = rest.len();
         let Some(name) = arg.strip_prefix("--").or_else(|| arg.strip_prefix('-')) else { break };
         if name.is_empty() {
             break;
@@ -46,8 +46,8 @@ pub fn flags(args: &[String], knowledge: &Knowledge) -> Vec<Flag> {
                 None => (name, "true".to_owned()),
             },
         };
-        let words = 1 + left - rest.len();
-        flags.push(Flag { name: name.to_owned(), value, at: args.len() - left - 1, words });
+        let words = 1 + remaining - rest.len();
+        flags.push(Flag { name: name.to_owned(), value, at: args.len() - remaining - 1, words });
     }
     flags
 }
@@ -62,7 +62,7 @@ fn is_boolean(name: &str, knowledge: &Knowledge) -> bool {
 }
 
 /// Maps a variable to its option: `ETCD_LISTEN_CLIENT_URLS` becomes `listen-client-urls`.
-fn option_of_variable(name: &str) -> Option<String> {
+fn option_for_variable(name: &str) -> Option<String> {
     let rest = name.strip_prefix("ETCD_").filter(|rest| !rest.is_empty())?;
     Some(rest.to_ascii_lowercase().replace('_', "-"))
 }
@@ -72,14 +72,14 @@ impl Sources {
     /// version is assumed to, because inspecting an unused file is better than missing one.
     pub fn config_file(&self, version: Option<&Version>, knowledge: &Knowledge) -> Option<String> {
         let flags = flags(&self.args, knowledge);
-        let of_flag = flags.into_iter().rev().find(|flag| flag.name == "config-file").map(|flag| flag.value);
-        let of_variable = || {
-            let counts = |version| knowledge.features(version).has(Feature::ConfigFileFromEnvironment);
-            version.is_none_or(counts).then_some(())?;
+        let from_flag = flags.into_iter().rev().find(|flag| flag.name == "config-file").map(|flag| flag.value);
+        let from_variable = || {
+            let is_supported = |version| knowledge.features(version).has(Feature::ConfigFileFromEnvironment);
+            version.is_none_or(is_supported).then_some(())?;
             let variable = self.environment.iter().rev().find(|(name, _)| name == "ETCD_CONFIG_FILE");
             variable.map(|(_, value)| value.clone())
         };
-        of_flag.filter(|path| !path.is_empty()).or_else(of_variable).filter(|path| !path.is_empty())
+        from_flag.filter(|path| !path.is_empty()).or_else(from_variable).filter(|path| !path.is_empty())
     }
 
     /// Returns all options with their sources. Within a source the last value wins. A config file overrides everything
@@ -87,13 +87,13 @@ impl Sources {
     pub fn options(&self, config: Option<Vec<OptionFact>>, knowledge: &Knowledge) -> Vec<OptionFact> {
         let mut facts = Vec::new();
         let flags = flags(&self.args, knowledge);
-        for (place, flag) in flags.iter().enumerate() {
-            let repeated = flags[place + 1..].iter().any(|later| later.name == flag.name);
+        for (index, flag) in flags.iter().enumerate() {
+            let repeated = flags[index + 1..].iter().any(|later| later.name == flag.name);
             let effective = !repeated && (config.is_none() || flag.name == "config-file");
             facts.push(fact(flag.name.clone(), &flag.value, OptionSource::Argument, effective));
         }
         for (name, value) in &self.environment {
-            let Some(option) = option_of_variable(name) else { continue };
+            let Some(option) = option_for_variable(name) else { continue };
             // etcd treats an empty variable as unset.
             let hidden = value.is_empty() || config.is_some() || flags.iter().any(|flag| flag.name == option);
             facts.push(fact(option, value, OptionSource::Environment, !hidden));
@@ -108,7 +108,7 @@ impl Sources {
     }
 
     /// Returns the arguments with secrets redacted, so that they can be stored.
-    pub fn shown_args(&self) -> Vec<String> {
+    pub fn redacted_args(&self) -> Vec<String> {
         let mut shown = Vec::with_capacity(self.args.len());
         let mut hide_next = false;
         for arg in &self.args {
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
     use crate::observe::config_file;
 
-    fn known() -> Knowledge {
+    fn embedded_knowledge() -> Knowledge {
         Knowledge::embedded().unwrap()
     }
 
@@ -183,75 +183,77 @@ mod tests {
     }
 
     #[test]
-    fn reads_a_command_line_as_go_does() {
+    fn parses_a_command_line_as_go_does() {
         let args = ["-name", "m1", "--data-dir=/d", "--debug", "--listen-client-urls", "http://a:1,http://b:2"];
-        let facts = sources(&args, &[]).options(None, &known());
+        let facts = sources(&args, &[]).options(None, &embedded_knowledge());
         assert_eq!(
             effective(&facts),
             [("name", "m1"), ("data-dir", "/d"), ("debug", "true"), ("listen-client-urls", "http://a:1,http://b:2")]
         );
-        let facts = sources(&["--name", "m1", "word", "--data-dir=/d"], &[]).options(None, &known());
+        let facts = sources(&["--name", "m1", "word", "--data-dir=/d"], &[]).options(None, &embedded_knowledge());
         assert_eq!(effective(&facts), [("name", "m1")]);
-        let facts = sources(&["--quota-backend-bytes", "-1", "--unknown", "--name=a=b"], &[]).options(None, &known());
+        let facts = sources(&["--quota-backend-bytes", "-1", "--unknown", "--name=a=b"], &[])
+            .options(None, &embedded_knowledge());
         assert_eq!(effective(&facts), [("quota-backend-bytes", "-1"), ("unknown", "true"), ("name", "a=b")]);
     }
 
     #[test]
-    fn the_last_of_two_arguments_counts() {
-        let facts = sources(&["--name=a", "--name=b"], &[]).options(None, &known());
+    fn the_last_of_two_arguments_wins() {
+        let facts = sources(&["--name=a", "--name=b"], &[]).options(None, &embedded_knowledge());
         assert_eq!(facts.len(), 2);
         assert_eq!(effective(&facts), [("name", "b")]);
     }
 
     #[test]
-    fn an_argument_hides_a_variable_and_a_config_file_hides_both() {
+    fn argument_overrides_variable_and_config_file_overrides_both() {
         let both = sources(&["--name=flag"], &[("ETCD_NAME", "variable"), ("ETCD_DATA_DIR", "/e"), ("ETCD_DEBUG", "")]);
-        assert_eq!(effective(&both.options(None, &known())), [("name", "flag"), ("data-dir", "/e")]);
+        assert_eq!(effective(&both.options(None, &embedded_knowledge())), [("name", "flag"), ("data-dir", "/e")]);
         let config = config_file::parse("name: file\n").unwrap();
-        let facts = both.options(Some(config_file::options(&config, None, &known())), &known());
+        let facts =
+            both.options(Some(config_file::options(&config, None, &embedded_knowledge())), &embedded_knowledge());
         assert_eq!(effective(&facts), [("name", "file")]);
         assert_eq!(facts.len(), 5);
     }
 
     #[test]
-    fn the_variable_that_names_a_config_file_counts_from_3_4_on() {
+    fn config_file_variable_is_read_since_3_4() {
         let by_variable = sources(&[], &[("ETCD_CONFIG_FILE", "/c")]);
-        assert_eq!(by_variable.config_file(Some(&Version::new(3, 3, 0)), &known()), None);
-        assert_eq!(by_variable.config_file(Some(&Version::new(3, 4, 0)), &known()).as_deref(), Some("/c"));
-        assert_eq!(by_variable.config_file(None, &known()).as_deref(), Some("/c"));
+        assert_eq!(by_variable.config_file(Some(&Version::new(3, 3, 0)), &embedded_knowledge()), None);
+        assert_eq!(by_variable.config_file(Some(&Version::new(3, 4, 0)), &embedded_knowledge()).as_deref(), Some("/c"));
+        assert_eq!(by_variable.config_file(None, &embedded_knowledge()).as_deref(), Some("/c"));
         let by_flag = sources(&["--config-file", "/f"], &[("ETCD_CONFIG_FILE", "/c")]);
-        assert_eq!(by_flag.config_file(Some(&Version::new(3, 2, 0)), &known()).as_deref(), Some("/f"));
+        assert_eq!(by_flag.config_file(Some(&Version::new(3, 2, 0)), &embedded_knowledge()).as_deref(), Some("/f"));
     }
 
     #[test]
-    fn secrets_are_hidden_but_count_in_the_digest() {
+    fn secrets_are_redacted_but_affect_the_digest() {
         let one =
             sources(&["--discovery-password=p1", "--discovery-password", "p2"], &[("ETCD_DISCOVERY_PASSWORD", "p3")]);
         let other =
             sources(&["--discovery-password=p1", "--discovery-password", "p9"], &[("ETCD_DISCOVERY_PASSWORD", "p3")]);
-        let shown = format!("{:?}{:?}", one.options(None, &known()), one.shown_args());
+        let shown = format!("{:?}{:?}", one.options(None, &embedded_knowledge()), one.redacted_args());
         assert!(!shown.contains("p1") && !shown.contains("p2") && !shown.contains("p3"), "{shown}");
         assert_ne!(one.digest(None), other.digest(None));
     }
 
     #[test]
-    fn the_digest_tells_every_source_apart() {
+    fn the_digest_distinguishes_every_source() {
         let digest = |args: &[&str], env: &[(&str, &str)], file: Option<&[u8]>| sources(args, env).digest(file);
         assert_ne!(digest(&["ab"], &[], None), digest(&["a", "b"], &[], None));
         assert_ne!(digest(&[], &[], None), digest(&[], &[], Some(b"")));
         assert_eq!(digest(&[], &[("A", "1"), ("B", "2")], None), digest(&[], &[("B", "2"), ("A", "1")], None));
     }
 
-    static KNOWN: std::sync::OnceLock<Knowledge> = std::sync::OnceLock::new();
+    static KNOWLEDGE: std::sync::OnceLock<Knowledge> = std::sync::OnceLock::new();
 
     proptest! {
         #[test]
         fn never_panics(args in proptest::collection::vec("\\PC{0,12}|-{1,3}[a-c=]{0,4}", 0..8)) {
             let sources = Sources { args, environment: Vec::new() };
-            let knowledge = KNOWN.get_or_init(known);
+            let knowledge = KNOWLEDGE.get_or_init(embedded_knowledge);
             let facts = sources.options(None, knowledge);
             prop_assert!(facts.len() <= sources.args.len());
-            let _ = sources.shown_args();
+            let _ = sources.redacted_args();
         }
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::host::{Host, Privilege, Script};
-use crate::observe::inventory::{CertificateFacts, EtcdFacts, MemberView, Seen};
+use crate::observe::inventory::{CertificateFacts, EtcdFacts, MemberView, Observed};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
@@ -19,7 +19,7 @@ const SCRIPT: &str = include_str!("names.sh");
 /// The options that name the certificate for outgoing peer connections, in order of precedence.
 const OPTIONS: [&str; 2] = ["peer-client-cert-file", "peer-cert-file"];
 /// The maximum number of names that are looked up for one certificate.
-const MOST_NAMES: usize = 16;
+const MAX_NAMES: usize = 16;
 
 /// Returns the address that a member connects to its peers from, as far as it is known: that of its peer URL, or the
 /// declared one.
@@ -36,14 +36,14 @@ pub fn names_address(certificate: &CertificateFacts, address: IpAddr) -> bool {
 }
 
 /// A member whose peer certificate identifies it only by DNS names.
-struct Named {
+struct NamedPeer {
     member: MemberName,
     address: IpAddr,
     names: Vec<String>,
 }
 
-impl Named {
-    fn of(view: &MemberView, cluster: &Cluster) -> Option<Self> {
+impl NamedPeer {
+    fn from_view(view: &MemberView, cluster: &Cluster) -> Option<Self> {
         let certificate = peer_certificate(view)?;
         let declared = cluster.members.iter().find(|declared| declared.name == view.name)?;
         let address = peer_address(view.etcd.known(), &declared.address)?;
@@ -53,25 +53,25 @@ impl Named {
             name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '*')
                 && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "*-._".contains(letter))
         };
-        let names = certificate.dns_names.iter().filter(is_name).take(MOST_NAMES).cloned().collect();
+        let names = certificate.dns_names.iter().filter(is_name).take(MAX_NAMES).cloned().collect();
         by_name.then_some(Self { member: view.name.clone(), address, names })
     }
 
-    fn questions(&self) -> impl Iterator<Item = String> {
+    fn queries(&self) -> impl Iterator<Item = String> {
         let names = self.names.iter().filter(|name| !name.starts_with('*')).map(|name| format!("name={name}"));
         std::iter::once(format!("address={}", self.address)).chain(names)
     }
 
     /// Follows etcd: the address must resolve to one of the names, or one of the names to the address.
     fn is_found(&self, found: &BTreeMap<String, BTreeSet<String>>) -> bool {
-        let leads_to = |question: String, wanted: &dyn Fn(&str) -> bool| {
-            found.get(&question).is_some_and(|words| words.iter().any(|word| wanted(word)))
+        let resolves_to = |query: String, wanted: &dyn Fn(&str) -> bool| {
+            found.get(&query).is_some_and(|words| words.iter().any(|word| wanted(word)))
         };
         self.names.iter().any(|name| match name.strip_prefix('*') {
-            Some(domain) => leads_to(format!("address={}", self.address), &|word| word.ends_with(domain)),
+            Some(domain) => resolves_to(format!("address={}", self.address), &|word| word.ends_with(domain)),
             None => {
-                leads_to(format!("address={}", self.address), &|word| word == name)
-                    || leads_to(format!("name={name}"), &|word| word.parse() == Ok(self.address))
+                resolves_to(format!("address={}", self.address), &|word| word == name)
+                    || resolves_to(format!("name={name}"), &|word| word.parse() == Ok(self.address))
             }
         })
     }
@@ -95,20 +95,20 @@ pub async fn look_up(
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
     (nonce, deadline): (&str, Duration),
 ) {
-    let named: Vec<Named> = members.iter().filter_map(|view| Named::of(view, cluster)).collect();
+    let named: Vec<NamedPeer> = members.iter().filter_map(|view| NamedPeer::from_view(view, cluster)).collect();
     if named.is_empty() {
         return;
     }
     let each = hosts.iter().filter_map(|(name, host)| Some((name, host.as_ref().ok()?)));
     let each = each.map(async |(name, host)| {
         let others = || named.iter().filter(|named| named.member != *name);
-        let questions: Vec<String> = others().flat_map(Named::questions).collect();
-        let found = ask(host, &questions, (nonce, deadline)).await?;
+        let queries: Vec<String> = others().flat_map(NamedPeer::queries).collect();
+        let found = resolve_on_host(host, &queries, (nonce, deadline)).await?;
         Some((name, others().filter(|named| !named.is_found(&found)).map(|named| &named.member).collect::<Vec<_>>()))
     });
-    for (name, strangers) in join_all(each).await.into_iter().flatten() {
-        for view in members.iter_mut().filter(|view| strangers.contains(&&view.name)) {
-            let Seen::Known(host) = &mut view.host else { continue };
+    for (name, unresolved) in join_all(each).await.into_iter().flatten() {
+        for view in members.iter_mut().filter(|view| unresolved.contains(&&view.name)) {
+            let Observed::Known(host) = &mut view.host else { continue };
             let certificates = host.member.iter_mut().flat_map(|facts| &mut facts.certificates);
             for certificate in certificates.filter(|certificate| OPTIONS.contains(&certificate.option.as_str())) {
                 certificate.not_found_by.push(name.clone());
@@ -118,23 +118,23 @@ pub async fn look_up(
 }
 
 /// Returns the host's result for each query, or `None` if the lookup failed.
-async fn ask(
+async fn resolve_on_host(
     host: &Host,
-    questions: &[String],
+    queries: &[String],
     (nonce, deadline): (&str, Duration),
 ) -> Option<BTreeMap<String, BTreeSet<String>>> {
-    if questions.is_empty() {
+    if queries.is_empty() {
         return None;
     }
     let script = Script { name: "look up names", text: SCRIPT, privilege: Privilege::Elevated, deadline };
-    let args: Vec<&str> = std::iter::once(nonce).chain(questions.iter().map(String::as_str)).collect();
+    let args: Vec<&str> = std::iter::once(nonce).chain(queries.iter().map(String::as_str)).collect();
     let output = host.script(&script, &args).await.ok()?;
     let found = read(&String::from_utf8_lossy(&output.stdout), nonce);
     (!found.is_empty()).then_some(found)
 }
 
-fn read(answer: &str, nonce: &str) -> BTreeMap<String, BTreeSet<String>> {
-    let lines = answer.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' '));
+fn read(text: &str, nonce: &str) -> BTreeMap<String, BTreeSet<String>> {
+    let lines = text.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' '));
     let words = lines.filter_map(|line| {
         let mut words = line.split_whitespace().map(str::to_owned);
         Some((words.next()?, words.collect()))
@@ -149,35 +149,35 @@ mod tests {
     use super::*;
     use crate::spec::model::{Become, Connection};
 
-    fn named(names: &[&str]) -> Named {
+    fn named(names: &[&str]) -> NamedPeer {
         let names = names.iter().map(|&name| name.to_owned()).collect();
-        Named { member: "m1".parse().unwrap(), address: "10.0.0.11".parse().unwrap(), names }
+        NamedPeer { member: "m1".parse().unwrap(), address: "10.0.0.11".parse().unwrap(), names }
     }
 
     /// The cases of etcd's own `checkCertSAN`.
     #[test]
-    fn a_name_is_found_as_etcd_finds_it() {
-        let answer = "Welcome\n\nn1 name=m1.example 10.0.0.11 STREAM m1.example 10.0.0.11 DGRAM\n\
+    fn names_are_matched_as_etcd_does() {
+        let output = "Welcome\n\nn1 name=m1.example 10.0.0.11 STREAM m1.example 10.0.0.11 DGRAM\n\
                       \nn1 address=10.0.0.11 10.0.0.11 host-11.rack.example\n\nn1 name=old.example \nn2 name=x 10.0.0.11\n";
-        let found = read(answer, "n1");
-        for lets_in in
+        let found = read(output, "n1");
+        for accepted in
             [&["m1.example"][..], &["old.example", "m1.example"], &["host-11.rack.example"], &["*.rack.example"]]
         {
-            assert!(named(lets_in).is_found(&found), "{lets_in:?}");
+            assert!(named(accepted).is_found(&found), "{accepted:?}");
         }
-        for refuses in [&["old.example"][..], &["*.example.org"], &["x"], &["never-asked.example"], &[]] {
-            assert!(!named(refuses).is_found(&found), "{refuses:?}");
+        for refused in [&["old.example"][..], &["*.example.org"], &["x"], &["never-asked.example"], &[]] {
+            assert!(!named(refused).is_found(&found), "{refused:?}");
         }
     }
 
     #[tokio::test]
-    async fn a_real_host_is_asked() {
+    async fn names_are_resolved_on_a_real_host() {
         let connection = Connection::Local { become_: Become::No };
         let host = Host::connect(&connection, Path::new("/nonexistent")).await.unwrap();
-        let questions = ["name=localhost", "name=no-such-name.invalid", "address=127.0.0.1"].map(str::to_owned);
-        let found = ask(&host, &questions, ("n1", Duration::from_secs(20))).await.unwrap();
+        let queries = ["name=localhost", "name=no-such-name.invalid", "address=127.0.0.1"].map(str::to_owned);
+        let found = resolve_on_host(&host, &queries, ("n1", Duration::from_secs(20))).await.unwrap();
         assert_eq!(found.len(), 3, "{found:?}");
-        let of_this_machine = Named { address: "127.0.0.1".parse().unwrap(), ..named(&["localhost"]) };
-        assert!(of_this_machine.is_found(&found) && !named(&["no-such-name.invalid"]).is_found(&found), "{found:?}");
+        let local = NamedPeer { address: "127.0.0.1".parse().unwrap(), ..named(&["localhost"]) };
+        assert!(local.is_found(&found) && !named(&["no-such-name.invalid"]).is_found(&found), "{found:?}");
     }
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::host::{Host, HostError, Output, Privilege, Script};
-use crate::observe::answer::Answer;
-use crate::observe::member::{Account, Look};
+use crate::observe::member::{Account, ProbePath};
+use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records::{self, RecordError};
 use crate::observe::runtimes::{ProbeTarget, observer};
 use crate::observe::text;
@@ -45,7 +45,7 @@ impl Hinted for ProbeError {
 
 /// The probe's parameters, apart from specific paths.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Question {
+pub struct ProbeRequest {
     mode: &'static str,
     name: String,
     object: String,
@@ -55,10 +55,10 @@ pub struct Question {
     lock: Option<String>,
 }
 
-impl Question {
-    pub fn about(member: &Member, runtime: &Runtime) -> Self {
-        let (folder, name) = runtime.lock();
-        let lock = Some(format!("{folder}/{name}.lock"));
+impl ProbeRequest {
+    pub fn for_member(member: &Member, runtime: &Runtime) -> Self {
+        let (dir_path, name) = runtime.lock();
+        let lock = Some(format!("{dir_path}/{name}.lock"));
         let ProbeTarget { mode, name, object, dir } = observer(runtime).probe_target(&member.name);
         let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
         Self { mode, name, object: or_dash(object), dir: or_dash(dir), store: runtime.store(), lock }
@@ -79,44 +79,44 @@ impl Question {
     }
 
     /// Returns the arguments of the script.
-    pub fn args(&self, nonce: &str, looks: &[Look], known: &[String]) -> Vec<String> {
+    pub fn args(&self, nonce: &str, paths: &[ProbePath], known: &[String]) -> Vec<String> {
         let fixed = [nonce, self.mode, &self.name, &self.object, &self.dir, &self.store];
-        let looks = looks.iter().map(|(kind, path)| format!("{}={path}", kind.word()));
+        let paths = paths.iter().map(|(kind, path)| format!("{}={path}", kind.as_str()));
         let lock = self.lock.iter().map(|path| format!("lock={path}"));
-        fixed.into_iter().map(str::to_owned).chain(lock).chain(looks).chain(known.iter().cloned()).collect()
+        fixed.into_iter().map(str::to_owned).chain(lock).chain(paths).chain(known.iter().cloned()).collect()
     }
 }
 
 /// Runs the probe in one round trip. `known` holds the arguments for files that need not be read again.
 pub async fn run(
     host: &Host,
-    question: &Question,
-    looks: &[Look],
+    request: &ProbeRequest,
+    paths: &[ProbePath],
     known: &[String],
     nonce: &str,
     deadline: Duration,
-) -> Result<Answer, ProbeError> {
+) -> Result<ProbeOutput, ProbeError> {
     let script = Script { name: "probe", text: SCRIPT, privilege: Privilege::Elevated, deadline };
-    let args = question.args(nonce, looks, known);
+    let args = request.args(nonce, paths, known);
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let output = host.script(&script, &args).await?;
     read(&output, nonce).map_err(|problem| ProbeError::Answer {
         host: host.label().to_owned(),
         problem,
-        told: complaint(&output),
+        told: describe_failure(&output),
     })
 }
 
-pub fn read(output: &Output, nonce: &str) -> Result<Answer, RecordError> {
-    Ok(Answer::read(&records::parse(&output.stdout, nonce)?))
+pub fn read(output: &Output, nonce: &str) -> Result<ProbeOutput, RecordError> {
+    Ok(ProbeOutput::read(&records::parse(&output.stdout, nonce)?))
 }
 
 /// Describes the script's exit status and stderr, if they are informative.
-fn complaint(output: &Output) -> String {
+fn describe_failure(output: &Output) -> String {
     let status = match output.status {
         Some(0) => String::new(),
         Some(status) => format!("; it exited with status {status}"),
         None => "; it was terminated by a signal".to_owned(),
     };
-    if output.stderr.is_empty() { status } else { format!("{status}; stderr: {}", text::shown(&output.stderr)) }
+    if output.stderr.is_empty() { status } else { format!("{status}; stderr: {}", text::sanitize(&output.stderr)) }
 }

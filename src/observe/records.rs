@@ -7,11 +7,11 @@ use base64::engine::general_purpose::STANDARD;
 use crate::units::Bytes;
 
 /// The maximum size of a probe's output. A host with 64 etcd processes and large config files stays far below it.
-pub const MOST_ANSWER: Bytes = Bytes::mebi(8);
+pub const MAX_OUTPUT: Bytes = Bytes::mebi(8);
 /// The maximum number of records in one output.
-const MOST_RECORDS: usize = 20_000;
+const MAX_RECORDS: usize = 20_000;
 /// The version of the output format that this program understands.
-const FORM: &str = "1";
+const FORMAT: &str = "1";
 
 /// An `@key words` line, and the bytes that belong to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl Record {
 /// Why the probe's output is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    #[error("the probe's output is {seen} long; the limit is {MOST_ANSWER}")]
+    #[error("the probe's output is {seen} long; the limit is {MAX_OUTPUT}")]
     TooLong { seen: Bytes },
     #[error("the probe did not respond: {seen}")]
     NoBegin { seen: String },
@@ -48,14 +48,14 @@ pub enum RecordError {
 
 /// Parses the records between the markers with this nonce, and ignores any text before and after them.
 pub fn parse(output: &[u8], nonce: &str) -> Result<Vec<Record>, RecordError> {
-    if output.len() as u64 > MOST_ANSWER.0 {
+    if output.len() as u64 > MAX_OUTPUT.0 {
         return Err(RecordError::TooLong { seen: Bytes(output.len() as u64) });
     }
     let mut lines = output.split(|&byte| byte == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
-    let begin = format!("@begin {nonce} {FORM}").into_bytes();
+    let begin = format!("@begin {nonce} {FORMAT}").into_bytes();
     let end = format!("@end {nonce}").into_bytes();
     if !lines.any(|line| line == begin) {
-        return Err(RecordError::NoBegin { seen: super::text::shown(output) });
+        return Err(RecordError::NoBegin { seen: super::text::sanitize(output) });
     }
     let mut records: Vec<Record> = Vec::new();
     // The base64 text of the last record. Lines can break anywhere, so they are joined before decoding.
@@ -67,7 +67,7 @@ pub fn parse(output: &[u8], nonce: &str) -> Result<Vec<Record>, RecordError> {
         }
         if let Some(line) = line.strip_prefix(b"@") {
             close(&mut records, &mut encoded)?;
-            if records.len() == MOST_RECORDS {
+            if records.len() == MAX_RECORDS {
                 return Err(damaged(&records, "there are too many records"));
             }
             let line = String::from_utf8_lossy(line);
@@ -98,7 +98,7 @@ fn close(records: &mut [Record], encoded: &mut Vec<u8>) -> Result<(), RecordErro
 }
 
 fn damaged(records: &[Record], problem: &'static str) -> RecordError {
-    let key = records.last().map_or_else(String::new, |record| super::text::shown(record.key.as_bytes()));
+    let key = records.last().map_or_else(String::new, |record| super::text::sanitize(record.key.as_bytes()));
     RecordError::Damaged { record: records.len(), key, problem }
 }
 
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn banners_around_the_answer_do_no_harm() {
+    fn banners_around_the_output_are_ignored() {
         let output = b"Welcome!\r\n\n@begin n 1\n@hostname m1\n@blob\naGVs\nbG8=\n@text\n>@a b\n>> c\n@end n\nlogout\n";
         let records = parse(output, "n").unwrap();
         assert_eq!(records.len(), 3);
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_was_cut_is_noticed() {
+    fn truncated_output_is_rejected() {
         let whole = "@begin n 1\n@hostname m1\n@blob\naGVsbG8=\n@end n\n";
         for cut in 0..whole.len() - 1 {
             assert!(parse(&whole.as_bytes()[..cut], "n").is_err(), "truncated at {cut}");
@@ -127,19 +127,19 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_is_not_an_answer() {
+    fn rejects_invalid_output() {
         assert!(matches!(parse(b"", "n"), Err(RecordError::NoBegin { .. })));
         assert!(matches!(parse(b"@begin other 1\n@end other\n", "n"), Err(RecordError::NoBegin { .. })));
         assert!(matches!(parse(b"@begin n 1\n@a\n***\n@end n\n", "n"), Err(RecordError::Damaged { .. })));
         assert!(matches!(parse(b"@begin n 1\nx\n@end n\n", "n"), Err(RecordError::Damaged { .. })));
         let huge = vec![b'a'; 100 << 20];
         assert!(matches!(parse(&huge, "n"), Err(RecordError::TooLong { .. })));
-        let many = format!("@begin n 1\n{}@end n\n", "@a\n".repeat(MOST_RECORDS + 1));
+        let many = format!("@begin n 1\n{}@end n\n", "@a\n".repeat(MAX_RECORDS + 1));
         assert!(matches!(parse(many.as_bytes(), "n"), Err(RecordError::Damaged { .. })));
     }
 
     #[test]
-    fn what_was_seen_instead_is_shown_harmless() {
+    fn unexpected_output_is_shown_escaped() {
         let error = parse(b"\x1b]0;owned\x07\xff\xfe sudo: a password is required", "n").unwrap_err().to_string();
         assert!(error.contains("sudo: a password is required"), "{error}");
         assert!(!error.contains('\x1b') && !error.contains('\x07'), "{error:?}");
@@ -153,7 +153,7 @@ mod tests {
         }
 
         #[test]
-        fn a_blob_comes_back_as_it_was(blob in proptest::collection::vec(any::<u8>(), 1..2000), width in 1usize..100) {
+        fn blobs_round_trip(blob in proptest::collection::vec(any::<u8>(), 1..2000), width in 1usize..100) {
             let encoded = STANDARD.encode(&blob);
             let wrapped: Vec<String> = encoded.as_bytes().chunks(width).map(|c| String::from_utf8_lossy(c).into_owned()).collect();
             let output = format!("@begin n 1\n@blob\n{}\n@end n\n", wrapped.join("\n"));

@@ -9,11 +9,11 @@ use crate::units::{MemberName, Sha256, Version, is_secret, without_secrets};
 pub const KEPT_SETTINGS_FORMAT: u32 = 1;
 
 /// The maximum number of changed files per member, and of changed lines per file.
-pub const MOST_FILES: usize = 4;
-pub const MOST_LINES: usize = 400;
+pub const MAX_FILES: usize = 4;
+pub const MAX_LINES: usize = 400;
 
 /// The maximum size of the changed lines, because a change is sent to its host as the arguments of one script.
-const MOST_BYTES: usize = 16 * 1024;
+const MAX_BYTES: usize = 16 * 1024;
 
 /// How a file sets options.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -105,7 +105,7 @@ pub struct KeptSettings {
 
 impl FileEdit {
     /// Computes the edit that turns the file into `text`. The error explains why the edit is not allowed.
-    pub fn of(file: &SettingsFile, text: &str) -> Result<Self, String> {
+    pub fn between(file: &SettingsFile, text: &str) -> Result<Self, String> {
         let hunks = hunks(&file.text, text);
         let lines = || hunks.iter().flat_map(|hunk| hunk.old.iter().chain(&hunk.new));
         if lines().any(|line| is_secret(line) || without_secrets(line) != *line) {
@@ -114,10 +114,10 @@ impl FileEdit {
                 file.path
             ));
         }
-        if lines().count() > MOST_LINES {
-            return Err(format!("more than {MOST_LINES} lines of {} would change", file.path));
+        if lines().count() > MAX_LINES {
+            return Err(format!("more than {MAX_LINES} lines of {} would change", file.path));
         }
-        if lines().map(String::len).sum::<usize>() > MOST_BYTES {
+        if lines().map(String::len).sum::<usize>() > MAX_BYTES {
             return Err(format!("the lines of {} that would change are too long", file.path));
         }
         Ok(Self {
@@ -127,6 +127,12 @@ impl FileEdit {
             after: Sha256::of(text.as_bytes()),
             hunks,
         })
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `between`"]
+    pub fn of(file: &SettingsFile, text: &str) -> Result<Self, String> {
+        Self::between(file, text)
     }
 
     /// Returns the edited text, or `None` if `text` is not the file that the edit was made for.
@@ -145,14 +151,14 @@ impl FileEdit {
     /// Returns the edit that undoes this one.
     #[must_use]
     pub fn reversed(&self) -> Self {
-        let mut moved = 0i64;
-        let back = |hunk: &Hunk| {
-            let line = u32::try_from(i64::from(hunk.line) + moved).unwrap_or(hunk.line);
-            moved += hunk.new.len() as i64 - hunk.old.len() as i64;
+        let mut offset = 0i64;
+        let reverse = |hunk: &Hunk| {
+            let line = u32::try_from(i64::from(hunk.line) + offset).unwrap_or(hunk.line);
+            offset += hunk.new.len() as i64 - hunk.old.len() as i64;
             Hunk { line, old: hunk.new.clone(), new: hunk.old.clone() }
         };
         Self {
-            hunks: self.hunks.iter().map(back).collect(),
+            hunks: self.hunks.iter().map(reverse).collect(),
             before: self.after,
             after: self.before,
             path: self.path.clone(),
@@ -163,18 +169,18 @@ impl FileEdit {
     /// Formats the edit as `diff -u` does, without context lines.
     pub fn diff(&self) -> Vec<String> {
         let mut lines = vec![format!("--- {}", self.path), format!("+++ {}", self.path)];
-        let mut moved = 0i64;
+        let mut offset = 0i64;
         for hunk in &self.hunks {
             lines.push(format!(
                 "@@ -{},{} +{},{} @@",
                 hunk.line,
                 hunk.old.len(),
-                i64::from(hunk.line) + moved,
+                i64::from(hunk.line) + offset,
                 hunk.new.len()
             ));
             lines.extend(hunk.old.iter().map(|line| format!("-{line}")));
             lines.extend(hunk.new.iter().map(|line| format!("+{line}")));
-            moved += hunk.new.len() as i64 - hunk.old.len() as i64;
+            offset += hunk.new.len() as i64 - hunk.old.len() as i64;
         }
         lines
     }
@@ -206,10 +212,10 @@ fn hunks(old: &str, new: &str) -> Vec<Hunk> {
     let mut at = (0, 0);
     // Everything between two equal ranges is one hunk, however the diff algorithm split it.
     for (old_same, new_same) in same.chain([end]) {
-        let (gone, come) = (&old[at.0..old_same.start], &new[at.1..new_same.start]);
-        if !gone.is_empty() || !come.is_empty() {
+        let (removed, added) = (&old[at.0..old_same.start], &new[at.1..new_same.start]);
+        if !removed.is_empty() || !added.is_empty() {
             let line = u32::try_from(at.0).unwrap_or(u32::MAX).saturating_add(1);
-            hunks.push(Hunk { line, old: owned(gone), new: owned(come) });
+            hunks.push(Hunk { line, old: owned(removed), new: owned(added) });
         }
         at = (old_same.end, new_same.end);
     }
@@ -217,11 +223,15 @@ fn hunks(old: &str, new: &str) -> Vec<Hunk> {
 }
 
 /// Parses a marker file from a host. Returns `None` if it is invalid or has another format version.
-pub fn read_note(bytes: &[u8]) -> Option<KeptSettings> {
-    let note: KeptSettings = serde_json::from_slice(bytes).ok()?;
-    let plain = |edit: &FileEdit| edit.path.starts_with('/') && edit.hunks.len() <= MOST_LINES;
-    (note.format == KEPT_SETTINGS_FORMAT && plain(&note.edit)).then_some(note)
+pub fn parse_marker(bytes: &[u8]) -> Option<KeptSettings> {
+    let marker: KeptSettings = serde_json::from_slice(bytes).ok()?;
+    let is_valid = |edit: &FileEdit| edit.path.starts_with('/') && edit.hunks.len() <= MAX_LINES;
+    (marker.format == KEPT_SETTINGS_FORMAT && is_valid(&marker.edit)).then_some(marker)
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{MAX_FILES as MOST_FILES, MAX_LINES as MOST_LINES, parse_marker as read_note};
 
 #[cfg(test)]
 mod tests {
@@ -236,30 +246,30 @@ mod tests {
     #[test]
     fn only_lines_that_change_are_in_an_edit() {
         let edit =
-            FileEdit::of(&file("name: m1\ndebug: true\n# end\n"), "name: m1\nlog-level: debug\n# end\n").unwrap();
+            FileEdit::between(&file("name: m1\ndebug: true\n# end\n"), "name: m1\nlog-level: debug\n# end\n").unwrap();
         assert_eq!(edit.diff()[2..], ["@@ -2,1 +2,1 @@", "-debug: true", "+log-level: debug"].map(str::to_owned));
         assert_eq!(edit.apply("name: m1\ndebug: true\n# end\n").unwrap(), "name: m1\nlog-level: debug\n# end\n");
     }
 
     #[test]
     fn another_file_is_not_edited() {
-        let edit = FileEdit::of(&file("a\nb\n"), "a\nc\n").unwrap();
+        let edit = FileEdit::between(&file("a\nb\n"), "a\nc\n").unwrap();
         for other in ["a\nb", "a\nx\n", "b\n", "", "x\nb\n"] {
             assert_eq!(edit.apply(other), None, "{other:?}");
         }
     }
 
     #[test]
-    fn a_line_that_holds_a_secret_goes_into_no_plan() {
+    fn line_with_a_secret_is_not_edited() {
         let secret = file("--debug --discovery-password=x\n--name=a\n");
-        assert!(FileEdit::of(&secret, "--discovery-password=x\n--name=a\n").is_err());
-        assert!(FileEdit::of(&secret, "--debug --discovery-password=x\n--name=b\n").is_ok());
+        assert!(FileEdit::between(&secret, "--discovery-password=x\n--name=a\n").is_err());
+        assert!(FileEdit::between(&secret, "--debug --discovery-password=x\n--name=b\n").is_ok());
     }
 
     #[test]
-    fn a_note_that_is_none_is_nothing() {
-        let edit = FileEdit::of(&file("a\n"), "b\n").unwrap();
-        let note = KeptSettings {
+    fn invalid_marker_is_ignored() {
+        let edit = FileEdit::between(&file("a\n"), "b\n").unwrap();
+        let marker = KeptSettings {
             format: KEPT_SETTINGS_FORMAT,
             member: "m1".parse().unwrap(),
             run: "r".to_owned(),
@@ -269,22 +279,22 @@ mod tests {
             args_before: Vec::new(),
             args: Vec::new(),
         };
-        let text = serde_json::to_string(&note).unwrap();
-        assert_eq!(read_note(text.as_bytes()), Some(note));
+        let text = serde_json::to_string(&marker).unwrap();
+        assert_eq!(parse_marker(text.as_bytes()), Some(marker));
         for text in ["", "{}", &text[..30], &text.replace("\"format\":1", "\"format\":9"), &text.replace("/etc", "etc")]
         {
-            assert_eq!(read_note(text.as_bytes()), None, "{text}");
+            assert_eq!(parse_marker(text.as_bytes()), None, "{text}");
         }
     }
 
     proptest! {
         #[test]
-        fn an_edit_leads_there_and_back(
+        fn edits_are_reversible(
             old in proptest::collection::vec("[a-c]{0,2}", 0..12),
             new in proptest::collection::vec("[a-c]{0,2}", 0..12),
         ) {
             let (old, new) = (old.join("\n"), new.join("\n"));
-            let edit = FileEdit::of(&file(&old), &new).unwrap();
+            let edit = FileEdit::between(&file(&old), &new).unwrap();
             prop_assert_eq!(edit.apply(&old), Some(new.clone()));
             prop_assert_eq!(edit.reversed().apply(&new), Some(old));
             prop_assert_eq!(edit.reversed().reversed(), edit);

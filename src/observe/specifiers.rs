@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn expands_what_old_systemd_has_not() {
+    fn expands_specifiers_for_old_systemd() {
         let unit = "Id=etcd@a-m\\x2d1.service\nUser=etcd\nSpecifier=H h1\n";
         assert_eq!(expanded(unit, "%H %p %i %I %u %%H %z 5%"), "h1 etcd a-m\\x2d1 a/m-1 etcd %H %z 5%");
     }

@@ -88,7 +88,7 @@ impl Exec {
     /// Returns the command that a wrapper shell executes, as in the RHEL 7 package: `bash -c "GOMAXPROCS=$(nproc)
     /// /usr/bin/etcd --name=\"${ETCD_NAME}\""`. Returns `None` for any other command, and if the shell does more than
     /// that.
-    pub fn behind_shell(&self) -> Option<Self> {
+    pub fn unwrap_shell(&self) -> Option<Self> {
         let is_shell = matches!(self.path.rsplit('/').next(), Some("sh" | "bash" | "dash"));
         let [option, text] = self.args.as_slice() else { return None };
         if !is_shell || option != "-c" {
@@ -176,7 +176,7 @@ fn microseconds(text: &str) -> Option<u64> {
 
 /// Parses the output of `busctl get-property … ExecStart`: `a(sasbttttuii) 1 "/bin/etcd" 3 "/bin/etcd" "--name" "m1"
 /// false 0 …`. Returns the last command, which is the one that keeps running, or `None` if the text has another form.
-pub fn exec_of_busctl(text: &str) -> Option<Exec> {
+pub fn parse_busctl_exec(text: &str) -> Option<Exec> {
     let mut words = bus_words(text.lines().next()?)?.into_iter();
     if words.next()? != "a(sasbttttuii)" {
         return None;
@@ -217,9 +217,9 @@ fn bus_words(line: &str) -> Option<Vec<String>> {
 fn c_string(text: &str) -> Option<(String, &str)> {
     let mut bytes = Vec::new();
     let mut at = text.char_indices();
-    while let Some((place, character)) = at.next() {
+    while let Some((index, character)) = at.next() {
         match character {
-            '"' => return Some((String::from_utf8_lossy(&bytes).into_owned(), &text[place + 1..])),
+            '"' => return Some((String::from_utf8_lossy(&bytes).into_owned(), &text[index + 1..])),
             '\\' => match at.next()?.1 {
                 'n' => bytes.push(b'\n'),
                 't' => bytes.push(b'\t'),
@@ -254,7 +254,7 @@ pub fn variables(text: &str) -> Vec<(String, String)> {
 }
 
 /// Like [`variables`], for `busctl` output: each line is a C string without its opening quote.
-pub fn variables_of_busctl(text: &str) -> Vec<(String, String)> {
+pub fn parse_busctl_variables(text: &str) -> Vec<(String, String)> {
     let variable = |line: &str| {
         let (assignment, _) = c_string(line)?;
         assignment.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
@@ -363,8 +363,8 @@ fn split_words(text: &str) -> Vec<String> {
 /// digits.
 pub fn object_path(unit: &str) -> String {
     let mut path = String::from("/org/freedesktop/systemd1/unit/");
-    for (place, byte) in unit.bytes().enumerate() {
-        if byte.is_ascii_alphabetic() || (byte.is_ascii_digit() && place > 0) {
+    for (index, byte) in unit.bytes().enumerate() {
+        if byte.is_ascii_alphabetic() || (byte.is_ascii_digit() && index > 0) {
             path.push(char::from(byte));
         } else {
             path.push_str(&format!("_{byte:02x}"));
@@ -392,24 +392,25 @@ mod tests {
     }
 
     #[test]
-    fn a_command_behind_a_shell_is_read_as_the_shell_does() {
-        let by = |path: &str, text: &str| Exec { path: path.to_owned(), args: strings(&["-c", text]) }.behind_shell();
+    fn wrapped_command_is_parsed_as_the_shell_does() {
+        let unwrapped =
+            |path: &str, text: &str| Exec { path: path.to_owned(), args: strings(&["-c", text]) }.unwrap_shell();
         let rhel = r#"GOMAXPROCS=$(nproc) /usr/bin/etcd --name="${ETCD_NAME}" --data-dir="$ETCD_DATA_DIR" $MORE"#;
-        let exec = by("/bin/bash", rhel).unwrap();
+        let exec = unwrapped("/bin/bash", rhel).unwrap();
         assert_eq!(exec.path, "/usr/bin/etcd");
         let environment = variables("ETCD_NAME=m1\nETCD_DATA_DIR=/var/lib/etcd\nMORE=--debug --pprof\n");
         let args = expanded(&exec.args, &environment);
         assert_eq!(args, ["--name=m1", "--data-dir=/var/lib/etcd", "--debug", "--pprof"]);
         assert_eq!(
-            by("/bin/sh", "exec /opt/etcd --data-dir=/srv/$HOST/x").unwrap().args,
+            unwrapped("/bin/sh", "exec /opt/etcd --data-dir=/srv/$HOST/x").unwrap().args,
             ["--data-dir=/srv/${HOST}/x"]
         );
         for other in
             ["/usr/bin/etcd --name=m1; sleep 1", "sleep 5 && /usr/bin/etcd", "/usr/bin/etcd >/dev/null", "etcd", ""]
         {
-            assert_eq!(by("/bin/bash", other), None, "{other}");
+            assert_eq!(unwrapped("/bin/bash", other), None, "{other}");
         }
-        assert_eq!(by("/usr/bin/etcd", rhel), None);
+        assert_eq!(unwrapped("/usr/bin/etcd", rhel), None);
     }
 
     #[test]
@@ -426,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_that_is_not_there_has_facts_too() {
+    fn missing_unit_has_facts() {
         let facts = Properties::parse("Id=etcd.service\nLoadState=not-found\nMainPID=0\nTimeoutStopUSec=infinity\n")
             .facts(None);
         assert_eq!((facts.load_state.as_str(), facts.main_pid, facts.timeout_stop_us), ("not-found", None, None));
@@ -435,17 +436,17 @@ mod tests {
     #[test]
     fn reads_exact_arguments_from_the_bus() {
         let text = r#"a(sasbttttuii) 1 "/usr/bin/etcd" 4 "/usr/bin/etcd" "--name=a b" "say \"hi\"" "tab\there\303\244" false 1700000000000000 17 0 0 312 0 0"#;
-        assert_eq!(exec_of_busctl(text).unwrap().args, ["--name=a b", "say \"hi\"", "tab\thereä"]);
-        assert_eq!(exec_of_busctl("a(sasbttttuii) 0"), None);
-        for wrong in ["", "s \"x\"", "a(sasbttttuii) 1 \"/x\" 9 \"a\"", "a(sasbttttuii) 1 \"open"] {
-            assert_eq!(exec_of_busctl(wrong), None, "{wrong}");
+        assert_eq!(parse_busctl_exec(text).unwrap().args, ["--name=a b", "say \"hi\"", "tab\thereä"]);
+        assert_eq!(parse_busctl_exec("a(sasbttttuii) 0"), None);
+        for invalid in ["", "s \"x\"", "a(sasbttttuii) 1 \"/x\" 9 \"a\"", "a(sasbttttuii) 1 \"open"] {
+            assert_eq!(parse_busctl_exec(invalid), None, "{invalid}");
         }
     }
 
     #[test]
     fn a_shell_splits_a_variable_only_outside_quotes() {
         let text = r#"GOMAXPROCS=$(nproc --all) exec /usr/bin/etcd ${OPTS} ${UNSET} --name "$NAME""#;
-        let exec = Exec { path: "/bin/sh".to_owned(), args: strings(&["-c", text]) }.behind_shell().unwrap();
+        let exec = Exec { path: "/bin/sh".to_owned(), args: strings(&["-c", text]) }.unwrap_shell().unwrap();
         let environment = variables("OPTS=--debug --pprof\nNAME=m 1\n");
         assert_eq!(expanded(&exec.args, &environment), ["--debug", "--pprof", "--name", "m 1"]);
     }
@@ -459,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn puts_variables_into_a_command_as_systemd_does() {
+    fn expands_variables_as_systemd_does() {
         let environment = [("OPTS", "--a=1 '--b=x y'"), ("NAME", "m 1"), ("EMPTY", "")];
         let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let argv = strings(&["--name=${NAME}", "$OPTS", "$EMPTY", "${EMPTY}", "a$$b", "x$NAME", "${1}"]);
@@ -467,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_has_a_path_on_the_bus() {
+    fn unit_names_are_escaped_in_dbus_paths() {
         assert_eq!(object_path("etcd@m-1.service"), "/org/freedesktop/systemd1/unit/etcd_40m_2d1_2eservice");
         assert_eq!(object_path("3.service"), "/org/freedesktop/systemd1/unit/_33_2eservice");
     }
@@ -477,8 +478,8 @@ mod tests {
         fn never_panics(text in "[\\PC\n\"\\\\$ =]{0,200}") {
             let properties = Properties::parse(&text);
             let _ = (properties.facts(None), properties.exec_start(), properties.environment_files());
-            let _ = exec_of_busctl(&format!("a(sasbttttuii) 1 {text}"));
-            let variables = merged([variables_of_busctl(&text), variables(&text)]);
+            let _ = parse_busctl_exec(&format!("a(sasbttttuii) 1 {text}"));
+            let variables = merged([parse_busctl_variables(&text), variables(&text)]);
             let _ = expanded(&[text.clone(), text], &variables);
         }
     }

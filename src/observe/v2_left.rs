@@ -11,14 +11,14 @@ use futures_util::future::join_all;
 
 use crate::host::{Host, Privilege, Script};
 use crate::observe::facts::hidden_paths;
-use crate::observe::inventory::{DataDirFacts, Seen, V2Left};
-use crate::observe::look::Observation;
+use crate::observe::inventory::{DataDirFacts, Observed, V2Left};
+use crate::observe::observation::Observation;
 use crate::units::MemberName;
 
 const SCRIPT: &str = include_str!("v2-left.sh");
 
 /// The script's findings.
-struct Told {
+struct ScanResult {
     left: V2Left,
     /// Paths with a name that starts with `_`, written after the newest raft snapshot. The probe reads only that
     /// snapshot.
@@ -59,18 +59,18 @@ async fn search(
     let clients = &observation.clients;
     let each = observation.inventory.members.iter_mut().map(async |view| {
         let (host, client) = (hosts.get(&view.name)?.as_ref().ok()?, clients.get(&view.name)?);
-        let (Seen::Known(facts), Seen::Known(etcd)) = (&mut view.host, &mut view.etcd) else { return None };
+        let (Observed::Known(facts), Observed::Known(etcd)) = (&mut view.host, &mut view.etcd) else { return None };
         if search == Search::HiddenKeys && etcd.v2_keys != Some(0) {
             return None;
         }
         let data_dir = &mut facts.member.as_mut()?.data_dir;
-        let told = ask(host, data_dir, search, (nonce, deadline)).await?;
-        let mut further = hidden_paths(&told.hidden);
-        further.retain(|path| !data_dir.v2_hidden.contains(path));
-        data_dir.v2_hidden.extend(further.iter().cloned());
+        let result = scan_host(host, data_dir, search, (nonce, deadline)).await?;
+        let mut new_paths = hidden_paths(&result.hidden);
+        new_paths.retain(|path| !data_dir.v2_hidden.contains(path));
+        data_dir.v2_hidden.extend(new_paths.iter().cloned());
         match &mut etcd.v2_keys {
-            None => data_dir.v2_left = Some(told.left),
-            Some(keys) => match client.v2_count_hidden(&further).await {
+            None => data_dir.v2_left = Some(result.left),
+            Some(keys) => match client.v2_count_hidden(&new_paths).await {
                 Ok(more) => *keys += more,
                 Err(error) => view.set_unobserved(error),
             },
@@ -80,12 +80,12 @@ async fn search(
     join_all(each).await;
 }
 
-async fn ask(
+async fn scan_host(
     host: &Host,
     data_dir: &DataDirFacts,
     search: Search,
     (nonce, deadline): (&str, Duration),
-) -> Option<Told> {
+) -> Option<ScanResult> {
     let script = Script { name: "search for v2 keys", text: SCRIPT, privilege: Privilege::Elevated, deadline };
     let wal = data_dir.wal_dir.as_deref().unwrap_or_default();
     let only = if search == Search::HiddenKeys { "hidden" } else { "" };
@@ -93,14 +93,14 @@ async fn ask(
     read(&String::from_utf8_lossy(&output.stdout), nonce)
 }
 
-fn read(answer: &str, nonce: &str) -> Option<Told> {
+fn read(text: &str, nonce: &str) -> Option<ScanResult> {
     let (mut first, mut hidden) = (Vec::new(), Vec::new());
-    for line in answer.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' ')) {
+    for line in text.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' ')) {
         match line.split_once(' ')? {
             ("hidden", path) => hidden.push(path.to_owned()),
-            ("path", path) => first.push(named(path)),
+            ("path", path) => first.push(describe_path(path)),
             ("left", keys) => {
-                return keys.parse().ok().map(|keys| Told { left: V2Left { keys, first }, hidden });
+                return keys.parse().ok().map(|keys| ScanResult { left: V2Left { keys, first }, hidden });
             }
             _ => return None,
         }
@@ -109,15 +109,15 @@ fn read(answer: &str, nonce: &str) -> Option<Told> {
 }
 
 /// Describes a path of the v2 store, which keeps keys under `/1` and its users and roles under `/2`.
-fn named(path: &str) -> String {
-    let shown = |name: &str| format!("{name:?}");
+fn describe_path(path: &str) -> String {
+    let quote = |name: &str| format!("{name:?}");
     match path.strip_prefix("/1").or_else(|| path.strip_prefix("/2/")) {
-        Some(own) => match own.split_once('/') {
-            Some(("users", name)) => format!("user {}", shown(name)),
-            Some(("roles", name)) => format!("role {}", shown(name)),
-            _ => shown(own),
+        Some(relative) => match relative.split_once('/') {
+            Some(("users", name)) => format!("user {}", quote(name)),
+            Some(("roles", name)) => format!("role {}", quote(name)),
+            _ => quote(relative),
         },
-        None => shown(path),
+        None => quote(path),
     }
 }
 
@@ -128,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    fn left(data: &Path, shell: &[&str]) -> Option<Told> {
+    fn run_script(data: &Path, shell: &[&str]) -> Option<ScanResult> {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/observe/v2-left.sh");
         let output = Command::new(shell[0]).args(&shell[1..]).arg(script).arg("n0").arg(data).output().unwrap();
         assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_snapshot_and_what_was_written_since_are_counted() {
+    fn snapshot_and_later_writes_are_counted() {
         const NEVER: &str = "0001-01-01T00:00:00Z";
         let dir = tempfile::tempdir().unwrap();
         let (snap, wal) = (dir.path().join("member/snap"), dir.path().join("member/wal"));
@@ -164,14 +164,14 @@ mod tests {
             std::fs::write(wal.join(name), bytes).unwrap();
         };
         let shells: [&[&str]; 3] = [&["dash"], &["bash"], &["busybox", "sh"]];
-        let here = shells.into_iter().filter(|shell| Command::new(shell[0]).arg("-c").arg(":").output().is_ok());
-        let here: Vec<_> = here.collect();
-        assert!(!here.is_empty());
+        let available = shells.into_iter().filter(|shell| Command::new(shell[0]).arg("-c").arg(":").output().is_ok());
+        let available: Vec<_> = available.collect();
+        assert!(!available.is_empty());
         let check = |keys: u64, first: &[&str]| {
-            for shell in &here {
-                let seen = left(dir.path(), shell).map(|told| told.left);
+            for shell in &available {
+                let found = run_script(dir.path(), shell).map(|result| result.left);
                 let first = first.iter().map(|&name| name.to_owned()).collect();
-                assert_eq!(seen, Some(V2Left { keys, first }), "{shell:?}");
+                assert_eq!(found, Some(V2Left { keys, first }), "{shell:?}");
             }
         };
         check(0, &[]);
@@ -207,6 +207,6 @@ mod tests {
         file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/_né w/a"), ("QGET", "/1/_read"), ("SYNC", "")]);
         check(1, &["user \"root\""]);
         // Its path is still reported, so that a member that serves the API can be queried.
-        assert!(here.iter().all(|shell| left(dir.path(), shell).unwrap().hidden == ["/_né w"]));
+        assert!(available.iter().all(|shell| run_script(dir.path(), shell).unwrap().hidden == ["/_né w"]));
     }
 }

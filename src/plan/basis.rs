@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use crate::observe::inventory::{Inventory, MemberFacts, NextStart};
 use crate::plan::model::{Basis, MemberBasis};
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::{Sha256, Version};
 
 /// Returns the basis for one observation.
-pub fn of(inventory: &Inventory) -> Basis {
-    let survey = Survey::of(inventory);
-    let mut member_list = survey.serving_together().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default();
+pub fn from_inventory(inventory: &Inventory) -> Basis {
+    let survey = Survey::from_inventory(inventory);
+    let mut member_list = survey.serving_in_cluster().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default();
     member_list.sort();
     // A member advertises its client URLs at each start, in any order, so the order is not a membership change.
     for member in &mut member_list {
@@ -25,10 +25,10 @@ pub fn of(inventory: &Inventory) -> Basis {
     }
 }
 
-fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
+fn member_basis(member: &SurveyedMember<'_>) -> MemberBasis {
     let facts = member.facts();
     // A member that responds reports its IDs itself.
-    let silent = facts.filter(|_| member.etcd().is_none());
+    let offline_facts = facts.filter(|_| member.etcd().is_none());
     MemberBasis {
         host: member.view.host_label.clone(),
         arch: member.host().map(|host| host.arch.clone()).unwrap_or_default(),
@@ -36,12 +36,12 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
         server_version: member.etcd().map(|etcd| etcd.server_version.clone()),
         running_sha256: member.running_sha256().filter(|_| !member.is_starting_without_data()),
         binary_path: facts.map(|facts| facts.binary.path.clone()),
-        binary_sha256: facts.map_or_else(|| in_place(member), |facts| facts.binary.sha256),
+        binary_sha256: facts.map_or_else(|| installed_binary_sha256(member), |facts| facts.binary.sha256),
         next_start_sha256: facts.and_then(|facts| facts.next_start.as_ref()).map(next_start),
         denied: facts.iter().flat_map(|facts| &facts.restart.denied).map(|file| file.path.clone()).collect(),
         has_data: facts.map(|facts| facts.data_dir.has_member && !facts.data_dir.lacks_log),
-        data_of: silent.and_then(|facts| facts.data_dir.cluster_id),
-        data_of_member: silent.and_then(|facts| facts.data_dir.member_id),
+        data_of: offline_facts.and_then(|facts| facts.data_dir.cluster_id),
+        data_of_member: offline_facts.and_then(|facts| facts.data_dir.member_id),
         options_sha256: facts.map(|facts| facts.options_sha256),
         unit_sha256: member.host().and_then(|host| host.service()?.definition_sha256()),
         certificates_sha256: facts.and_then(certificates),
@@ -50,7 +50,7 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
             .and_then(|facts| facts.data_dir.replacing.as_ref())
             .map(|note| Sha256::of(note.as_bytes())),
         data_dir: match member.standing {
-            Standing::HostUnknown { .. } | Standing::Absent { .. } => None,
+            MemberState::HostUnknown { .. } | MemberState::Absent { .. } => None,
             _ => facts.map(|facts| facts.data_dir.path.clone()),
         },
     }
@@ -58,7 +58,7 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
 
 /// Returns the digest of a binary already installed for an absent member. A member is never created over a different
 /// build.
-fn in_place(member: &Surveyed<'_>) -> Option<Sha256> {
+fn installed_binary_sha256(member: &SurveyedMember<'_>) -> Option<Sha256> {
     member.host().and_then(|host| host.binary_without_member.as_ref()).and_then(|binary| binary.sha256)
 }
 
@@ -66,40 +66,40 @@ fn in_place(member: &Surveyed<'_>) -> Option<Sha256> {
 fn certificates(facts: &MemberFacts) -> Option<Sha256> {
     use sha2::Digest as _;
     let mut hash = sha2::Sha256::new();
-    for one in &facts.certificates {
-        let sha256 = one.sha256.map(|sha256| sha256.to_string()).unwrap_or_default();
-        hash.update(format!("{} {:?} {sha256}\n", one.option, one.path));
+    for certificate in &facts.certificates {
+        let sha256 = certificate.sha256.map(|sha256| sha256.to_string()).unwrap_or_default();
+        hash.update(format!("{} {:?} {sha256}\n", certificate.option, certificate.path));
     }
     (!facts.certificates.is_empty()).then(|| Sha256(hash.finalize().into()))
 }
 
 fn next_start(next: &NextStart) -> Sha256 {
-    let mut set: Vec<String> = next
+    let mut lines: Vec<String> = next
         .options
         .iter()
         .map(|option| format!("{:?} {:?} {:?}\n", option.name, option.value, option.source))
         .collect();
-    set.sort();
-    Sha256::of(set.concat().as_bytes())
+    lines.sort();
+    Sha256::of(lines.concat().as_bytes())
 }
 
 /// Returns the digest of the member's settings files, or `None` if none could be read.
 fn settings(facts: &MemberFacts) -> Option<Sha256> {
-    let each = facts.files.iter().map(|file| format!("{:?} {}\n", file.path, file.sha256()));
-    (!facts.files.is_empty()).then(|| Sha256::of(each.collect::<String>().as_bytes()))
+    let lines = facts.files.iter().map(|file| format!("{:?} {}\n", file.path, file.sha256()));
+    (!facts.files.is_empty()).then(|| Sha256::of(lines.collect::<String>().as_bytes()))
 }
 
 /// Returns one sentence for each fact that changed. The plan is still valid if the list is empty.
 pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut changes = Vec::new();
     let mut compare = |what: &str, before: String, after: String| {
         if before != after {
-            found.push(format!("{what} was {before}, is now {after}"));
+            changes.push(format!("{what} was {before}, is now {after}"));
         }
     };
-    compare("the cluster ID", shown(planned.cluster_id), shown(now.cluster_id));
-    compare("the cluster version", shown(planned.cluster_version), shown(now.cluster_version));
-    compare("the member list", listed(planned), listed(now));
+    compare("the cluster ID", or_unknown(planned.cluster_id), or_unknown(now.cluster_id));
+    compare("the cluster version", or_unknown(planned.cluster_version), or_unknown(now.cluster_version));
+    compare("the member list", format_member_list(planned), format_member_list(now));
     let names: BTreeSet<_> = planned.members.keys().chain(now.members.keys()).collect();
     for name in names {
         let (Some(before), Some(after)) = (planned.members.get(name), now.members.get(name)) else {
@@ -117,18 +117,22 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
         if before.member_id.is_some() && after.member_id.is_none() {
             field("state", "serving".to_owned(), "down or unresponsive".to_owned());
         } else {
-            field("member ID", shown(before.member_id), shown(after.member_id));
-            field("version", shown(before.server_version.as_ref()), shown(after.server_version.as_ref()));
+            field("member ID", or_unknown(before.member_id), or_unknown(after.member_id));
+            field("version", or_unknown(before.server_version.as_ref()), or_unknown(after.server_version.as_ref()));
             field("running binary", short(before.running_sha256), short(after.running_sha256));
         }
-        field("binary path", shown(before.binary_path.as_ref()), shown(after.binary_path.as_ref()));
+        field("binary path", or_unknown(before.binary_path.as_ref()), or_unknown(after.binary_path.as_ref()));
         field("binary", short(before.binary_sha256), short(after.binary_sha256));
         field("options", short(before.options_sha256), short(after.options_sha256));
         if before.next_start_sha256 != after.next_start_sha256 {
-            let of = |digest: Option<Sha256>| {
+            let describe = |digest: Option<Sha256>| {
                 digest.map_or_else(|| "the same as running".to_owned(), |digest| digest.short())
             };
-            field("configuration for the next start", of(before.next_start_sha256), of(after.next_start_sha256));
+            field(
+                "configuration for the next start",
+                describe(before.next_start_sha256),
+                describe(after.next_start_sha256),
+            );
         }
         let paths = |paths: &[String]| if paths.is_empty() { "nothing".to_owned() } else { paths.join(" and ") };
         field("what its account cannot access", paths(&before.denied), paths(&after.denied));
@@ -144,22 +148,22 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
             field("digest of its settings files", short(before.settings_sha256), short(after.settings_sha256));
         }
         if before.replacing_sha256 != after.replacing_sha256 {
-            let of = |digest: Option<Sha256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.short());
-            field("data replacement marker", of(before.replacing_sha256), of(after.replacing_sha256));
+            let describe = |digest: Option<Sha256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.short());
+            field("data replacement marker", describe(before.replacing_sha256), describe(after.replacing_sha256));
         }
-        field("data directory", shown(before.data_dir.as_ref()), shown(after.data_dir.as_ref()));
+        field("data directory", or_unknown(before.data_dir.as_ref()), or_unknown(after.data_dir.as_ref()));
         if let (Some(before), Some(after)) = (before.has_data, after.has_data) {
             field("data present", yes_no(before), yes_no(after));
         }
         if before.member_id.is_none() && after.member_id.is_none() {
-            field("cluster ID of its data", shown(before.data_of), shown(after.data_of));
-            field("member ID of its data", shown(before.data_of_member), shown(after.data_of_member));
+            field("cluster ID of its data", or_unknown(before.data_of), or_unknown(after.data_of));
+            field("member ID of its data", or_unknown(before.data_of_member), or_unknown(after.data_of_member));
         }
     }
-    found
+    changes
 }
 
-fn shown<T: std::fmt::Display>(value: Option<T>) -> String {
+fn or_unknown<T: std::fmt::Display>(value: Option<T>) -> String {
     value.map_or_else(|| "unknown".to_owned(), |value| value.to_string())
 }
 
@@ -171,9 +175,13 @@ fn yes_no(value: bool) -> String {
     if value { "yes" } else { "no" }.to_owned()
 }
 
-fn listed(basis: &Basis) -> String {
-    let one = |member: &crate::observe::inventory::ListedMember| {
+fn format_member_list(basis: &Basis) -> String {
+    let format_member = |member: &crate::observe::inventory::ListedMember| {
         format!("{} {} {}", member.id, member.name, member.peer_urls.join(","))
     };
-    format!("[{}]", basis.member_list.iter().map(one).collect::<Vec<_>>().join("; "))
+    format!("[{}]", basis.member_list.iter().map(format_member).collect::<Vec<_>>().join("; "))
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::from_inventory as of;

@@ -17,7 +17,7 @@ use crate::units::{Bytes, Sha256};
 /// The value of the `type` field.
 const FILE_TYPE: &str = "quorate-plan";
 /// The size limit of a plan file. A plan for 100 members with all their options is under 1 MB.
-const LARGEST_FILE: Bytes = Bytes::mebi(64);
+const MAX_FILE_SIZE: Bytes = Bytes::mebi(64);
 
 /// An error in loading or saving a plan.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +34,7 @@ pub enum PlanFileError {
     Unsaveable { path: PathBuf, reason: String },
     #[error("{}: the file is empty, not a saved plan", path.display())]
     Empty { path: PathBuf },
-    #[error("{}: the file is larger than {LARGEST_FILE}, too large to be a saved plan", path.display())]
+    #[error("{}: the file is larger than {MAX_FILE_SIZE}, too large to be a saved plan", path.display())]
     TooLarge { path: PathBuf },
     #[error("{}: the file is truncated at line {line}, column {column}", path.display())]
     CutShort { path: PathBuf, line: usize, column: usize },
@@ -117,15 +117,15 @@ pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
         return refused("a file with the .hcl extension would be read as a spec");
     }
     // If the path cannot be read, the write reports the error.
-    let there = match target(path).and_then(|target| read_bounded(&target)) {
-        Ok(there) => there,
+    let existing = match target(path).and_then(|target| read_bounded(&target)) {
+        Ok(existing) => existing,
         Err(PlanFileError::TooLarge { .. }) => return refused("the existing file is not a saved plan"),
         Err(_) => return Ok(()),
     };
     let is_plan = |file: &Value| file.get("type").and_then(Value::as_str) == Some(FILE_TYPE);
     // A truncated plan counts too.
-    let begins = there.starts_with(format!("{{\"type\":\"{FILE_TYPE}\"").as_bytes());
-    if there.is_empty() || begins || serde_json::from_slice(&there).as_ref().is_ok_and(is_plan) {
+    let has_plan_prefix = existing.starts_with(format!("{{\"type\":\"{FILE_TYPE}\"").as_bytes());
+    if existing.is_empty() || has_plan_prefix || serde_json::from_slice(&existing).as_ref().is_ok_and(is_plan) {
         Ok(())
     } else {
         refused("the existing file is not a saved plan")
@@ -144,8 +144,8 @@ pub fn write(bytes: &[u8], path: &Path) -> Result<(), PlanFileError> {
 fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
     let failed = |source| PlanFileError::Write { path: path.to_owned(), source };
     let kind = match path.symlink_metadata() {
-        Ok(of_itself) if of_itself.is_symlink() => path.metadata().map_err(failed)?.file_type(),
-        Ok(of_itself) => of_itself.file_type(),
+        Ok(metadata) if metadata.is_symlink() => path.metadata().map_err(failed)?.file_type(),
+        Ok(metadata) => metadata.file_type(),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(path.to_owned()),
         Err(error) => return Err(failed(error)),
     };
@@ -199,8 +199,8 @@ pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
     if stored_plan(&bytes).map(Sha256::of) != Some(says) && is != says {
         return Err(PlanFileError::Edited { path: owned(), is, says });
     }
-    let understood = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
-    if !is_subset(&raw, &understood) {
+    let reserialized = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
+    if !is_subset(&raw, &reserialized) {
         return Err(damaged("it has a field or value that this version of quorate does not recognize".to_owned()));
     }
     Ok(plan)
@@ -215,24 +215,25 @@ fn stored_plan(file: &[u8]) -> Option<&[u8]> {
 
 /// Returns whether deserializing `stored` lost nothing. The second value may have more keys: the defaults of fields
 /// added after the plan was saved.
-pub(crate) fn is_subset(stored: &Value, understood: &Value) -> bool {
-    match (stored, understood) {
-        (Value::Object(stored), Value::Object(understood)) => {
-            stored.iter().all(|(key, value)| understood.get(key).is_some_and(|other| is_subset(value, other)))
+pub(crate) fn is_subset(stored: &Value, reserialized: &Value) -> bool {
+    match (stored, reserialized) {
+        (Value::Object(stored), Value::Object(reserialized)) => {
+            stored.iter().all(|(key, value)| reserialized.get(key).is_some_and(|other| is_subset(value, other)))
         }
-        (Value::Array(stored), Value::Array(understood)) => {
-            stored.len() == understood.len() && stored.iter().zip(understood).all(|(one, other)| is_subset(one, other))
+        (Value::Array(stored), Value::Array(reserialized)) => {
+            stored.len() == reserialized.len()
+                && stored.iter().zip(reserialized).all(|(one, other)| is_subset(one, other))
         }
-        _ => stored == understood,
+        _ => stored == reserialized,
     }
 }
 
 fn check_format(envelope: &Value, path: &Path) -> Result<(), PlanFileError> {
     let path = path.to_owned();
     match envelope.get("format").and_then(Value::as_u64) {
-        Some(seen) if seen == u64::from(PLAN_FORMAT) => Ok(()),
-        Some(seen) if seen < u64::from(PLAN_FORMAT) => Err(PlanFileError::OlderFormat { path, seen }),
-        Some(seen) => Err(PlanFileError::NewerFormat { path, seen }),
+        Some(found) if found == u64::from(PLAN_FORMAT) => Ok(()),
+        Some(found) if found < u64::from(PLAN_FORMAT) => Err(PlanFileError::OlderFormat { path, seen: found }),
+        Some(found) => Err(PlanFileError::NewerFormat { path, seen: found }),
         None => Err(PlanFileError::Damaged { path, reason: "it has no \"format\"".to_owned() }),
     }
 }
@@ -241,8 +242,8 @@ fn read_bounded(path: &Path) -> Result<Vec<u8>, PlanFileError> {
     let failed = |source| PlanFileError::Read { path: path.to_owned(), source };
     let file = std::fs::File::open(path).map_err(failed)?;
     let mut bytes = Vec::new();
-    file.take(LARGEST_FILE.0 + 1).read_to_end(&mut bytes).map_err(failed)?;
-    if bytes.len() as u64 > LARGEST_FILE.0 {
+    file.take(MAX_FILE_SIZE.0 + 1).read_to_end(&mut bytes).map_err(failed)?;
+    if bytes.len() as u64 > MAX_FILE_SIZE.0 {
         return Err(PlanFileError::TooLarge { path: path.to_owned() });
     }
     Ok(bytes)
@@ -278,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_saved_is_read_back() {
+    fn saved_plan_round_trips() {
         for plan in [fixtures::upgrade(), fixtures::creation(), fixtures::nothing_to_do()] {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("plan");
@@ -288,21 +289,21 @@ mod tests {
     }
 
     #[test]
-    fn only_its_owner_reads_it_and_nothing_else_is_left() {
+    fn saved_plan_is_private_and_leaves_no_temp_file() {
         let saved = saved();
         assert_eq!(saved.path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
         assert_eq!(std::fs::read_dir(saved.path.parent().unwrap()).unwrap().count(), 1);
     }
 
     #[test]
-    fn an_older_file_of_that_name_is_replaced_as_a_whole() {
+    fn existing_plan_is_replaced() {
         let saved = saved();
         save(&fixtures::creation(), &saved.path).unwrap();
         assert_eq!(load(&saved.path).unwrap(), fixtures::creation());
     }
 
     #[test]
-    fn what_is_no_file_is_left_there() {
+    fn special_files_are_not_replaced() {
         let plan = fixtures::upgrade();
         let error = save(&plan, Path::new("/dev/null")).unwrap_err();
         assert!(error.to_string().contains("the path is a device"), "{error}");
@@ -311,10 +312,10 @@ mod tests {
         let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
         assert!(matches!(save(&plan, &socket), Err(PlanFileError::NotAFile { what: "a socket", .. })));
         assert!(std::fs::symlink_metadata(&socket).unwrap().file_type().is_socket());
-        let nowhere = dir.path().join("nowhere");
-        std::os::unix::fs::symlink(dir.path().join("gone"), &nowhere).unwrap();
-        assert!(matches!(save(&plan, &nowhere), Err(PlanFileError::Write { .. })));
-        assert!(nowhere.is_symlink());
+        let dangling = dir.path().join("nowhere");
+        std::os::unix::fs::symlink(dir.path().join("gone"), &dangling).unwrap();
+        assert!(matches!(save(&plan, &dangling), Err(PlanFileError::Write { .. })));
+        assert!(dangling.is_symlink());
     }
 
     #[test]
@@ -331,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_stays_a_link() {
+    fn symlink_is_followed_and_kept() {
         let saved = saved();
         let dir = tempfile::tempdir().unwrap();
         let link = dir.path().join("link");
@@ -342,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn cut_short_anywhere_is_told() {
+    fn truncation_at_any_offset_is_reported() {
         let length = saved().text.trim_end().len();
         for at in [1, 10, length / 2, length - 1] {
             let error = load_changed(|text| text[..at].to_owned());
@@ -353,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn other_files_are_told_from_plans() {
+    fn other_files_are_rejected() {
         let text = |text: &'static str| load_changed(|_| text.to_owned());
         assert!(matches!(text("cluster \"prod\" {}"), PlanFileError::NotJson { .. }));
         assert!(matches!(text("{} {}"), PlanFileError::NotJson { .. }));
@@ -367,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn other_formats_are_told_apart() {
+    fn older_newer_and_invalid_formats_are_distinguished() {
         let format = |number: &'static str| {
             load_changed(|text| text.replacen("\"format\":1", &format!("\"format\":{number}"), 1))
         };
@@ -426,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_file_and_a_folder_are_told() {
+    fn missing_file_and_directory_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         assert!(matches!(load(&dir.path().join("none")), Err(PlanFileError::Read { .. })));
         assert!(matches!(load(dir.path()), Err(PlanFileError::Read { .. })));

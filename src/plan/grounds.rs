@@ -13,8 +13,8 @@ pub struct Grounds {
     pub sources: &'static [&'static str],
 }
 
-const ALL: &str = "all";
-const OWN: Grounds = Grounds { versions: ALL, sources: &[] };
+const ALL_VERSIONS: &str = "all";
+const BUILT_IN: Grounds = Grounds { versions: ALL_VERSIONS, sources: &[] };
 
 const UPGRADE: &str = "guide Documentation/upgrades/upgrade_3_2.md";
 const DOWNGRADE: &str = "doc v3.7/downgrades/downgrade_3_6.md";
@@ -34,7 +34,7 @@ const GROUNDS: &[(&[&str], Grounds)] = &[
             "members-near-cluster-version",
             "members-of-two-minors",
         ],
-        Grounds { versions: ALL, sources: &[UPGRADE] },
+        Grounds { versions: ALL_VERSIONS, sources: &[UPGRADE] },
     ),
     (
         &["cluster-version", "cluster-version-decided", "cluster-version-about-to-move", "cluster-version-follows"],
@@ -43,7 +43,7 @@ const GROUNDS: &[(&[&str], Grounds)] = &[
     (&["v2-settle"], Grounds { versions: "2.1..3.5", sources: &["guide Documentation/upgrade_2_2.md", UPGRADE] }),
     (
         &["rollback-points", "writes-lost"],
-        Grounds { versions: ALL, sources: &["observed 2.1.1, 2.3.8, 3.1.20, 3.3.27, 3.5.33, 3.6.14"] },
+        Grounds { versions: ALL_VERSIONS, sources: &["observed 2.1.1, 2.3.8, 3.1.20, 3.3.27, 3.5.33, 3.6.14"] },
     ),
     (
         &["no-alarm", "quota-room", "backup-holds-alarm", "all-serve"],
@@ -51,37 +51,41 @@ const GROUNDS: &[(&[&str], Grounds)] = &[
     ),
     (
         &["quorum-without-member", "quorum-without", "one-leader", "member-running"],
-        Grounds { versions: ALL, sources: &[FAILURES, "doc v3.7/faq.md"] },
+        Grounds { versions: ALL_VERSIONS, sources: &[FAILURES, "doc v3.7/faq.md"] },
     ),
     (&["data-equal"], Grounds { versions: "3.3+", sources: &["doc v3.5/op-guide/data_corruption.md"] }),
-    (&["no-forced-cluster"], Grounds { versions: ALL, sources: &[RECOVERY] }),
+    (&["no-forced-cluster"], Grounds { versions: ALL_VERSIONS, sources: &[RECOVERY] }),
     (&["no-learner"], Grounds { versions: "3.4+", sources: &[MEMBERSHIP] }),
     (
         &["member-listed", "member-started", "member-list", "member-list-agreed", "way-back-by-adding-again"],
-        Grounds { versions: ALL, sources: &[MEMBERSHIP] },
+        Grounds { versions: ALL_VERSIONS, sources: &[MEMBERSHIP] },
     ),
     (
         &["downgrade-under-way", "way-down-known", "members-above", "storage-readable"],
         Grounds { versions: "3.6+", sources: &[DOWNGRADE] },
     ),
-    (&["no-step-down"], Grounds { versions: ALL, sources: &[UPGRADE, DOWNGRADE] }),
-    (&["restore-loses-writes", "member-name"], Grounds { versions: ALL, sources: &[RECOVERY] }),
+    (&["no-step-down"], Grounds { versions: ALL_VERSIONS, sources: &[UPGRADE, DOWNGRADE] }),
+    (&["restore-loses-writes", "member-name"], Grounds { versions: ALL_VERSIONS, sources: &[RECOVERY] }),
     (
         &["v2-backup-possible", "v2-keys-not-in-backup"],
         Grounds { versions: "2.0..3.5", sources: &[RECOVERY, "doc v2.3.8:Documentation/admin_guide.md"] },
     ),
     (
         &["option-removed", "option-that-guards", "option-without-effect", "settings-rewritten"],
-        Grounds { versions: ALL, sources: &[EACH_OPTION] },
+        Grounds { versions: ALL_VERSIONS, sources: &[EACH_OPTION] },
     ),
     (&["let-in", "trial-let-in"], Grounds { versions: "2.1+", sources: &["doc v3.6/op-guide/authentication/rbac.md"] }),
 ];
 
 /// Returns the versions and sources of the rule called `name`.
 #[must_use]
-pub fn of(name: &str) -> Grounds {
-    GROUNDS.iter().find(|(names, _)| names.contains(&name)).map_or(OWN, |(_, grounds)| *grounds)
+pub fn for_rule(name: &str) -> Grounds {
+    GROUNDS.iter().find(|(names, _)| names.contains(&name)).map_or(BUILT_IN, |(_, grounds)| *grounds)
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::for_rule as of;
 
 #[cfg(test)]
 mod tests {
@@ -90,12 +94,12 @@ mod tests {
     use crate::{drift, plan::rules};
 
     #[test]
-    fn each_is_of_one_rule_that_is_there_and_its_sources_are_sources() {
+    fn entries_name_existing_rules_once_and_parse() {
         let names: Vec<&str> = GROUNDS.iter().flat_map(|(names, _)| *names).copied().collect();
-        for (place, name) in names.iter().enumerate() {
-            assert!(!names[..place].contains(name), "{name} is listed twice");
-            let is_of_drift = drift::RULES.iter().any(|rule| rule.name == *name);
-            assert!(rules::find(name).is_some() || is_of_drift, "there is no rule {name}");
+        for (index, name) in names.iter().enumerate() {
+            assert!(!names[..index].contains(name), "{name} is listed twice");
+            let is_drift_rule = drift::RULES.iter().any(|rule| rule.name == *name);
+            assert!(rules::find(name).is_some() || is_drift_rule, "there is no rule {name}");
         }
         for (_, grounds) in GROUNDS {
             grounds.versions.parse::<Versions>().unwrap();

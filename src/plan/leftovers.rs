@@ -11,7 +11,7 @@ use crate::units::{MemberName, Version};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PastRun {
     pub id: String,
-    pub did: Did,
+    pub did: RunEffect,
     /// The version before the run.
     pub from: Option<Version>,
     /// The backup that the run restores.
@@ -21,7 +21,7 @@ pub struct PastRun {
 
 /// What a run did, or was planned to do, to its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Did {
+pub enum RunEffect {
     /// The run changed binaries or data, or may have, so it can be rolled back.
     Change,
     /// The run only started stopped members, unchanged. It has no rollback and does not affect the rollback of the
@@ -32,8 +32,8 @@ pub enum Did {
     NotKnown,
 }
 
-impl Did {
-    fn of(plan: &Plan) -> Self {
+impl RunEffect {
+    fn from_plan(plan: &Plan) -> Self {
         let is_start =
             |operation: &Operation| matches!(operation, Operation::Start { .. } | Operation::RewriteSettings);
         let only_starts = |action: &Action| match action {
@@ -64,7 +64,13 @@ impl PastRun {
     pub fn new(id: &str, plan: Option<&Plan>, succeeded: bool) -> Self {
         let from = plan.and_then(|plan| plan.summary.from.clone());
         let restores = plan.and_then(Plan::restored_from).map(|backup| backup.id.clone());
-        Self { id: id.to_owned(), did: plan.map_or(Did::NotKnown, Did::of), from, restores, succeeded }
+        Self {
+            id: id.to_owned(),
+            did: plan.map_or(RunEffect::NotKnown, RunEffect::from_plan),
+            from,
+            restores,
+            succeeded,
+        }
     }
 }
 
@@ -86,9 +92,9 @@ pub fn needed_runs(newest_first: impl IntoIterator<Item = PastRun>) -> NeededRun
         let why = match (&last_change, run.did) {
             // It does not matter whether a start finished an interrupted run, because the earlier runs are kept either
             // way.
-            (_, Did::Nothing | Did::Start) => continue,
+            (_, RunEffect::Nothing | RunEffect::Start) => continue,
             (Some(_), _) if run.succeeded => break,
-            (_, Did::NotKnown) => "its run is unreadable and may still have to be continued".to_owned(),
+            (_, RunEffect::NotKnown) => "its run is unreadable and may still have to be continued".to_owned(),
             (None, _) if run.succeeded => {
                 last_change = Some(run.id.clone());
                 "needed to roll back the last run that changed the cluster".to_owned()
@@ -116,7 +122,7 @@ pub enum Extent {
 
 /// The facts that decide which leftovers are kept.
 #[derive(Debug)]
-pub struct Known<'a> {
+pub struct CleanupFacts<'a> {
     pub needed: &'a NeededRuns,
     /// The IDs of this cluster's runs in this state directory. Any other run belongs to another state directory or
     /// cluster name.
@@ -133,34 +139,34 @@ pub struct Known<'a> {
 }
 
 /// Returns the reason to keep a leftover, or `None` if it can be removed.
-pub fn why_kept(member: &MemberName, left: &Leftover, known: &Known<'_>) -> Option<String> {
-    let usual = known.extent == Extent::Usual || known.is_mixed;
-    let of_run = |run: &str| {
-        let of_another = || {
+pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'_>) -> Option<String> {
+    let keeps_rollback_data = known.extent == Extent::Usual || known.is_mixed;
+    let run_reason = |run: &str| {
+        let foreign_run = || {
             "belongs to a run from another state directory or cluster name, so it may still be needed there".to_owned()
         };
-        let why = known.needed.why.get(run).cloned().or_else(|| (!known.own.contains(run)).then(of_another));
-        why.filter(|_| usual)
+        let why = known.needed.why.get(run).cloned().or_else(|| (!known.own.contains(run)).then(foreign_run));
+        why.filter(|_| keeps_rollback_data)
     };
     if let Some(first) = known.being_replaced.first()
-        && !matches!(left.kind, LeftoverKind::Part | LeftoverKind::Note | LeftoverKind::Unknown)
+        && !matches!(leftover.kind, LeftoverKind::Part | LeftoverKind::Note | LeftoverKind::Unknown)
     {
         return Some(format!("the data of {first} is being replaced; finish that first"));
     }
-    match &left.kind {
+    match &leftover.kind {
         LeftoverKind::UsedRelease => Some("a member runs from it".to_owned()),
         LeftoverKind::Release { version } if known.versions.contains(version) => {
             Some("the running or declared version".to_owned())
         }
-        LeftoverKind::Release { version } if known.needed.versions.contains(version) && usual => {
+        LeftoverKind::Release { version } if known.needed.versions.contains(version) && keeps_rollback_data => {
             Some("the version before the last upgrade, needed for a rollback".to_owned())
         }
-        LeftoverKind::Release { .. } if known.shared_store.contains(member) && usual => {
+        LeftoverKind::Release { .. } if known.shared_store.contains(member) && keeps_rollback_data => {
             Some("another etcd on this host may need it".to_owned())
         }
         LeftoverKind::Release { .. } | LeftoverKind::Part => None,
         LeftoverKind::RollbackPoint { run, .. } | LeftoverKind::Replaced { run } | LeftoverKind::Incoming { run } => {
-            of_run(run)
+            run_reason(run)
         }
         LeftoverKind::Note => Some("marks a data replacement in progress".to_owned()),
         LeftoverKind::Unknown => {
@@ -169,12 +175,16 @@ pub fn why_kept(member: &MemberName, left: &Leftover, known: &Known<'_>) -> Opti
     }
 }
 
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{CleanupFacts as Known, RunEffect as Did};
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::units::Bytes;
 
-    fn run(id: &str, did: Did, succeeded: bool) -> PastRun {
+    fn run(id: &str, did: RunEffect, succeeded: bool) -> PastRun {
         let from = Some("3.1.20".parse().unwrap());
         PastRun { id: id.to_owned(), did, from, restores: None, succeeded }
     }
@@ -186,12 +196,12 @@ mod tests {
     #[test]
     fn the_last_upgrade_with_all_its_attempts_is_needed() {
         let runs = [
-            run("f", Did::Nothing, true),
-            run("e", Did::Change, true),
-            run("d", Did::Change, false),
-            run("c", Did::Nothing, false),
-            run("b", Did::Change, true),
-            run("a", Did::Change, false),
+            run("f", RunEffect::Nothing, true),
+            run("e", RunEffect::Change, true),
+            run("d", RunEffect::Change, false),
+            run("c", RunEffect::Nothing, false),
+            run("b", RunEffect::Change, true),
+            run("a", RunEffect::Change, false),
         ];
         assert_eq!(ids(&runs), ["d", "e"]);
         let mut read = 0;
@@ -201,23 +211,25 @@ mod tests {
 
     /// The next `apply` restarts members that died. The upgrade before it still counts as the last change.
     #[test]
-    fn members_that_were_only_started_take_no_way_back_away() {
-        let (start, change) =
-            (|id, succeeded| run(id, Did::Start, succeeded), |id, succeeded| run(id, Did::Change, succeeded));
+    fn start_only_runs_keep_the_previous_rollback() {
+        let (start, change) = (
+            |id, succeeded| run(id, RunEffect::Start, succeeded),
+            |id, succeeded| run(id, RunEffect::Change, succeeded),
+        );
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", true), change("a", true)]), ["b"]);
         // The same holds in the middle of a rung.
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", false), change("a", true)]), ["a", "b"]);
-        let of = |plan: &Plan| PastRun::new("x", Some(plan), true).did;
-        assert_eq!(of(&crate::view::testing::fixtures::upgrade()), Did::Change);
-        assert_eq!(of(&crate::view::testing::fixtures::creation()), Did::Change);
+        let effect_of = |plan: &Plan| PastRun::new("x", Some(plan), true).did;
+        assert_eq!(effect_of(&crate::view::testing::fixtures::upgrade()), RunEffect::Change);
+        assert_eq!(effect_of(&crate::view::testing::fixtures::creation()), RunEffect::Change);
         let down = crate::plan::tests::builders::healthy("3.2.32").down("m3").plan().unwrap();
         assert!(!down.is_empty());
-        assert_eq!(of(&down), Did::Start, "{down:?}");
+        assert_eq!(effect_of(&down), RunEffect::Start, "{down:?}");
     }
 
     #[test]
-    fn what_has_not_finished_is_needed_and_the_one_before_it_as_well() {
-        use Did::Change;
+    fn unfinished_runs_and_the_previous_change_are_needed() {
+        use RunEffect::Change;
         assert_eq!(ids(&[run("d", Change, false), run("c", Change, true), run("b", Change, true)]), ["c", "d"]);
         assert_eq!(ids(&[run("b", Change, false), run("a", Change, false)]), ["a", "b"]);
         let unreadable = PastRun::new("x", None, false);
@@ -230,19 +242,19 @@ mod tests {
     #[test]
     fn a_backup_is_needed_until_its_restore_has_finished() {
         let restore =
-            |id: &str, succeeded| PastRun { restores: Some("old".to_owned()), ..run(id, Did::Change, succeeded) };
-        let upgrade = run("b", Did::Change, true);
+            |id: &str, succeeded| PastRun { restores: Some("old".to_owned()), ..run(id, RunEffect::Change, succeeded) };
+        let upgrade = run("b", RunEffect::Change, true);
         assert_eq!(ids(&[restore("c", false), upgrade.clone()]), ["b", "c", "old"]);
         assert_eq!(ids(&[restore("d", true), restore("c", false), upgrade]), ["c", "d"]);
     }
 
     fn kept(kind: LeftoverKind, extent: Extent, is_mixed: bool) -> Option<String> {
-        let needed = needed_runs([run("r1", Did::Change, true)]);
+        let needed = needed_runs([run("r1", RunEffect::Change, true)]);
         let m1: MemberName = "m1".parse().unwrap();
         let versions = BTreeSet::from(["3.2.32".parse().unwrap()]);
         let none = BTreeSet::new();
         let own = BTreeSet::from(["r0".to_owned(), "r1".to_owned()]);
-        let known = Known {
+        let known = CleanupFacts {
             needed: &needed,
             own: &own,
             versions: &versions,
@@ -255,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_way_back_stays_unless_all_is_asked_for() {
+    fn rollback_data_is_kept_unless_cleaning_all() {
         let point = |id: &str| LeftoverKind::RollbackPoint { run: id.to_owned(), version: "3.1.20".parse().unwrap() };
         let release = |version: &str| LeftoverKind::Release { version: version.parse().unwrap() };
         for (kind, usual, all) in [
@@ -280,19 +292,19 @@ mod tests {
     }
 
     #[test]
-    fn what_a_run_with_another_state_made_stays_unless_all_is_asked_for() {
+    fn leftovers_of_foreign_runs_are_kept_unless_cleaning_all() {
         let point = LeftoverKind::RollbackPoint { run: "theirs".to_owned(), version: "3.1.20".parse().unwrap() };
         assert!(kept(point.clone(), Extent::Usual, false).unwrap().contains("another state"));
         assert_eq!(kept(point, Extent::All, false), None);
     }
 
     #[test]
-    fn nothing_that_finishes_a_replacement_is_touched() {
+    fn files_needed_to_finish_a_replacement_are_kept() {
         let m1: MemberName = "m1".parse().unwrap();
         let (none, m1s) = (BTreeSet::new(), BTreeSet::from([m1.clone()]));
         let (needed, versions) = (NeededRuns::default(), BTreeSet::new());
         let own = BTreeSet::from(["r0".to_owned(), "r1".to_owned()]);
-        let known = Known {
+        let known = CleanupFacts {
             needed: &needed,
             own: &own,
             versions: &versions,
@@ -313,7 +325,7 @@ mod tests {
             assert!(why_kept(&m2, &left(kind), &known).is_some());
         }
         assert_eq!(why_kept(&m1, &left(LeftoverKind::Part), &known), None);
-        let shared = Known { being_replaced: &none, shared_store: &m1s, extent: Extent::Usual, ..known };
+        let shared = CleanupFacts { being_replaced: &none, shared_store: &m1s, extent: Extent::Usual, ..known };
         let release = LeftoverKind::Release { version: "3.0.17".parse().unwrap() };
         assert!(why_kept(&m1, &left(release), &shared).is_some());
     }

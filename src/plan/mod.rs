@@ -34,26 +34,26 @@ use std::path::Path;
 
 use crate::knowledge::{Knowledge, MixedRollback};
 use crate::observe::inventory::{HostFacts, Inventory, MemberFacts};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{Action, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, ReplacementKind, Rung, Summary};
-use crate::plan::path::target::{Direction, Way};
+use crate::plan::path::target::{Direction, Transition};
 use crate::plan::replacing::Notes;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, Minor, Version};
 
 pub use checks::advice::IN_A_CONTAINER;
-use checks::anew;
+use checks::disk_space;
 use checks::health;
 use checks::hosts;
 use checks::obsolete;
 use checks::options;
 use checks::requirements;
-use checks::room;
-use path::climb;
-use path::descent;
+use checks::safe_start;
+use path::downgrade_path;
+use path::multi_version;
 use path::releases;
 use path::target;
 use steps::backup;
@@ -110,11 +110,11 @@ pub struct Input<'a> {
     pub until: Option<Minor>,
 }
 
-pub use checks::declared::{Slip, slips as slips_of_settings};
-pub(crate) use checks::health::{NO_SPACE, QUOTA_SHARE_PERCENT, cure_of_alarm, cure_of_not_asked};
+pub use checks::declared::{InvalidSetting, invalid_settings as slips_of_settings};
+pub(crate) use checks::disk_space::HEADROOM as DISK_HEADROOM;
+pub(crate) use checks::health::{NO_SPACE, QUOTA_SHARE_PERCENT, alarm_hint, query_failure_hint};
 pub(crate) use checks::options::host_of;
 pub(crate) use checks::restartable::restart_refusals;
-pub(crate) use checks::room::HEADROOM as DISK_HEADROOM;
 pub use create::refused as refused_creation;
 pub use path::releases::{declared_releases, wanted_releases};
 pub(crate) use path::releases::{pin_test_restore_releases, test_restore_releases};
@@ -125,13 +125,14 @@ pub use summary::hold::Held;
 /// Returns the plan, or every reason to refuse. If the declared version is several rungs away, the first rung is
 /// planned and the rest are a forecast.
 pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    let (cluster, obsolete) = obsolete::set_aside(input.cluster, input.inventory, input.knowledge);
-    let mut plan = repair::before(&Input { cluster: &cluster, ..*input }, |input| {
-        match climb::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
-            legs @ [_, _, ..] => climb::plan(input, climb::until(legs, input)),
-            _ => leg(input),
-        }
-    })?;
+    let (cluster, obsolete) = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
+    let mut plan =
+        repair::plan_with_repairs(&Input { cluster: &cluster, ..*input }, |input| {
+            match multi_version::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
+                legs @ [_, _, ..] => multi_version::plan(input, multi_version::until(legs, input)),
+                _ => plan_leg(input),
+            }
+        })?;
     if !obsolete.is_empty() {
         // A saved plan is compared with the spec as written, including obsolete options.
         plan.declared = input.cluster.sealed();
@@ -141,7 +142,7 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
 }
 
 /// Plans one leg of the upgrade path, to `input.cluster.version`: a rung, or another patch of the same minor version.
-fn leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
+fn plan_leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     if let Notes::One(note) = replacing::notes(input.inventory)
         && note.kind == ReplacementKind::Readd
     {
@@ -151,45 +152,45 @@ fn leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     if !under_way.is_empty() {
         return Err(under_way);
     }
-    let mut survey = Survey::of(input.inventory);
+    let mut survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
-    anew::check(&survey, &mut findings);
+    safe_start::check(&survey, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
-    if create::nothing_is_there(input.cluster, &survey) || create::made_otherwise(input, &survey) {
+    if create::hosts_are_empty(input.cluster, &survey) || create::created_from_older_spec(input, &survey) {
         return create::plan(input, &survey, findings);
     }
-    if create::made_but_not_started(input.cluster, &survey) {
+    if create::only_needs_start(input.cluster, &survey) {
         return start::plan(input, &survey, findings);
     }
     start::ports_free(input.cluster, &survey, &mut findings);
-    create::take_in_never_served(input.cluster, &mut survey);
+    create::mark_never_served_as_stopped(input.cluster, &mut survey);
     health::check(input.cluster, &survey, input.knowledge, &mut findings);
-    create::tell_how_to_begin_anew(input, &survey, &mut findings);
+    create::add_start_over_hint(input, &survey, &mut findings);
     let Some(way) = target::find(input.cluster, &survey, input.knowledge, &mut findings) else {
-        return Err(with_a_reason(findings, &survey));
+        return Err(nonempty_refusals(findings, &survey));
     };
     hosts::check_declared(input.cluster, &survey, input.knowledge, &mut findings);
-    if way.is_done() && findings.refusals.is_empty() && all_serve(&survey) {
+    if way.is_done() && findings.refusals.is_empty() && all_serving(&survey) {
         return Ok(assemble(input, &survey, &way, findings, Vec::new()));
     }
     // No release is needed if members only have to be started, or only the cluster version has to change.
-    let changes_binaries = survey.members.iter().any(|member| upgrade::is_to_change(member, &way));
+    let changes_binaries = survey.members.iter().any(|member| upgrade::needs_change(member, &way));
     let pins = if changes_binaries { releases::pins(input, &survey, &mut findings) } else { BTreeMap::new() };
     if changes_binaries {
-        releases::tools_at_hand(input, &survey, &way, &mut findings);
+        releases::check_test_restore_release(input, &survey, &way, &mut findings);
     }
     let release_size = pins.values().map(|pin| upgrade::release_size(pin)).max().unwrap_or_default();
-    files_that_a_swap_would_not_know(&survey, &pins, changes_binaries.then_some(&way.to), &mut findings);
-    checks_before_change(input, &survey, &way, release_size, &mut findings);
-    let is_left = |member: &Surveyed<'_>| !way.left.contains(&member.view.name);
-    settings::tell_who_is_left(input.cluster, &survey.members, is_left, input.knowledge, &mut findings);
+    check_binaries_on_disk(&survey, &pins, changes_binaries.then_some(&way.to), &mut findings);
+    run_preflight_checks(input, &survey, &way, release_size, &mut findings);
+    let is_left = |member: &SurveyedMember<'_>| !way.left.contains(&member.view.name);
+    settings::warn_not_restarted(input.cluster, &survey.members, is_left, input.knowledge, &mut findings);
     bring_up::check(input, &survey, &way, &mut findings);
     if !findings.refusals.is_empty() {
-        return Err(with_a_reason(findings, &survey));
+        return Err(nonempty_refusals(findings, &survey));
     }
-    let steps = upgrade::steps(&upgrade::Ingredients {
+    let steps = upgrade::steps(&upgrade::StepInputs {
         cluster: input.cluster,
         survey: &survey,
         knowledge: input.knowledge,
@@ -197,22 +198,22 @@ fn leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         releases: &pins,
         leaves_points: hosts::takes_rollback_points(input.cluster, &survey, &way),
     });
-    v2_content::tell(&steps, &mut findings);
+    v2_content::warn_v2_deletion(&steps, &mut findings);
     let known = (input.cluster, input.knowledge);
-    v2_content::tell_who_loses_the_api(known, (&survey, &way), &steps, &mut findings);
-    v2_content::tell_who_gets_the_api(known, (&survey, &way), &mut findings);
-    let rung = rung::of(input, &survey, &way, steps);
+    v2_content::warn_v2_api_disabled(known, (&survey, &way), &steps, &mut findings);
+    v2_content::warn_v2_api_enabled(known, (&survey, &way), &mut findings);
+    let rung = rung::build(input, &survey, &way, steps);
     Ok(assemble(input, &survey, &way, findings, vec![rung]))
 }
 
-fn all_serve(survey: &Survey<'_>) -> bool {
-    survey.members.iter().all(|member| matches!(member.standing, Standing::Serving { .. }))
+fn all_serving(survey: &Survey<'_>) -> bool {
+    survey.members.iter().all(|member| matches!(member.standing, MemberState::Serving { .. }))
 }
 
 /// Returns the refusals, never an empty list. If no check refused, the cause is that no member responded.
-fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
+fn nonempty_refusals(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
     if findings.refusals.is_empty() {
-        let seen = survey
+        let observed = survey
             .members
             .iter()
             .map(|member| format!("{}: {}", member.view.name, member.view.etcd.why().unwrap_or("answers")))
@@ -221,8 +222,8 @@ fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
         findings.refuse(
             PlanRule::ClusterAnswers,
             None,
-            Words {
-                seen,
+            RefusalText {
+                seen: observed,
                 must: "at least one member must respond, because only a member can report the cluster's state"
                     .to_owned(),
                 fix: "start the members (they have their data), then plan again".to_owned(),
@@ -234,21 +235,21 @@ fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
     findings.refusals
 }
 
-fn checks_before_change(
+fn run_preflight_checks(
     input: &Input<'_>,
     survey: &Survey<'_>,
-    way: &Way,
+    way: &Transition,
     release_size: Bytes,
     findings: &mut Findings,
 ) {
     hosts::check(input.cluster, survey, way, input.knowledge, findings);
-    room::check(input, survey, way, release_size, findings);
+    disk_space::check(input, survey, way, release_size, findings);
     options::check(input.cluster, way, &survey.members, input.knowledge, findings);
     quorum(survey, way, findings);
     if !way.left.is_empty() {
         backup::check(input.cluster, survey, input.knowledge, findings);
         if let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) {
-            room::check_here(input, survey, &action, findings);
+            disk_space::check_controller(input, survey, &action, findings);
         }
     }
     rollback_points(input.cluster, survey, way, findings);
@@ -263,14 +264,14 @@ fn checks_before_change(
                         requirements::check(rung, way, survey, (input.cluster, input.knowledge), findings);
                     }
                     Direction::Down => {
-                        descent::check(rung, way, survey, (input.cluster, input.knowledge), findings);
+                        downgrade_path::check(rung, way, survey, (input.cluster, input.knowledge), findings);
                     }
                 }
             }
             None => findings.refuse(
                 PlanRule::RungKnown,
                 None,
-                Words {
+                RefusalText {
                     seen: format!("there is no known rung from {} to {}", way.live_minor(), way.to.minor()),
                     must: "the requirements of a rung must be known before it is applied".to_owned(),
                     fix: "use a knowledge directory that has this rung".to_owned(),
@@ -283,32 +284,37 @@ fn checks_before_change(
 
 /// Returns the hint for a binary on disk that is neither the running nor the new one. If it matches a binary staged on
 /// the host, it may be left from an interrupted swap, but an operator may also have installed the same release.
-fn mend_file(host: &HostFacts, facts: &MemberFacts, running: &Version, wanted: Option<&Version>) -> String {
+fn unexpected_binary_hint(
+    host: &HostFacts,
+    facts: &MemberFacts,
+    running: &Version,
+    wanted: Option<&Version>,
+) -> String {
     let known = facts.binary.sha256.and_then(|file| host.staged.iter().find(|(_, digest)| **digest == file));
-    let or_else = format!("restore the {running} binary at that path, then plan again");
+    let restore_hint = format!("restore the {running} binary at that path, then plan again");
     match known.map(|(version, _)| version).filter(|version| Some(*version) != wanted) {
         Some(version) if version > running => format!(
             "the file is the {version} binary that quorate staged on this host. If a run was interrupted, declare \
-             {version} and apply to finish it, then declare the version you want. Otherwise {or_else}"
+             {version} and apply to finish it, then declare the version you want. Otherwise {restore_hint}"
         ),
         Some(version) if version < running => format!(
             "the file is the {version} binary that quorate keeps on this host. If a rollback was interrupted, finish \
              it with `quorate rollback`. If a downgrade was interrupted, declare {version} and apply, then declare \
-             the version you want. Otherwise {or_else}"
+             the version you want. Otherwise {restore_hint}"
         ),
-        _ => format!("find out who installed the file; {or_else}"),
+        _ => format!("find out who installed the file; {restore_hint}"),
     }
 }
 
 /// Refuses a binary on disk that is neither the running nor the new one: a restart would run it, and a swap would have
 /// to discard it. This catches it while the member is still running.
-fn files_that_a_swap_would_not_know(
+fn check_binaries_on_disk(
     survey: &Survey<'_>,
     pins: &BTreeMap<String, &ReleasePin>,
     wanted: Option<&Version>,
     findings: &mut Findings,
 ) {
-    for member in survey.members.iter().filter(|member| member.runs_something_else_than_its_file()) {
+    for member in survey.members.iter().filter(|member| member.binary_was_replaced()) {
         let (Some(facts), Some(host), Some(etcd)) = (member.facts(), member.host(), member.etcd()) else { continue };
         let new = pins.get(&host.arch).and_then(|pin| pin.binaries.get("etcd")).map(|binary| binary.sha256);
         // Until the release is fetched, only the version can be compared. Planning is repeated once it is fetched.
@@ -324,7 +330,7 @@ fn files_that_a_swap_would_not_know(
         findings.refuse(
             PlanRule::BinaryOnDisk,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!(
                     "{} runs {}, but {} is a different binary ({version}, sha256 {digest})",
                     member.view.name, etcd.server_version, facts.binary.path
@@ -338,7 +344,7 @@ fn files_that_a_swap_would_not_know(
                         format!("the binary on disk must be the running one ({})", etcd.server_version)
                     }
                 },
-                fix: mend_file(host, facts, &etcd.server_version, wanted),
+                fix: unexpected_binary_hint(host, facts, &etcd.server_version, wanted),
             },
             None,
         );
@@ -346,14 +352,14 @@ fn files_that_a_swap_would_not_know(
 }
 
 /// Checks that the cluster keeps quorum while one member is stopped.
-fn quorum(survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
+fn quorum(survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
     // A voter that is not in the spec gets its own refusal.
     let voters = survey.members.len().max(survey.voters());
     if voters < 3 && !way.left.is_empty() {
         findings.refuse(
             PlanRule::QuorumWithoutMember,
             None,
-            Words {
+            RefusalText {
                 seen: format!("the cluster has {voters} voting member{}", if voters == 1 { "" } else { "s" }),
                 must: "the cluster must keep quorum while one member is stopped, which takes at least three voters"
                     .to_owned(),
@@ -371,9 +377,9 @@ fn quorum(survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
     }
 }
 
-fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
+fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
     // A downgrade is reverted by an upgrade, not by rollback points.
-    if !way.is_rung() || way.left.is_empty() || way.goes_down() {
+    if !way.is_rung() || way.left.is_empty() || way.is_downgrade() {
         return;
     }
     if cluster.rollback_points.enabled == Toggle::Off {
@@ -400,7 +406,7 @@ fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: 
     }
 }
 
-fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: Findings, rungs: Vec<Rung>) -> Plan {
+fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: Findings, rungs: Vec<Rung>) -> Plan {
     let changes = rungs.iter().any(|rung| !rung.steps.is_empty());
     let mut all = rungs.iter().flat_map(|rung| &rung.steps);
     let stages = all.any(|step| matches!(step.action, Action::Stage { .. }));
@@ -421,7 +427,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: Finding
         state_dir: input.state_dir.to_owned(),
         modules_dir: input.modules_dir.map(Path::to_owned),
         declared,
-        basis: basis::of(input.inventory),
+        basis: basis::from_inventory(input.inventory),
         summary: Summary {
             from: Some(way.from.clone()),
             to: way.to.clone(),
@@ -443,3 +449,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: Finding
         warnings: findings.warnings,
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::InvalidSetting as Slip;

@@ -93,18 +93,18 @@ impl Plan {
     /// Drops the rungs after `minor`, or all rungs if the cluster is already at `minor`. Returns `false` if no rung
     /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
-        let there = self.summary.from.clone().filter(|from| from.minor() == minor);
+        let reached = self.summary.from.clone().filter(|from| from.minor() == minor);
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
-        let goes_on = self.summary.to.minor() != minor || only_restarts;
-        if let Some(there) = there.filter(|_| goes_on && self.basis.cluster_version == Some(minor))
-            && self.basis.members.values().all(|member| member.server_version.as_ref() == Some(&there))
+        let continues = self.summary.to.minor() != minor || only_restarts;
+        if let Some(reached) = reached.filter(|_| continues && self.basis.cluster_version == Some(minor))
+            && self.basis.members.values().all(|member| member.server_version.as_ref() == Some(&reached))
         {
             self.kind = Kind::NothingToDo;
             self.rungs.clear();
             self.later.clear();
             self.releases.clear();
-            self.summary.to = there;
+            self.summary.to = reached;
             self.summary.estimate = Span::default();
             return true;
         }
@@ -114,11 +114,11 @@ impl Plan {
             self.later.clear();
             return true;
         }
-        let Some(place) = self.later.iter().rposition(|later| later.to.minor() == minor && later.from != later.to)
+        let Some(index) = self.later.iter().rposition(|later| later.to.minor() == minor && later.from != later.to)
         else {
             return false;
         };
-        self.later.truncate(place + 1);
+        self.later.truncate(index + 1);
         true
     }
 
@@ -212,7 +212,7 @@ impl Plan {
 
     /// Returns the `quorate` arguments that finish an interrupted run of this plan.
     pub fn finished_by(&self) -> Vec<String> {
-        let word = match self.kind {
+        let command = match self.kind {
             Kind::NothingToDo | Kind::Create | Kind::Upgrade | Kind::Downgrade => "apply",
             Kind::Backup => "backup",
             Kind::Rollback => "rollback",
@@ -220,11 +220,11 @@ impl Plan {
         };
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
-            let is_kept = backup.path == self.declared.backup.dir.join(&backup.id);
-            if is_kept { backup.id.clone() } else { backup.path.display().to_string() }
+            let in_backup_dir = backup.path == self.declared.backup.dir.join(&backup.id);
+            if in_backup_dir { backup.id.clone() } else { backup.path.display().to_string() }
         });
         let bump = self.restored_from().and_then(|backup| backup.bump_revision);
-        std::iter::once(word.to_owned())
+        std::iter::once(command.to_owned())
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)
             .collect()
@@ -232,15 +232,15 @@ impl Plan {
 
     /// Returns the `quorate` arguments that carry out this plan.
     pub fn done_by(&self) -> Vec<String> {
-        let mut words = self.finished_by();
-        let gives_up = |step: &Step| matches!(&step.action, Action::EndReplacement { gives_up: Some(_), .. });
-        let loses = self.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
-        if self.steps().any(gives_up) {
-            words.push("-cancel".to_owned());
-        } else if self.kind == Kind::Rollback && loses {
-            words.push("-points".to_owned());
+        let mut args = self.finished_by();
+        let cancels = |step: &Step| matches!(&step.action, Action::EndReplacement { gives_up: Some(_), .. });
+        let loses_writes = self.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
+        if self.steps().any(cancels) {
+            args.push("-cancel".to_owned());
+        } else if self.kind == Kind::Rollback && loses_writes {
+            args.push("-points".to_owned());
         }
-        words
+        args
     }
 
     /// Returns the `quorate` arguments that make this kind of plan again.

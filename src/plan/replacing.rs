@@ -2,11 +2,11 @@
 //! started it may continue.
 
 use crate::observe::inventory::{Inventory, MemberView, RollbackPointFacts};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{Action, Plan, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase};
 use crate::plan::rollback::has_process;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
 
 /// The combined state of the marker files on all hosts.
@@ -22,29 +22,34 @@ pub enum Notes {
 /// Reads the marker files. They come from the hosts, so anything inconsistent is reported instead of guessed at.
 pub fn notes(inventory: &Inventory) -> Notes {
     let mut found: Vec<(&MemberView, Replacement)> = Vec::new();
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for view in &inventory.members {
-        let Some(text) = text(view) else { continue };
+        let Some(text) = marker_text(view) else { continue };
         match serde_json::from_str::<Replacement>(text) {
             Ok(note) if note.format == REPLACEMENT_FORMAT && note.id.is_some() => found.push((view, note)),
-            Ok(note) => wrong.push(format!("the marker file on {} has format {}", view.name, note.format)),
-            Err(error) => wrong.push(format!("cannot parse the marker file on {}: {error}", view.name)),
+            Ok(note) => problems.push(format!("the marker file on {} has format {}", view.name, note.format)),
+            Err(error) => problems.push(format!("cannot parse the marker file on {}: {error}", view.name)),
         }
     }
     let Some((first, note)) = found.first() else {
-        return if wrong.is_empty() { Notes::None } else { Notes::Wrong(wrong) };
+        return if problems.is_empty() { Notes::None } else { Notes::Wrong(problems) };
     };
     // A phase is written to all hosts before any of its work starts.
     let phase = found.iter().map(|(_, note)| note.phase).min().unwrap_or(note.phase);
     for (view, other) in &found {
         if (Replacement { phase, ..other.clone() }) != (Replacement { phase, ..note.clone() }) {
-            wrong.push(format!("the marker files on {} and {} describe different replacements", first.name, view.name));
+            problems
+                .push(format!("the marker files on {} and {} describe different replacements", first.name, view.name));
         }
     }
-    if wrong.is_empty() { Notes::One(Box::new(Replacement { phase, ..note.clone() })) } else { Notes::Wrong(wrong) }
+    if problems.is_empty() {
+        Notes::One(Box::new(Replacement { phase, ..note.clone() }))
+    } else {
+        Notes::Wrong(problems)
+    }
 }
 
-fn text(view: &MemberView) -> Option<&str> {
+fn marker_text(view: &MemberView) -> Option<&str> {
     let host = view.host.known()?;
     let data = host.member.as_ref().map(|facts| &facts.data_dir).or(host.data_without_member.as_ref())?;
     data.replacing.as_deref()
@@ -52,7 +57,7 @@ fn text(view: &MemberView) -> Option<&str> {
 
 /// Returns whether the member has been started since the marker was written, even if it is down again.
 pub fn has_run_since(survey: &Survey<'_>, name: &MemberName) -> bool {
-    let ran = |member: &Surveyed<'_>| member.facts().is_some_and(|facts| facts.data_dir.ran_since);
+    let ran = |member: &SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.ran_since);
     has_process(survey, name) || survey.member(name).is_some_and(ran)
 }
 
@@ -74,7 +79,7 @@ pub fn why_touched(survey: &Survey<'_>, note: &Replacement) -> Option<String> {
     }
     note.members.iter().find_map(|(name, planned)| {
         let member = survey.member(name)?;
-        if let Standing::HostUnknown { why } = member.standing {
+        if let MemberState::HostUnknown { why } = member.standing {
             return Some(format!("{name} cannot be looked at: {why}"));
         }
         let data = member.facts().map(|facts| &facts.data_dir);
@@ -92,7 +97,7 @@ pub fn refusals(inventory: &Inventory) -> Vec<Refusal> {
     let mut findings = Findings::default();
     match notes(inventory) {
         Notes::None => {}
-        Notes::One(note) => refuse_under_way(inventory, &note, &mut findings),
+        Notes::One(note) => refuse_in_progress(inventory, &note, &mut findings),
         Notes::Wrong(why) => refuse_wrong(&why, &mut findings),
     }
     findings.refusals
@@ -100,12 +105,12 @@ pub fn refusals(inventory: &Inventory) -> Vec<Refusal> {
 
 /// Returns how the replacement state on the hosts differs from what the saved plan expects, if it does.
 pub fn differs(saved: &Plan, inventory: &Inventory) -> Option<String> {
-    let begun = saved.replacement().or_else(|| saved.readding()).and_then(|replacement| replacement.id.as_ref());
-    let given_up = saved.steps().find_map(|step| match &step.action {
+    let started = saved.replacement().or_else(|| saved.readding()).and_then(|replacement| replacement.id.as_ref());
+    let canceled = saved.steps().find_map(|step| match &step.action {
         Action::EndReplacement { gives_up, .. } => gives_up.as_ref(),
         _ => None,
     });
-    let finishes = begun.or(given_up);
+    let finishes = started.or(canceled);
     if let Some(differs) = saved
         .replacement()
         .filter(|replacement| replacement.id.is_none())
@@ -119,16 +124,16 @@ pub fn differs(saved: &Plan, inventory: &Inventory) -> Option<String> {
         }
         // The saved plan cannot account for writes that members accepted after it was made.
         Notes::One(note) if note.id.as_ref() == finishes => {
-            let survey = Survey::of(inventory);
-            if given_up.is_some()
+            let survey = Survey::from_inventory(inventory);
+            if canceled.is_some()
                 && let Some(touched) = why_touched(&survey, &note)
             {
                 return Some(touched);
             }
-            let is_told = saved.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
+            let warned_of_loss = saved.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
             let loses = saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
-            let is_unknown = note.kind == ReplacementKind::Rollback && loses && !is_told;
-            (is_unknown && may_have_served(&survey))
+            let is_unwarned_loss = note.kind == ReplacementKind::Rollback && loses && !warned_of_loss;
+            (is_unwarned_loss && may_have_served(&survey))
                 .then(|| "members have been started since and may have accepted writes".to_owned())
         }
         Notes::One(note) => Some(format!("{} is in progress", called(&note))),
@@ -158,13 +163,13 @@ fn points_differ(planned: &Replacement, inventory: &Inventory) -> Option<String>
     })
 }
 
-fn refuse_under_way(inventory: &Inventory, note: &Replacement, findings: &mut Findings) {
+fn refuse_in_progress(inventory: &Inventory, note: &Replacement, findings: &mut Findings) {
     let marked: Vec<&str> =
-        inventory.members.iter().filter(|view| text(view).is_some()).map(|view| view.name.as_str()).collect();
+        inventory.members.iter().filter(|view| marker_text(view).is_some()).map(|view| view.name.as_str()).collect();
     findings.refuse(
         PlanRule::ReplacementUnderWay,
         None,
-        Words {
+        RefusalText {
             seen: format!(
                 "{} is in progress, started by run {}: there is a marker file next to the data of {}",
                 called(note),
@@ -182,25 +187,25 @@ fn refuse_under_way(inventory: &Inventory, note: &Replacement, findings: &mut Fi
             fix: format!(
                 "run `{}`, which checks the current state and finishes it{}",
                 note.command(),
-                what_that_takes(note)
+                restore_conditions(note)
             ),
         },
         None,
     );
 }
 
-fn what_that_takes(note: &Replacement) -> String {
+fn restore_conditions(note: &Replacement) -> String {
     if note.kind != ReplacementKind::Restore {
         return String::new();
     }
-    let without = match note.phase {
+    let without_backup = match note.phase {
         ReplacementPhase::Replacing => "",
         ReplacementPhase::Starting | ReplacementPhase::Joining => {
             ". If the backup no longer exists, all members already have their data: delete the marker files \
              (*.quorate-replacing) by hand, and start the members with `quorate apply`"
         }
     };
-    format!(", provided that the spec sets version = \"{}\"{without}", note.to)
+    format!(", provided that the spec sets version = \"{}\"{without_backup}", note.to)
 }
 
 /// Refuses unusable marker files, for the commands that would otherwise finish the replacement.
@@ -208,13 +213,13 @@ pub fn refuse_wrong(why: &[String], findings: &mut Findings) {
     findings.refuse(
         PlanRule::ReplacementNote,
         None,
-        Words {
+        RefusalText {
             seen: why.join("; "),
             must: "the marker files next to the data directories must be readable and describe the same replacement"
                 .to_owned(),
             // Markers differ if a restore was restarted from scratch and interrupted while writing them to the hosts.
             fix: "use the version of quorate that started the replacement; the marker files end in \
-                 .quorate-replacing. To abandon it instead, run `quorate restore -anew BACKUP`, which moves any \
+                 .quorate-replacing. To abandon it instead, run `quorate restore -from-scratch BACKUP`, which moves any \
                  existing data aside"
                 .to_owned(),
         },

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{
     EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
-    Seen,
+    Observed,
 };
 use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
 /// The state of a declared member.
 #[derive(Debug, Clone, Copy)]
-pub enum Standing<'a> {
+pub enum MemberState<'a> {
     /// The host did not respond.
     HostUnknown {
         why: &'a str,
@@ -43,15 +43,15 @@ pub enum Standing<'a> {
 
 /// A member and its state.
 #[derive(Debug, Clone, Copy)]
-pub struct Surveyed<'a> {
+pub struct SurveyedMember<'a> {
     pub view: &'a MemberView,
-    pub standing: Standing<'a>,
+    pub standing: MemberState<'a>,
 }
 
 /// The state of all declared members, in spec order.
 #[derive(Debug)]
 pub struct Survey<'a> {
-    pub members: Vec<Surveyed<'a>>,
+    pub members: Vec<SurveyedMember<'a>>,
     /// Cached for [`Survey::cluster_id`] and [`Survey::voters`], which are called once per member.
     cluster: Option<ClusterId>,
     voters: usize,
@@ -63,16 +63,16 @@ pub struct Survey<'a> {
 }
 
 impl<'a> Survey<'a> {
-    pub fn of(inventory: &'a Inventory) -> Self {
+    pub fn from_inventory(inventory: &'a Inventory) -> Self {
         let members: Vec<_> =
-            inventory.members.iter().map(|view| Surveyed { view, standing: standing(view) }).collect();
-        let by_name = members.iter().enumerate().map(|(place, member)| (&member.view.name, place)).collect();
+            inventory.members.iter().map(|view| SurveyedMember { view, standing: standing(view) }).collect();
+        let by_name = members.iter().enumerate().map(|(index, member)| (&member.view.name, index)).collect();
         let mut survey = Self { members, cluster: None, voters: 0, leader: None, by_name, by_id: BTreeMap::new() };
         survey.cluster = survey.declared_cluster();
         // If two members report the same ID, the first one wins.
-        for (place, member) in survey.members.iter().enumerate() {
+        for (index, member) in survey.members.iter().enumerate() {
             if let Some(etcd) = member.etcd().filter(|etcd| Some(etcd.cluster_id) == survey.cluster) {
-                survey.by_id.entry(etcd.member_id).or_insert(place);
+                survey.by_id.entry(etcd.member_id).or_insert(index);
             }
         }
         survey.voters = survey.listed_voters();
@@ -81,25 +81,25 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the declared member called `name`.
-    pub fn member(&self, name: &MemberName) -> Option<&Surveyed<'a>> {
+    pub fn member(&self, name: &MemberName) -> Option<&SurveyedMember<'a>> {
         self.members.get(*self.by_name.get(name)?)
     }
 
     /// Returns the member lists reported in the declared cluster, without consecutive duplicates.
     fn lists(&self) -> impl Iterator<Item = &'a ListedMembers> {
-        let mut lists: Vec<_> = self.serving_together().map(|(_, etcd)| &etcd.members).collect();
+        let mut lists: Vec<_> = self.serving_in_cluster().map(|(_, etcd)| &etcd.members).collect();
         lists.dedup();
         lists.into_iter()
     }
 
     pub fn serving(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
         self.members.iter().filter_map(|member| match member.standing {
-            Standing::Serving { etcd, .. } => Some((member.view, etcd)),
+            MemberState::Serving { etcd, .. } => Some((member.view, etcd)),
             _ => None,
         })
     }
 
-    pub fn anybody_serves(&self) -> bool {
+    pub fn any_serving(&self) -> bool {
         self.serving().next().is_some()
     }
 
@@ -117,8 +117,8 @@ impl<'a> Survey<'a> {
     /// Returns the members that serve under the same member ID on different hosts, which cannot happen within one
     /// cluster. Each is a separate cluster with identical settings: the etcd that a package starts on install lists
     /// only `localhost`, and so derives the same IDs on every host.
-    pub fn namesakes(&self) -> Vec<(&'a MemberView, &'a EtcdFacts)> {
-        let mut by_id: BTreeMap<MemberId, Vec<(Surveyed<'a>, &'a EtcdFacts)>> = BTreeMap::new();
+    pub fn duplicate_ids(&self) -> Vec<(&'a MemberView, &'a EtcdFacts)> {
+        let mut by_id: BTreeMap<MemberId, Vec<(SurveyedMember<'a>, &'a EtcdFacts)>> = BTreeMap::new();
         for member in &self.members {
             let Some(etcd) = member.etcd() else { continue };
             let same = by_id.entry(etcd.member_id).or_default();
@@ -132,7 +132,7 @@ impl<'a> Survey<'a> {
     }
 
     fn declared_cluster(&self) -> Option<ClusterId> {
-        if !self.namesakes().is_empty() {
+        if !self.duplicate_ids().is_empty() {
             return None;
         }
         let ids = self.cluster_ids();
@@ -148,40 +148,40 @@ impl<'a> Survey<'a> {
 
     /// Returns the evidence that cluster `id` is the declared one.
     fn claim(&self, id: ClusterId) -> Claim {
-        let of_it = || self.serving().map(|(_, etcd)| etcd).filter(|etcd| etcd.cluster_id == id);
-        let named = of_it().map(|etcd| self.named_in(&etcd.members)).max();
+        let its_members = || self.serving().map(|(_, etcd)| etcd).filter(|etcd| etcd.cluster_id == id);
+        let named = its_members().map(|etcd| self.count_matches(&etcd.members)).max();
         let (named, named_with_url) = named.unwrap_or_default();
-        Claim { serving: of_it().count(), named, named_with_url }
+        Claim { serving: its_members().count(), named, named_with_url }
     }
 
     /// Counts the declared members that `list` matches by name or peer URL, and those that it matches by both. Members
     /// of different clusters often have the same names.
-    fn named_in(&self, list: &[ListedMember]) -> (usize, usize) {
-        let found = |member: &Surveyed<'_>| {
+    fn count_matches(&self, list: &[ListedMember]) -> (usize, usize) {
+        let found = |member: &SurveyedMember<'_>| {
             let urls = member.peer_urls();
             let by_name = list.iter().any(|listed| listed.name == member.view.name.as_str());
             let by_url = list.iter().flat_map(|listed| &listed.peer_urls).any(|url| urls.contains(&url.as_str()));
             (by_name || by_url, by_name && by_url)
         };
-        let each: Vec<(bool, bool)> = self.members.iter().map(found).collect();
-        (each.iter().filter(|(either, _)| *either).count(), each.iter().filter(|(_, both)| *both).count())
+        let matches: Vec<(bool, bool)> = self.members.iter().map(found).collect();
+        (matches.iter().filter(|(either, _)| *either).count(), matches.iter().filter(|(_, both)| *both).count())
     }
 
     /// Returns whether the member serves the data of another cluster. Always `false` if the declared cluster cannot be
     /// identified.
-    pub fn is_stranger(&self, etcd: &EtcdFacts) -> bool {
+    pub fn is_in_other_cluster(&self, etcd: &EtcdFacts) -> bool {
         self.cluster_id().is_some_and(|id| id != etcd.cluster_id)
     }
 
     /// Returns the members serving in the declared cluster, or none if that cluster cannot be identified.
-    pub fn serving_together(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
+    pub fn serving_in_cluster(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
         let id = self.cluster_id();
         self.serving().filter(move |(_, etcd)| Some(etcd.cluster_id) == id)
     }
 
     /// Returns the voters serving in the declared cluster.
     pub fn serving_voters(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
-        self.serving_together().filter(|(_, etcd)| !etcd.is_learner)
+        self.serving_in_cluster().filter(|(_, etcd)| !etcd.is_learner)
     }
 
     /// Returns the number of voters in the cluster's member lists, or the number of declared members if none is
@@ -208,13 +208,13 @@ impl<'a> Survey<'a> {
     /// Returns whether the cluster has quorum, counting voters that cannot be observed, or `None` if that is unknown.
     /// If some voters cannot be observed, the answer is inferred from the others: both a healthy status and an alarm
     /// list require a quorum read.
-    pub fn holds_quorum(&self) -> Option<bool> {
-        let out_of_sight = self.voters_out_of_sight();
-        if out_of_sight == 0 || self.serving_voters().count() + out_of_sight < self.quorum() {
+    pub fn infer_quorum(&self) -> Option<bool> {
+        let unobserved = self.unobserved_voters();
+        if unobserved == 0 || self.serving_voters().count() + unobserved < self.quorum() {
             return Some(self.has_quorum());
         }
         let reads = |etcd: &EtcdFacts| etcd.leader.is_some() && (etcd.unhealthy.is_none() || !etcd.alarms.is_empty());
-        let serving: Vec<bool> = self.serving_together().map(|(_, etcd)| reads(etcd)).collect();
+        let serving: Vec<bool> = self.serving_in_cluster().map(|(_, etcd)| reads(etcd)).collect();
         (!serving.is_empty()).then(|| serving.contains(&true))
     }
 
@@ -226,23 +226,23 @@ impl<'a> Survey<'a> {
 
     /// Returns the number of voters that could not be queried: they are undeclared, their host is unreachable, or they
     /// denied access.
-    pub fn voters_out_of_sight(&self) -> usize {
-        let seen = self.members.iter().filter(|member| match member.standing {
-            Standing::HostUnknown { .. } => false,
-            Standing::Silent { kind, .. } => kind.is_unresponsive(),
+    pub fn unobserved_voters(&self) -> usize {
+        let observed = self.members.iter().filter(|member| match member.standing {
+            MemberState::HostUnknown { .. } => false,
+            MemberState::Silent { kind, .. } => kind.is_unresponsive(),
             _ => true,
         });
-        let learners = self.serving_together().filter(|(_, etcd)| etcd.is_learner).count();
-        self.voters().saturating_sub(seen.count().saturating_sub(learners))
+        let learners = self.serving_in_cluster().filter(|(_, etcd)| etcd.is_learner).count();
+        self.voters().saturating_sub(observed.count().saturating_sub(learners))
     }
 
     /// Returns the members that have data but no process.
-    pub fn stopped(&self) -> impl Iterator<Item = Surveyed<'a>> {
-        self.members.iter().copied().filter(|member| matches!(member.standing, Standing::Stopped { .. }))
+    pub fn stopped(&self) -> impl Iterator<Item = SurveyedMember<'a>> {
+        self.members.iter().copied().filter(|member| matches!(member.standing, MemberState::Stopped { .. }))
     }
 
     /// Returns the stopped members that the cluster lists as voters.
-    pub fn stopped_voters(&self) -> impl Iterator<Item = Surveyed<'a>> {
+    pub fn stopped_voters(&self) -> impl Iterator<Item = SurveyedMember<'a>> {
         let listed = self.lists().flatten().filter(|listed| !listed.is_learner);
         let voters: BTreeSet<&str> = listed.map(|listed| listed.name.as_str()).collect();
         self.stopped().filter(move |member| voters.contains(member.view.name.as_str()))
@@ -265,7 +265,7 @@ impl<'a> Survey<'a> {
 
     /// Returns the target of the enabled downgrade, if any member reports one.
     pub fn downgrade_to(&self) -> Option<Minor> {
-        self.serving_together().find_map(|(_, etcd)| etcd.downgrade_to)
+        self.serving_in_cluster().find_map(|(_, etcd)| etcd.downgrade_to)
     }
 
     pub fn name_of(&self, id: MemberId) -> Option<&'a MemberName> {
@@ -281,7 +281,7 @@ impl<'a> Survey<'a> {
     /// Returns `value` if it is the same on all serving members of the cluster, or `None` if they disagree or none is
     /// serving.
     pub fn agreed<T: PartialEq>(&self, value: impl Fn(&'a EtcdFacts) -> T) -> Option<T> {
-        let mut values = self.serving_together().map(|(_, etcd)| value(etcd));
+        let mut values = self.serving_in_cluster().map(|(_, etcd)| value(etcd));
         let first = values.next()?;
         values.all(|other| other == first).then_some(first)
     }
@@ -298,12 +298,12 @@ struct Claim {
     named_with_url: usize,
 }
 
-impl<'a> Surveyed<'a> {
+impl<'a> SurveyedMember<'a> {
     /// The error and its hints, if the member denied a request.
     pub fn denial(&self) -> Option<(&'a str, &'a [String])> {
         match self.standing {
-            Standing::Silent { kind: FailureKind::Denied { error }, .. } => Some((error, &self.view.failure.hints)),
-            Standing::Serving { etcd, .. } => Some((etcd.denied.as_ref()?, &etcd.denied_hints)),
+            MemberState::Silent { kind: FailureKind::Denied { error }, .. } => Some((error, &self.view.failure.hints)),
+            MemberState::Serving { etcd, .. } => Some((etcd.denied.as_ref()?, &etcd.denied_hints)),
             _ => None,
         }
     }
@@ -326,17 +326,17 @@ impl<'a> Surveyed<'a> {
 
     pub fn facts(&self) -> Option<&'a MemberFacts> {
         match self.standing {
-            Standing::NeverStarted { facts }
-            | Standing::Stopped { facts }
-            | Standing::Silent { facts, .. }
-            | Standing::Serving { facts, .. } => Some(facts),
-            Standing::HostUnknown { .. } | Standing::Absent { .. } => None,
+            MemberState::NeverStarted { facts }
+            | MemberState::Stopped { facts }
+            | MemberState::Silent { facts, .. }
+            | MemberState::Serving { facts, .. } => Some(facts),
+            MemberState::HostUnknown { .. } | MemberState::Absent { .. } => None,
         }
     }
 
     pub fn etcd(&self) -> Option<&'a EtcdFacts> {
         match self.standing {
-            Standing::Serving { etcd, .. } => Some(etcd),
+            MemberState::Serving { etcd, .. } => Some(etcd),
             _ => None,
         }
     }
@@ -353,30 +353,30 @@ impl<'a> Surveyed<'a> {
             let sorted = list.binary_search_by_key(&etcd.member_id, |listed| listed.id);
             return sorted
                 .ok()
-                .and_then(|place| list.get(place))
-                .or_else(|| list.iter().find(|one| one.id == etcd.member_id));
+                .and_then(|index| list.get(index))
+                .or_else(|| list.iter().find(|candidate| candidate.id == etcd.member_id));
         }
         let urls = self.peer_urls();
-        let is_there = |listed: &&ListedMember| listed.peer_urls.iter().any(|url| urls.contains(&url.as_str()));
-        list.iter().find(|listed| listed.name == self.view.name.as_str()).or_else(|| list.iter().find(is_there))
+        let has_peer_url = |listed: &&ListedMember| listed.peer_urls.iter().any(|url| urls.contains(&url.as_str()));
+        list.iter().find(|listed| listed.name == self.view.name.as_str()).or_else(|| list.iter().find(has_peer_url))
     }
 
     /// Returns the member's configured peer URLs.
     fn peer_urls(&self) -> Vec<&'a str> {
-        let set = self.facts().and_then(|facts| facts.option("initial-advertise-peer-urls"));
-        set.map(|option| option.value.split(',').map(str::trim).collect()).unwrap_or_default()
+        let configured = self.facts().and_then(|facts| facts.option("initial-advertise-peer-urls"));
+        configured.map(|option| option.value.split(',').map(str::trim).collect()).unwrap_or_default()
     }
 
     /// Returns the digest of the running binary.
     pub fn running_sha256(&self) -> Option<Sha256> {
         match self.standing {
-            Standing::Serving { running, .. } => running.and_then(|process| process.exe_sha256),
+            MemberState::Serving { running, .. } => running.and_then(|process| process.exe_sha256),
             _ => None,
         }
     }
 
     /// Returns whether the binary on disk was replaced after the process started.
-    pub fn runs_something_else_than_its_file(&self) -> bool {
+    pub fn binary_was_replaced(&self) -> bool {
         match (self.running_sha256(), self.facts().and_then(|facts| facts.binary.sha256)) {
             (Some(running), Some(file)) => running != file,
             _ => false,
@@ -384,19 +384,19 @@ impl<'a> Surveyed<'a> {
     }
 }
 
-fn standing(view: &MemberView) -> Standing<'_> {
+fn standing(view: &MemberView) -> MemberState<'_> {
     let host = match &view.host {
-        Seen::Unknown { why } => return Standing::HostUnknown { why },
-        Seen::Known(host) => host,
+        Observed::Unknown { why } => return MemberState::HostUnknown { why },
+        Observed::Known(host) => host,
     };
     let Some(facts) = &host.member else {
-        return Standing::Absent { host };
+        return MemberState::Absent { host };
     };
     let running = host.processes.iter().find(|process| process.is_declared_member);
     match &view.etcd {
-        Seen::Known(etcd) => Standing::Serving { facts, etcd, running },
-        Seen::Unknown { why } if running.is_some() => Standing::Silent { facts, why, kind: &view.failure.kind },
-        Seen::Unknown { .. } if facts.data_dir.has_member => Standing::Stopped { facts },
-        Seen::Unknown { .. } => Standing::NeverStarted { facts },
+        Observed::Known(etcd) => MemberState::Serving { facts, etcd, running },
+        Observed::Unknown { why } if running.is_some() => MemberState::Silent { facts, why, kind: &view.failure.kind },
+        Observed::Unknown { .. } if facts.data_dir.has_member => MemberState::Stopped { facts },
+        Observed::Unknown { .. } => MemberState::NeverStarted { facts },
     }
 }

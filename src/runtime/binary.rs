@@ -5,8 +5,8 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::{Sha256, Version};
 
-use super::answer::{ask, clean};
 use super::error::RuntimeError;
+use super::response::{run_script, sanitize};
 use super::scripts;
 use super::site::check_path;
 
@@ -59,9 +59,15 @@ impl Swap {
 
     /// Adds the fingerprints that the two files had when their digests were computed.
     #[must_use]
-    pub fn knowing(self, old_print: Option<&str>, source_print: Option<&str>) -> Self {
-        let owned = |print: Option<&str>| print.unwrap_or_default().to_owned();
+    pub fn with_fingerprints(self, old_print: Option<&str>, source_print: Option<&str>) -> Self {
+        let owned = |fingerprint: Option<&str>| fingerprint.unwrap_or_default().to_owned();
         Self { old_print: owned(old_print), source_print: owned(source_print), ..self }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `with_fingerprints`"]
+    pub fn knowing(self, old_print: Option<&str>, source_print: Option<&str>) -> Self {
+        self.with_fingerprints(old_print, source_print)
     }
 }
 
@@ -93,8 +99,8 @@ pub struct PreparedSwap {
     pub kept: Option<String>,
     /// Whether the new binary is already in place, so that a commit does nothing.
     pub already: bool,
-    pub(crate) old_print: String,
-    pub(crate) new_print: String,
+    pub(crate) old_fingerprint: String,
+    pub(crate) new_fingerprint: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -127,8 +133,8 @@ pub async fn keep_binary(
 ) -> Result<Kept, RuntimeError> {
     let source = check_path("binary", source)?;
     let args = [source.as_str(), &digest.to_string(), store, &version.to_string()];
-    let answer = ask(host, scripts::KEEP, &args, COPY_DEADLINE).await?;
-    Ok(Kept { path: answer.need("path")?.to_owned(), copied: answer.need("copied")? == "yes" })
+    let response = run_script(host, scripts::KEEP, &args, COPY_DEADLINE).await?;
+    Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
 }
 
 /// Returns the path of the saved binary with this digest, if there is one.
@@ -139,8 +145,8 @@ pub async fn find_kept(
     version: &Version,
 ) -> Result<Option<String>, RuntimeError> {
     let args = [&digest.to_string(), store, &version.to_string()];
-    let answer = ask(host, scripts::FIND_KEPT, &args, COPY_DEADLINE).await?;
-    Ok(answer.get("path").map(str::to_owned))
+    let response = run_script(host, scripts::FIND_KEPT, &args, COPY_DEADLINE).await?;
+    Ok(response.get("path").map(str::to_owned))
 }
 
 /// Does the part of a swap that is possible while the member runs. It first saves the old binary, if requested. It then
@@ -151,39 +157,40 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
     let source = check_path("binary", &swap.source)?;
     let (store, version) = keep.map_or_else(Default::default, |keep| (keep.store, keep.version.to_string()));
     let (old, new) = (swap.old.to_string(), swap.new.to_string());
-    let prints = [swap.old_print.as_str(), &swap.source_print];
-    let args = [path.as_str(), &source, &swap.link, &old, &new, store, &version, prints[0], prints[1]];
-    let answer = ask(host, scripts::PREPARE_SWAP, &args, COPY_DEADLINE).await?;
-    let target = match answer.get("target") {
+    let fingerprints = [swap.old_print.as_str(), &swap.source_print];
+    let args = [path.as_str(), &source, &swap.link, &old, &new, store, &version, fingerprints[0], fingerprints[1]];
+    let response = run_script(host, scripts::PREPARE_SWAP, &args, COPY_DEADLINE).await?;
+    let target = match response.get("target") {
         Some(target) => SwapTarget::Link { old_target: target.to_owned() },
         None => SwapTarget::File,
     };
     Ok(PreparedSwap {
         swap: Swap { path, source, ..swap.clone() },
         target,
-        package: answer.get("package").filter(|name| !name.is_empty()).map(clean),
-        kept: answer.get("kept").map(str::to_owned),
-        already: answer.need("state")? == "already",
-        old_print: answer.need("old-print")?.to_owned(),
-        new_print: answer.get("new-print").unwrap_or_default().to_owned(),
+        package: response.get("package").filter(|name| !name.is_empty()).map(sanitize),
+        kept: response.get("kept").map(str::to_owned),
+        already: response.require("state")? == "already",
+        old_fingerprint: response.require("old-print")?.to_owned(),
+        new_fingerprint: response.get("new-print").unwrap_or_default().to_owned(),
     })
 }
 
 /// Installs a prepared binary with one rename. Refuses if the file is neither the old nor the new binary.
 pub async fn commit_swap(host: &Host, prepared: &PreparedSwap) -> Result<SwapState, RuntimeError> {
     let Swap { path, old, new, .. } = &prepared.swap;
-    let args = [path.as_str(), &prepared.old_print, &prepared.new_print, &old.to_string(), &new.to_string()];
+    let args =
+        [path.as_str(), &prepared.old_fingerprint, &prepared.new_fingerprint, &old.to_string(), &new.to_string()];
     if prepared.already {
         return Ok(SwapState::Already);
     }
-    let answer = ask(host, scripts::COMMIT_SWAP, &args, RENAME_DEADLINE).await?;
-    Ok(if answer.need("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
+    let response = run_script(host, scripts::COMMIT_SWAP, &args, RENAME_DEADLINE).await?;
+    Ok(if response.require("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
 }
 
 /// Removes the binary that was prepared for a member whose turn never came.
 pub async fn discard_swap(host: &Host, path: &str) -> Result<(), RuntimeError> {
     let path = check_path("binary", path)?;
-    ask(host, scripts::DISCARD_SWAP, &[&path], RENAME_DEADLINE).await.map(drop)
+    run_script(host, scripts::DISCARD_SWAP, &[&path], RENAME_DEADLINE).await.map(drop)
 }
 
 /// Prepares and commits a swap in one call, for when no client is waiting.
@@ -201,6 +208,6 @@ pub async fn swap_back(host: &Host, back: &SwapBack) -> Result<SwapState, Runtim
     let kept = check_path("binary", &back.kept)?;
     let target = back.old_target.as_deref().unwrap_or_default();
     let args = [path.as_str(), &kept, target, &back.old.to_string(), &back.new.to_string()];
-    let answer = ask(host, scripts::PUT_BACK, &args, COPY_DEADLINE).await?;
-    Ok(if answer.need("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
+    let response = run_script(host, scripts::RESTORE_BINARY, &args, COPY_DEADLINE).await?;
+    Ok(if response.require("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::answer::clean;
+use super::response::sanitize;
 use super::{KnownPaths, RuntimeError, Site, layout};
 use crate::spec::model::Runtime;
 use crate::units::{MemberName, Version, absolute};
@@ -80,7 +80,7 @@ impl CreateSpec {
                 if plain {
                     one_line(format!("{name}={value}"))
                 } else {
-                    Err(wrong("variable", name, "is not a plain name"))
+                    Err(invalid("variable", name, "is not a plain name"))
                 }
             })
             .collect()
@@ -104,12 +104,12 @@ pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
     options.retain(|(name, _)| !spec.settings.contains_key(*name) || IDENTITY.contains(name));
     for (name, value) in &spec.settings {
         if IDENTITY.contains(&name.as_str()) {
-            return Err(wrong("setting", name, "is derived from the member and cannot be set"));
+            return Err(invalid("setting", name, "is derived from the member and cannot be set"));
         }
         let plain = name.starts_with(|c: char| c.is_ascii_alphanumeric())
             && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
         if !plain {
-            return Err(wrong("setting", name, "is not a valid flag name"));
+            return Err(invalid("setting", name, "is not a valid flag name"));
         }
         options.push((name, value.clone()));
     }
@@ -118,11 +118,11 @@ pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
 
 fn one_line(word: String) -> Result<String, RuntimeError> {
     if word.chars().any(char::is_control) {
-        return Err(wrong("value", &word, "contains a control character"));
+        return Err(invalid("value", &word, "contains a control character"));
     }
     Ok(word)
 }
 
-pub(super) fn wrong(what: &'static str, value: &str, rule: &'static str) -> RuntimeError {
-    RuntimeError::Value { what, value: clean(&value.chars().take(200).collect::<String>()), rule }
+pub(super) fn invalid(what: &'static str, value: &str, rule: &'static str) -> RuntimeError {
+    RuntimeError::Value { what, value: sanitize(&value.chars().take(200).collect::<String>()), rule }
 }

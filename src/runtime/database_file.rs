@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::answer::ask;
 use super::error::RuntimeError;
+use super::response::run_script;
 use super::scripts;
 use super::site::Site;
 use crate::host::Host;
@@ -14,6 +14,6 @@ const FIND_DEADLINE: Duration = Duration::from_secs(60);
 /// Returns whether `member/snap/db` is known to be missing, for example because a disk was mounted over the data
 /// directory.
 pub(crate) async fn database_is_missing(host: &Host, site: &Site) -> Result<bool, RuntimeError> {
-    let answer = ask(host, scripts::FIND_DATABASE, &[&site.data_dir], FIND_DEADLINE).await?;
-    Ok(answer.get("missing").is_some())
+    let response = run_script(host, scripts::FIND_DATABASE, &[&site.data_dir], FIND_DEADLINE).await?;
+    Ok(response.get("missing").is_some())
 }

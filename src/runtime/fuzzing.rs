@@ -1,22 +1,24 @@
 //! The entry point for [`crate::fuzzing`] that takes script responses from a host.
 
-use super::answer::{Answer, clean};
-use super::service::{Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, UnitState, now, started, stopped};
-use super::stage::{PreflightOutcome, tried};
+use super::response::{Response, sanitize};
+use super::service::{
+    Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, UnitState, parse_state, started, stopped,
+};
+use super::stage::{PreflightOutcome, parse_preflight};
 use super::{RuntimeError, leftovers};
-use crate::fuzzing::{fit_to_be_shown, harmless};
+use crate::fuzzing::{assert_displayable, assert_no_control_chars};
 use crate::units::Version;
 use crate::view::{Style, error_text};
 
 const NONCE: &str = "n";
 
 /// The maximum length of sanitized host output: 2000 bytes, one more character, and the ellipsis.
-const LONGEST: usize = 2016;
+const MAX_TEXT_BYTES: usize = 2016;
 
 fn texts<'a>(texts: impl IntoIterator<Item = &'a String>) {
     for text in texts {
-        harmless(text);
-        assert!(text.len() <= LONGEST, "{} bytes", text.len());
+        assert_no_control_chars(text);
+        assert!(text.len() <= MAX_TEXT_BYTES, "{} bytes", text.len());
     }
 }
 
@@ -24,27 +26,31 @@ fn unit(unit: Option<&UnitState>) {
     texts(unit.iter().flat_map(|unit| [&unit.active, &unit.sub, &unit.result, &unit.file_state]));
 }
 
-fn judge<T>(result: Result<T, RuntimeError>) -> Option<T> {
+fn check_error<T>(result: Result<T, RuntimeError>) -> Option<T> {
     let shown = |error: RuntimeError| {
-        assert!(error.to_string().len() < 8 * LONGEST);
-        fit_to_be_shown(&error_text(&error.to_string(), &[], Style::plain(80)));
+        assert!(error.to_string().len() < 8 * MAX_TEXT_BYTES);
+        assert_displayable(&error_text(&error.to_string(), &[], Style::plain(80)));
     };
     result.map_err(shown).ok()
 }
 
 /// Parses a response and exercises every accessor.
-pub fn answer(stdout: &[u8]) {
-    let Some(answer) = judge(Answer::read("m1", "stop", NONCE, stdout, stdout)) else { return };
-    texts(&answer.texts("log"));
-    texts([&clean(answer.get("cursor").unwrap_or_default())]);
-    let _ = (answer.digest("digest"), judge(answer.span("took")), judge(answer.need_number::<u64>("size")));
-    let left = answer.all("left");
+pub fn response(stdout: &[u8]) {
+    let Some(response) = check_error(Response::read("m1", "stop", NONCE, stdout, stdout)) else { return };
+    texts(&response.texts("log"));
+    texts([&sanitize(response.get("cursor").unwrap_or_default())]);
+    let _ = (
+        response.digest("digest"),
+        check_error(response.duration("took")),
+        check_error(response.require_number::<u64>("size")),
+    );
+    let left = response.all("left");
     assert!(left.iter().filter_map(|line| leftovers::read(line)).count() <= left.len());
-    match judge(stopped(&answer)) {
+    match check_error(stopped(&response)) {
         Some(StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } | StopOutcome::StillAlive { .. })
         | None => {}
     }
-    match judge(started(&answer)) {
+    match check_error(started(&response)) {
         Some(StartOutcome::Died(Death { said, log, unit: state, .. })) => {
             texts(said.iter().chain(&log));
             unit(state.as_ref());
@@ -52,7 +58,7 @@ pub fn answer(stdout: &[u8]) {
         Some(StartOutcome::Running(running)) => unit(running.unit.as_ref()),
         None => {}
     }
-    match judge(now(&answer)) {
+    match check_error(parse_state(&response)) {
         Some(MemberNow::Running(ProcessNow { exe, unit: state, .. })) => {
             texts([&exe]);
             unit(state.as_ref());
@@ -60,7 +66,7 @@ pub fn answer(stdout: &[u8]) {
         Some(MemberNow::Stopped { unit: state, .. }) => unit(state.as_ref()),
         None => {}
     }
-    match judge(tried(&answer, &Version::new(3, 2, 32))) {
+    match check_error(parse_preflight(&response, &Version::new(3, 2, 32))) {
         Some(PreflightOutcome::Rejected { complaint: text, .. } | PreflightOutcome::NotRunnable { said: text, .. }) => {
             texts([&text]);
         }

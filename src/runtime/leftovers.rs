@@ -6,22 +6,22 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::{Bytes, Version};
 
-use super::answer::{ask, clean};
 use super::error::RuntimeError;
+use super::response::{run_script, sanitize};
 use super::scripts;
 use super::site::Site;
 
 /// The timeout for measuring large directories on a slow disk.
-const LIST: Duration = Duration::from_secs(300);
+const LIST_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The timeout for removing them.
-const REMOVE: Duration = Duration::from_secs(1800);
+const REMOVE_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// The maximum number of paths for one script call. All arguments together form one word in the remote shell.
-const MOST_AT_ONCE: usize = 20;
+const MAX_PATHS_PER_CALL: usize = 20;
 
 /// The maximum number of leftovers that are listed for one member.
-const MOST_LISTED: usize = 10_000;
+const MAX_LISTED: usize = 10_000;
 
 /// A file or directory that quorate has left on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,14 +61,16 @@ pub struct Removed {
 
 /// Lists the leftovers of one member.
 pub async fn leftovers(host: &Host, site: &Site, store: &str) -> Result<Vec<Leftover>, RuntimeError> {
-    let answer = ask(host, scripts::LEFTOVERS, &places(site, store), LIST).await?;
-    let lines = answer.all("left");
-    if lines.len() > MOST_LISTED {
-        return Err(answer.broken(&format!("it lists too many entries ({})", lines.len()), ""));
+    let response = run_script(host, scripts::LEFTOVERS, &script_paths(site, store), LIST_TIMEOUT).await?;
+    let lines = response.all("left");
+    if lines.len() > MAX_LISTED {
+        return Err(response.malformed(&format!("it lists too many entries ({})", lines.len()), ""));
     }
     lines
         .into_iter()
-        .map(|line| read(line).ok_or_else(|| answer.broken(&format!("it has an invalid line {:?}", clean(line)), "")))
+        .map(|line| {
+            read(line).ok_or_else(|| response.malformed(&format!("it has an invalid line {:?}", sanitize(line)), ""))
+        })
         .collect()
 }
 
@@ -80,17 +82,17 @@ pub async fn remove_leftovers(
     paths: &[String],
 ) -> Result<Removed, RuntimeError> {
     let mut removed = Removed::default();
-    for some in paths.chunks(MOST_AT_ONCE) {
-        let mut args = places(site, store).to_vec();
-        args.extend(some.iter().map(String::as_str));
-        let answer = ask(host, scripts::REMOVE_LEFTOVERS, &args, REMOVE).await?;
-        removed.gone.extend(answer.texts("gone"));
-        removed.kept.extend(answer.texts("kept"));
+    for chunk in paths.chunks(MAX_PATHS_PER_CALL) {
+        let mut args = script_paths(site, store).to_vec();
+        args.extend(chunk.iter().map(String::as_str));
+        let response = run_script(host, scripts::REMOVE_LEFTOVERS, &args, REMOVE_TIMEOUT).await?;
+        removed.gone.extend(response.texts("gone"));
+        removed.kept.extend(response.texts("kept"));
     }
     Ok(removed)
 }
 
-fn places<'a>(site: &'a Site, store: &'a str) -> [&'a str; 4] {
+fn script_paths<'a>(site: &'a Site, store: &'a str) -> [&'a str; 4] {
     [store, &site.binary, &site.data_dir, site.wal_dir.as_deref().unwrap_or_default()]
 }
 
@@ -105,31 +107,31 @@ pub(super) fn read(line: &str) -> Option<Leftover> {
         }
         "used" => LeftoverKind::UsedRelease,
         "part" => LeftoverKind::Part,
-        "beside" => beside(&path),
+        "beside" => classify_sibling(&path),
         _ => return None,
     };
     Some(Leftover { kind, size, path })
 }
 
 /// Classifies a path next to a data directory.
-fn beside(path: &str) -> LeftoverKind {
+fn classify_sibling(path: &str) -> LeftoverKind {
     let name = path.rsplit('/').next().unwrap_or_default();
     // The data directory's own name may contain anything.
     if name.contains(".part.quorate-") || name.ends_with(".json") || name.ends_with(".json.part") {
         return LeftoverKind::Part;
     }
     let Some((_, suffix)) = name.rsplit_once(".quorate-") else { return LeftoverKind::Unknown };
-    let of_run = |run: &str| run.to_owned();
+    let owned = |run: &str| run.to_owned();
     if suffix == "replacing" {
         LeftoverKind::Note
     } else if let Some(run) = suffix.strip_prefix("replaced-") {
-        LeftoverKind::Replaced { run: of_run(run) }
+        LeftoverKind::Replaced { run: owned(run) }
     } else if let Some(run) = suffix.strip_prefix("in-").or_else(|| suffix.strip_prefix("restoring-")) {
-        LeftoverKind::Incoming { run: of_run(run) }
+        LeftoverKind::Incoming { run: owned(run) }
     } else if let Some((run, version)) = suffix.rsplit_once("-v")
         && let Ok(version) = version.parse()
     {
-        LeftoverKind::RollbackPoint { run: of_run(run), version }
+        LeftoverKind::RollbackPoint { run: owned(run), version }
     } else {
         LeftoverKind::Unknown
     }
@@ -140,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_beside_data_are_told_apart() {
+    fn names_next_to_the_data_directory_are_classified() {
         let run = || "20261121T095732Z-fc0332c1".to_owned();
         let version: Version = "3.1.20".parse().unwrap();
         for (suffix, kind) in [
@@ -152,20 +154,20 @@ mod tests {
             ("quorate-replacing", LeftoverKind::Note),
             ("quorate-of-tomorrow", LeftoverKind::Unknown),
         ] {
-            assert_eq!(beside(&format!("/var/lib/my etcd.{suffix}")), kind, "{suffix}");
+            assert_eq!(classify_sibling(&format!("/var/lib/my etcd.{suffix}")), kind, "{suffix}");
         }
     }
 
     #[test]
-    fn lines_of_an_answer_are_read_or_refused() {
+    fn response_lines_are_parsed_or_rejected() {
         let left = read("release 2048 /usr/local/lib/quorate/3.1.20").unwrap();
         assert_eq!(
             (left.size, left.kind),
             (Bytes::mebi(2), LeftoverKind::Release { version: "3.1.20".parse().unwrap() })
         );
         assert_eq!(read("release 0 /x/not-a-version").unwrap().kind, LeftoverKind::Unknown);
-        for wrong in ["", "release", "release x /y", "release 1", "other 1 /y"] {
-            assert_eq!(read(wrong), None, "{wrong:?}");
+        for invalid in ["", "release", "release x /y", "release 1", "other 1 /y"] {
+            assert_eq!(read(invalid), None, "{invalid:?}");
         }
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::host::Host;
 
-use super::answer::{ask, clean};
 use super::error::RuntimeError;
+use super::response::{run_script, sanitize};
 use super::scripts::Text;
 use super::{Site, member_runtime};
 
@@ -14,7 +14,7 @@ use super::{Site, member_runtime};
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The maximum number of lines that are read at once.
-const MOST_LINES: u32 = 2000;
+const MAX_LINES: u32 = 2000;
 
 /// A position in a member's log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,9 +39,9 @@ pub async fn log_lines_since(
     host: &Host,
     site: &Site,
     cursor: &LogCursor,
-    most: u32,
+    max_lines: u32,
 ) -> Result<LogLines, RuntimeError> {
-    member_runtime(host, site).log_lines_since(cursor, most).await
+    member_runtime(host, site).log_lines_since(cursor, max_lines).await
 }
 
 /// Runs a runtime's log script for the unit or folder `service`.
@@ -50,10 +50,10 @@ pub(super) async fn read(
     script: Text,
     service: &str,
     cursor: &str,
-    most: u32,
+    max_lines: u32,
 ) -> Result<LogLines, RuntimeError> {
-    let most = most.clamp(1, MOST_LINES).to_string();
-    let answer = ask(host, script, &[service, cursor, &most], LOG_DEADLINE).await?;
-    let cursor = LogCursor(clean(answer.need("cursor")?));
-    Ok(LogLines { lines: answer.texts("log"), cursor })
+    let max_lines = max_lines.clamp(1, MAX_LINES).to_string();
+    let response = run_script(host, script, &[service, cursor, &max_lines], LOG_DEADLINE).await?;
+    let cursor = LogCursor(sanitize(response.require("cursor")?));
+    Ok(LogLines { lines: response.texts("log"), cursor })
 }

@@ -6,8 +6,8 @@ use futures_util::future::BoxFuture;
 use tonic::async_trait;
 
 use super::{
-    CopyProgress, CopyRequest, DataPaths, InPlace, KeepSettings, Laid, LaidReady, RaftSnapshot, Replaced,
-    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site,
+    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, RaftSnapshot, Replaced, RestoreRequest,
+    RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
 };
 use crate::host::Host;
 use crate::observe::inventory::V2Entries;
@@ -22,9 +22,9 @@ pub(crate) trait MemberHost: Send + Sync {
     fn label(&self) -> &str;
     fn answers_within(&self) -> Duration;
     fn be_ready(&self);
-    async fn ready_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
+    async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
     async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
-    async fn put_settings_back(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError>;
+    async fn restore_settings(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError>;
     async fn copy_data_dir(
         &self,
         site: &Site,
@@ -36,25 +36,25 @@ pub(crate) trait MemberHost: Send + Sync {
     fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>>;
     /// Returns the same kind of future as [`Self::flush_rollback_point`].
     fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>>;
-    async fn give_up_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError>;
-    async fn lay_ready(
+    async fn abandon_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError>;
+    async fn stage_rollback_point(
         &self,
         to: DataPaths<'_>,
         id: &str,
         point: DataPaths<'_>,
         deadline: Duration,
         progress: CopyProgress<'_>,
-    ) -> Result<Laid, RuntimeError>;
+    ) -> Result<StagedCopy, RuntimeError>;
     async fn restore_beside(
         &self,
         site: &Site,
         request: &RestoreRequest<'_>,
         progress: CopyProgress<'_>,
-    ) -> Result<LaidReady, RuntimeError>;
-    async fn mark_replacement(&self, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError>;
+    ) -> Result<StagedRestore, RuntimeError>;
+    async fn mark_replacement(&self, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError>;
     async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError>;
     async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError>;
-    async fn look_at_data(&self, at: DataPaths<'_>, id: &str) -> Result<InPlace, RuntimeError>;
+    async fn inspect_data(&self, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError>;
     async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError>;
     async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError>;
     async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>;
@@ -69,23 +69,23 @@ impl MemberHost for Host {
     }
 
     fn answers_within(&self) -> Duration {
-        Host::answers_within(self)
+        Host::response_timeout(self)
     }
 
     fn be_ready(&self) {
-        Host::be_ready(self);
+        Host::prepare_script_session(self);
     }
 
-    async fn ready_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
-        super::ready_settings(self, edit, keep).await
+    async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+        super::stage_settings(self, edit, keep).await
     }
 
     async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
         super::place_settings(self, edit, keep).await
     }
 
-    async fn put_settings_back(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
-        super::put_settings_back(self, back, kept).await
+    async fn restore_settings(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
+        super::restore_settings(self, back, kept).await
     }
 
     async fn copy_data_dir(
@@ -108,19 +108,19 @@ impl MemberHost for Host {
         Box::pin(async move { super::seal_rollback_point(&host, &point).await })
     }
 
-    async fn give_up_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError> {
-        super::give_up_points(self, run, points).await
+    async fn abandon_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError> {
+        super::abandon_points(self, run, points).await
     }
 
-    async fn lay_ready(
+    async fn stage_rollback_point(
         &self,
         to: DataPaths<'_>,
         id: &str,
         point: DataPaths<'_>,
         deadline: Duration,
         progress: CopyProgress<'_>,
-    ) -> Result<Laid, RuntimeError> {
-        super::lay_ready(self, to, id, point, deadline, progress).await
+    ) -> Result<StagedCopy, RuntimeError> {
+        super::stage_rollback_point(self, to, id, point, deadline, progress).await
     }
 
     async fn restore_beside(
@@ -128,12 +128,12 @@ impl MemberHost for Host {
         site: &Site,
         request: &RestoreRequest<'_>,
         progress: CopyProgress<'_>,
-    ) -> Result<LaidReady, RuntimeError> {
+    ) -> Result<StagedRestore, RuntimeError> {
         super::restore_beside(self, site, request, progress).await
     }
 
-    async fn mark_replacement(&self, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError> {
-        super::mark_replacement(self, at, note).await
+    async fn mark_replacement(&self, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError> {
+        super::mark_replacement(self, at, marker).await
     }
 
     async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
@@ -144,8 +144,8 @@ impl MemberHost for Host {
         super::unmark_replacement(self, at).await
     }
 
-    async fn look_at_data(&self, at: DataPaths<'_>, id: &str) -> Result<InPlace, RuntimeError> {
-        super::look_at_data(self, at, id).await
+    async fn inspect_data(&self, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError> {
+        super::inspect_data(self, at, id).await
     }
 
     async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError> {

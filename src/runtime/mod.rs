@@ -8,9 +8,8 @@
 //! This module never decides whether or when to do something, never talks to etcd, never sends SIGKILL, and never
 //! replaces a file or directory that it cannot identify.
 
-mod answer;
 mod binary;
-mod copied;
+mod copy_progress;
 mod create;
 mod create_spec;
 mod database_file;
@@ -27,6 +26,7 @@ mod process;
 mod raft_snapshot;
 mod readd;
 mod replace;
+mod response;
 mod restore;
 mod rollback_point;
 mod scripts;
@@ -42,7 +42,7 @@ pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
     find_kept, keep_binary, prepare_swap, swap_back, swap_binary,
 };
-pub use copied::CopyProgress;
+pub use copy_progress::CopyProgress;
 pub use create::{create, remove_created};
 pub use create_spec::{CreateSpec, UnitTemplate, member_args};
 pub(crate) use database_file::database_is_missing;
@@ -56,13 +56,15 @@ pub(crate) use member_host::MemberHost;
 pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, layout, member_runtime};
 pub(crate) use package::owning_package;
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
-pub use readd::{InPlace, end_joining, look_at_data, set_data_aside, start_joining};
-pub use replace::{DataPaths, Laid, Replaced, lay_ready, mark_replacement, replace_data, unmark_replacement};
+pub use readd::{DataState, end_joining, inspect_data, set_data_aside, start_joining};
+pub use replace::{
+    DataPaths, Replaced, StagedCopy, mark_replacement, replace_data, stage_rollback_point, unmark_replacement,
+};
 pub use restore::{
-    FIRST_LOG, Identity, LaidReady, RestoreFrom, RestoreRequest, needed as room_for_restore, restore_beside,
+    FIRST_LOG, Identity, RestoreFrom, RestoreRequest, StagedRestore, needed as room_for_restore, restore_beside,
 };
 pub use rollback_point::{
-    CopyRequest, FLUSH_DEADLINE, RollbackPoint, copy_data_dir, flush_rollback_point, give_up_points,
+    CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_data_dir, flush_rollback_point,
     seal_rollback_point,
 };
 pub(crate) use service::START_WATCH;
@@ -70,7 +72,15 @@ pub use service::{
     Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome, UnitState, is_running, start,
     stop,
 };
-pub use settings::{KeepSettings, SettingsState, place_settings, put_settings_back, ready_settings};
+pub use settings::{KeepSettings, SettingsState, place_settings, restore_settings, stage_settings};
 pub use site::{Service, Site, staged_path, store_dir};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
 pub use systemd::{Templates, render_unit};
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{
+    DataState as InPlace, StagedCopy as Laid, StagedRestore as LaidReady, abandon_points as give_up_points,
+    inspect_data as look_at_data, restore_settings as put_settings_back, stage_rollback_point as lay_ready,
+    stage_settings as ready_settings,
+};

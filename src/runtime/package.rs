@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::answer::{ask, clean};
+use super::response::{run_script, sanitize};
 use super::{RuntimeError, scripts};
 use crate::host::Host;
 use crate::observe::inventory::{OwningPackage, PackageManager};
@@ -13,17 +13,17 @@ pub(crate) async fn owning_package(
     path: &str,
     timeout: Duration,
 ) -> Result<Option<OwningPackage>, RuntimeError> {
-    let answer = ask(host, scripts::PACKAGE, &[path], timeout).await?;
-    let Some(name) = answer.get("package").filter(|name| !name.is_empty()) else { return Ok(None) };
-    let manager = match answer.need("manager")? {
+    let response = run_script(host, scripts::PACKAGE, &[path], timeout).await?;
+    let Some(name) = response.get("package").filter(|name| !name.is_empty()) else { return Ok(None) };
+    let manager = match response.require("manager")? {
         "dpkg" => PackageManager::Dpkg,
         "rpm" => PackageManager::Rpm,
-        other => return Err(answer.broken("it names an unknown package manager", other)),
+        other => return Err(response.malformed("it names an unknown package manager", other)),
     };
     Ok(Some(OwningPackage {
-        name: clean(name),
-        path: clean(answer.need("path")?),
+        name: sanitize(name),
+        path: sanitize(response.require("path")?),
         manager,
-        is_protected: answer.need("protected")? == "yes",
+        is_protected: response.require("protected")? == "yes",
     }))
 }

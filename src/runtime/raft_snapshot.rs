@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use super::answer::ask;
 use super::error::RuntimeError;
+use super::response::run_script;
 use super::scripts;
 use super::site::Site;
 use crate::host::Host;
 use crate::units::RaftIndex;
 
 /// The timeout for listing one directory and scanning one file in it.
-const LOOK_DEADLINE: Duration = Duration::from_secs(60);
+const SCAN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The newest raft snapshot of a member.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct RaftSnapshot {
 
 /// Returns the member's newest raft snapshot, or `None` if it has never taken one.
 pub async fn newest_raft_snapshot(host: &Host, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError> {
-    let answer = ask(host, scripts::NEWEST_SNAP, &[&site.data_dir], LOOK_DEADLINE).await?;
-    let index = answer.get("snap").and_then(RaftIndex::of_snap_file);
-    Ok(index.map(|index| RaftSnapshot { index, v2_key: answer.get("v2-keys").map(str::to_owned) }))
+    let response = run_script(host, scripts::NEWEST_SNAP, &[&site.data_dir], SCAN_TIMEOUT).await?;
+    let index = response.get("snap").and_then(RaftIndex::of_snap_file);
+    Ok(index.map(|index| RaftSnapshot { index, v2_key: response.get("v2-keys").map(str::to_owned) }))
 }

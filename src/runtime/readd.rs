@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use crate::host::Host;
 
-use super::answer::ask;
 use super::error::RuntimeError;
 use super::replace::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data};
+use super::response::run_script;
 use super::scripts;
 use super::{Site, StartOutcome, member_runtime};
 
 /// The state of a member's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct InPlace {
+pub struct DataState {
     /// Whether etcd has written data there.
     pub holds_data: bool,
     /// Whether there is a v3 database.
@@ -25,26 +25,31 @@ pub struct InPlace {
     ready: bool,
 }
 
-pub async fn look_at_data(host: &Host, at: DataPaths<'_>, id: &str) -> Result<InPlace, RuntimeError> {
-    empty_ready(host, at, id, "look").await
+pub async fn inspect_data(host: &Host, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError> {
+    run_empty_ready_script(host, at, id, "look").await
 }
 
-async fn empty_ready(host: &Host, at: DataPaths<'_>, id: &str, what: &str) -> Result<InPlace, RuntimeError> {
+async fn run_empty_ready_script(
+    host: &Host,
+    at: DataPaths<'_>,
+    id: &str,
+    what: &str,
+) -> Result<DataState, RuntimeError> {
     let (data, wal) = checked(at)?;
-    let answer = ask(host, scripts::EMPTY_READY, &[&data, &wal, check_id(id)?, what], RENAME_DEADLINE).await?;
-    let says = |key: &str| Ok::<_, RuntimeError>(answer.need(key)? == "yes");
-    Ok(InPlace {
-        holds_data: says("holds")?,
-        has_database: says("database")?,
-        set_aside: says("aside")?,
-        ready: says("ready")?,
+    let response = run_script(host, scripts::EMPTY_READY, &[&data, &wal, check_id(id)?, what], RENAME_DEADLINE).await?;
+    let is_yes = |key: &str| Ok::<_, RuntimeError>(response.require(key)? == "yes");
+    Ok(DataState {
+        holds_data: is_yes("holds")?,
+        has_database: is_yes("database")?,
+        set_aside: is_yes("aside")?,
+        ready: is_yes("ready")?,
     })
 }
 
 /// Moves a stopped member's data aside and replaces it with an empty directory. Returns `None` if there is no data.
 /// Refuses if a process has the data open, or if there is no marker file.
 pub async fn set_data_aside(host: &Host, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError> {
-    if !empty_ready(host, at, id, "lay").await?.ready {
+    if !run_empty_ready_script(host, at, id, "lay").await?.ready {
         return Ok(None);
     }
     Ok(Some(replace_data(host, at, id).await?.aside))

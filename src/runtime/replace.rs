@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::Bytes;
 
-use super::answer::ask;
-use super::copied::{CopyProgress, while_copying};
+use super::copy_progress::{CopyProgress, while_copying};
 use super::error::RuntimeError;
+use super::response::run_script;
 use super::scripts;
 use super::site::check_path;
 
@@ -16,7 +16,7 @@ use super::site::check_path;
 pub(super) const RENAME_DEADLINE: Duration = Duration::from_secs(120);
 
 /// The maximum size of a marker file. It is passed as one script argument, which Linux limits to 128 KiB.
-const MOST_NOTE: usize = 100 * 1024;
+const MAX_MARKER_BYTES: usize = 100 * 1024;
 
 /// The location of a member's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct DataPaths<'a> {
 
 /// A staged copy.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Laid {
+pub struct StagedCopy {
     pub size: Bytes,
     /// False if it was already staged or already in place.
     pub copied: bool,
@@ -45,49 +45,49 @@ pub struct Replaced {
 /// Stages a copy of a rollback point next to the member's data. Refuses a point that has been modified since it was
 /// taken. If it is called again, it keeps a complete copy. If the copy is already in place and the member has run on
 /// it, it stages a new one.
-pub async fn lay_ready(
+pub async fn stage_rollback_point(
     host: &Host,
     to: DataPaths<'_>,
     id: &str,
     point: DataPaths<'_>,
     deadline: Duration,
     progress: CopyProgress<'_>,
-) -> Result<Laid, RuntimeError> {
+) -> Result<StagedCopy, RuntimeError> {
     let (data, wal) = checked(to)?;
     let (point, point_wal) = checked(point)?;
     let args = [data.as_str(), &wal, check_id(id)?, &point, &point_wal];
-    let copying = ask(host, scripts::LAY_READY, &args, deadline);
-    let folders: Vec<&str> = [data.as_str(), &wal].into_iter().filter(|folder| !folder.is_empty()).collect();
-    let answer = while_copying(host, &folders, &format!("in-{id}"), progress, copying).await?;
-    Ok(Laid {
-        size: Bytes(answer.need_number::<u64>("size")?.saturating_mul(1024)),
-        copied: answer.need("copied")? == "yes",
+    let copying = run_script(host, scripts::STAGE_COPY, &args, deadline);
+    let dirs: Vec<&str> = [data.as_str(), &wal].into_iter().filter(|dir| !dir.is_empty()).collect();
+    let response = while_copying(host, &dirs, &format!("in-{id}"), progress, copying).await?;
+    Ok(StagedCopy {
+        size: Bytes(response.require_number::<u64>("size")?.saturating_mul(1024)),
+        copied: response.require("copied")? == "yes",
     })
 }
 
 /// Writes and flushes the marker file next to the data directory, and returns its path.
-pub async fn mark_replacement(host: &Host, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError> {
+pub async fn mark_replacement(host: &Host, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError> {
     let (data, wal) = checked(at)?;
-    if note.len() > MOST_NOTE || note.contains('\n') {
-        let value = note.chars().take(80).collect();
+    if marker.len() > MAX_MARKER_BYTES || marker.contains('\n') {
+        let value = marker.chars().take(80).collect();
         return Err(RuntimeError::Value { what: "marker file", value, rule: "is too long or contains a line break" });
     }
-    let answer = ask(host, scripts::MARK_REPLACEMENT, &[&data, &wal, note], RENAME_DEADLINE).await?;
-    Ok(answer.need("path")?.to_owned())
+    let response = run_script(host, scripts::MARK_REPLACEMENT, &[&data, &wal, marker], RENAME_DEADLINE).await?;
+    Ok(response.require("path")?.to_owned())
 }
 
 /// Moves a stopped member's data aside and moves the staged data in. Refuses if a process has the data open, or if
 /// there is no marker file.
 pub async fn replace_data(host: &Host, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
     let (data, wal) = checked(at)?;
-    let answer = ask(host, scripts::REPLACE_DATA, &[&data, &wal, check_id(id)?], RENAME_DEADLINE).await?;
-    Ok(Replaced { aside: answer.need("aside")?.to_owned(), replaced: answer.need("replaced")? == "yes" })
+    let response = run_script(host, scripts::REPLACE_DATA, &[&data, &wal, check_id(id)?], RENAME_DEADLINE).await?;
+    Ok(Replaced { aside: response.require("aside")?.to_owned(), replaced: response.require("replaced")? == "yes" })
 }
 
 /// Removes the marker file, and any staged copies that were never used.
 pub async fn unmark_replacement(host: &Host, at: DataPaths<'_>) -> Result<(), RuntimeError> {
     let (data, wal) = checked(at)?;
-    ask(host, scripts::UNMARK_REPLACEMENT, &[&data, &wal], RENAME_DEADLINE).await.map(drop)
+    run_script(host, scripts::UNMARK_REPLACEMENT, &[&data, &wal], RENAME_DEADLINE).await.map(drop)
 }
 
 pub(super) fn checked(paths: DataPaths<'_>) -> Result<(String, String), RuntimeError> {

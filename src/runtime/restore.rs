@@ -7,17 +7,17 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::{Bytes, MemberName, Sha256};
 
-use super::answer::ask;
 use super::error::RuntimeError;
+use super::response::run_script;
 use super::scripts;
 use super::site::{Site, check_path};
 
 /// The timeout for checking the current state.
-const SHORT: Duration = Duration::from_secs(60);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The base timeout of a restore, and the rate at which its size adds to that.
-const LEAST: Duration = Duration::from_secs(120);
-const BYTES_A_SECOND: u64 = 4 * 1024 * 1024;
+const BASE_TIMEOUT: Duration = Duration::from_secs(120);
+const BYTES_PER_SECOND: u64 = 4 * 1024 * 1024;
 
 /// The disk space that etcd allocates at its first start, whatever the data: the current WAL file and the next one.
 pub const FIRST_LOG: Bytes = Bytes::mebi(2 * 64);
@@ -62,7 +62,7 @@ pub struct Identity<'a> {
 
 /// The staged result of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LaidReady {
+pub struct StagedRestore {
     pub path: String,
     pub size: Bytes,
     /// Unrelated files and directories in the data directory that are too large to carry over.
@@ -77,22 +77,22 @@ pub async fn restore_beside(
     site: &Site,
     request: &RestoreRequest<'_>,
     progress: &(dyn Fn(Bytes) + Send + Sync),
-) -> Result<LaidReady, RuntimeError> {
+) -> Result<StagedRestore, RuntimeError> {
     let id = check_id(request.id)?;
     let user = request.user.unwrap_or_default();
     let wal = site.wal_dir.as_deref().unwrap_or_default();
     let need = (needed(request.size).0 / 1024).to_string();
-    let room = ask(host, scripts::RESTORE_ROOM, &[&site.data_dir, wal, id, &need, user], SHORT).await?;
-    if room.need("state")? != "already" {
-        let folder = check_path("directory", room.need("room")?)?;
+    let room = run_script(host, scripts::RESTORE_ROOM, &[&site.data_dir, wal, id, &need, user], CHECK_TIMEOUT).await?;
+    if room.require("state")? != "already" {
+        let dir = check_path("directory", room.require("room")?)?;
         let name = match request.from {
             RestoreFrom::Snapshot { .. } => "snapshot.db",
             RestoreFrom::DataDir => "data.tar.gz",
         };
-        host.send_file(request.file, &format!("{folder}/{name}"), 0o600, request.sha256, progress).await?;
+        host.send_file(request.file, &format!("{dir}/{name}"), 0o600, request.sha256, progress).await?;
     }
-    let deadline = LEAST + Duration::from_secs(request.size.0 / BYTES_A_SECOND);
-    let answer = match &request.from {
+    let deadline = BASE_TIMEOUT + Duration::from_secs(request.size.0 / BYTES_PER_SECOND);
+    let response = match &request.from {
         RestoreFrom::Snapshot { tool, identity, unsupported_arch, bump_revision } => {
             let tool = check_path("tool", tool)?;
             let (initial, own) = identity.as_options()?;
@@ -101,15 +101,17 @@ pub async fn restore_beside(
             let bump = bump_revision.map(|bump| bump.to_string()).unwrap_or_default();
             let args =
                 [site.data_dir.as_str(), wal, id, user, &tool, name, &initial, identity.token, &own, arch, &bump];
-            ask(host, scripts::RESTORE_SNAPSHOT, &args, deadline).await?
+            run_script(host, scripts::RESTORE_SNAPSHOT, &args, deadline).await?
         }
-        RestoreFrom::DataDir => ask(host, scripts::UNPACK_DATA, &[&site.data_dir, wal, id, user], deadline).await?,
+        RestoreFrom::DataDir => {
+            run_script(host, scripts::UNPACK_DATA, &[&site.data_dir, wal, id, user], deadline).await?
+        }
     };
-    Ok(LaidReady {
-        path: answer.need("path")?.to_owned(),
-        size: Bytes(answer.need_number::<u64>("size")?.saturating_mul(1024)),
-        left: answer.texts("left"),
-        already: answer.need("state")? == "already",
+    Ok(StagedRestore {
+        path: response.require("path")?.to_owned(),
+        size: Bytes(response.require_number::<u64>("size")?.saturating_mul(1024)),
+        left: response.texts("left"),
+        already: response.require("state")? == "already",
     })
 }
 
@@ -170,8 +172,8 @@ mod tests {
         let (initial, own) = Identity { name: &m1, initial_cluster: &peers, token: "t" }.as_options().unwrap();
         assert_eq!(initial, "m1=http://10.0.0.11:2380,m1=http://10.1.0.11:2380,m2=http://10.0.0.12:2380");
         assert_eq!(own, "http://10.0.0.11:2380,http://10.1.0.11:2380");
-        let stranger = name("m9");
-        assert!(Identity { name: &stranger, initial_cluster: &peers, token: "t" }.as_options().is_err());
+        let unknown = name("m9");
+        assert!(Identity { name: &unknown, initial_cluster: &peers, token: "t" }.as_options().is_err());
         for bad in ["10.0.0.1:2380", "http://a,b=http://c", "http://a\nb"] {
             let peers = vec![(name("m1"), vec![bad.to_owned()])];
             assert!(Identity { name: &m1, initial_cluster: &peers, token: "t" }.as_options().is_err(), "{bad:?}");
@@ -179,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_never_lead_out_of_the_folder() {
+    fn ids_cannot_escape_the_directory() {
         for bad in ["", "../x", "a b", "a/b", &"x".repeat(65)] {
             assert!(check_id(bad).is_err(), "{bad:?}");
         }

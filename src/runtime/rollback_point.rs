@@ -8,10 +8,10 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Version};
 
-use super::answer::ask;
-use super::copied::{CopyProgress, while_copying};
+use super::copy_progress::{CopyProgress, while_copying};
 use super::error::RuntimeError;
 use super::replace::{RENAME_DEADLINE, check_id};
+use super::response::run_script;
 use super::scripts;
 use super::site::{Site, check_path};
 
@@ -96,31 +96,31 @@ pub async fn copy_data_dir(
     let wal = site.wal_dir.as_deref().unwrap_or_default();
     let (suffix, note) = (request.suffix()?, request.note());
     let args = [site.data_dir.as_str(), wal, &suffix, &note];
-    let copying = ask(host, scripts::COPY_DATA, &args, deadline);
-    let folders: Vec<&str> = std::iter::once(site.data_dir.as_str()).chain(site.wal_dir.as_deref()).collect();
-    let answer = while_copying(host, &folders, &suffix, progress, copying).await?;
+    let copying = run_script(host, scripts::COPY_DATA, &args, deadline);
+    let dirs: Vec<&str> = std::iter::once(site.data_dir.as_str()).chain(site.wal_dir.as_deref()).collect();
+    let response = while_copying(host, &dirs, &suffix, progress, copying).await?;
     Ok(RollbackPoint {
-        path: answer.need("path")?.to_owned(),
-        wal_path: answer.get("wal-path").map(str::to_owned),
-        size: Bytes(answer.need_number::<u64>("size")?.saturating_mul(1024)),
-        took: answer.span("took")?,
-        copied: answer.need("copied")? == "yes",
+        path: response.require("path")?.to_owned(),
+        wal_path: response.get("wal-path").map(str::to_owned),
+        size: Bytes(response.require_number::<u64>("size")?.saturating_mul(1024)),
+        took: response.duration("took")?,
+        copied: response.require("copied")? == "yes",
     })
 }
 
 /// Flushes a copy to disk, so that it survives a power failure. Call it after the member is back up, so that no client
 /// waits for it.
 pub async fn flush_rollback_point(host: &Host, point: &RollbackPoint) -> Result<(), RuntimeError> {
-    ask(host, scripts::FLUSH, &folders(point), FLUSH_DEADLINE).await.map(drop)
+    run_script(host, scripts::FLUSH, &dirs(point), FLUSH_DEADLINE).await.map(drop)
 }
 
 /// Stores a digest next to the copy, so that corruption is detected before any member is stopped for a rollback.
 pub async fn seal_rollback_point(host: &Host, point: &RollbackPoint) -> Result<(), RuntimeError> {
-    ask(host, scripts::SEAL, &folders(point), FLUSH_DEADLINE).await.map(drop)
+    run_script(host, scripts::SEAL, &dirs(point), FLUSH_DEADLINE).await.map(drop)
 }
 
 /// Marks these points as part of a history that `run` abandons by rolling back to before they were taken.
-pub async fn give_up_points(host: &Host, run: &str, points: &[String]) -> Result<(), RuntimeError> {
+pub async fn abandon_points(host: &Host, run: &str, points: &[String]) -> Result<(), RuntimeError> {
     if points.is_empty() {
         return Ok(());
     }
@@ -129,9 +129,9 @@ pub async fn give_up_points(host: &Host, run: &str, points: &[String]) -> Result
         args.push(check_path("rollback point", point)?);
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    ask(host, scripts::GIVE_UP_POINTS, &args, RENAME_DEADLINE).await.map(drop)
+    run_script(host, scripts::GIVE_UP_POINTS, &args, RENAME_DEADLINE).await.map(drop)
 }
 
-fn folders(point: &RollbackPoint) -> Vec<&str> {
+fn dirs(point: &RollbackPoint) -> Vec<&str> {
     std::iter::once(point.path.as_str()).chain(point.wal_path.as_deref()).collect()
 }

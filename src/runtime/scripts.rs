@@ -20,42 +20,42 @@ pub(super) struct Text {
 }
 
 scripts! {
-    FOLDER = "stage", ["lib-common.sh", "folder.sh"];
+    FOLDER = "stage", ["lib-common.sh", "release-dir.sh"];
     DIGESTS = "check staged files", ["lib-common.sh", "digests.sh"];
     PREFLIGHT = "preflight", ["lib-common.sh", "preflight.sh"];
-    KEEP = "save the old binary", ["lib-common.sh", "lib-keep.sh", "keep.sh"];
+    KEEP = "save the old binary", ["lib-common.sh", "lib-save.sh", "save-binary.sh"];
     NEWEST_SNAP = "find the newest raft snapshot", ["lib-common.sh", "newest-snap.sh"];
     FIND_DATABASE = "find the database file", ["lib-common.sh", "find-database.sh"];
-    FIND_KEPT = "find a saved binary", ["lib-common.sh", "find-kept.sh"];
-    PREPARE_SWAP = "prepare the swap", ["lib-common.sh", "lib-keep.sh", "lib-package.sh", "prepare-swap.sh"];
+    FIND_KEPT = "find a saved binary", ["lib-common.sh", "find-saved-binary.sh"];
+    PREPARE_SWAP = "prepare the swap", ["lib-common.sh", "lib-save.sh", "lib-package.sh", "prepare-swap.sh"];
     PACKAGE = "find the owning package", ["lib-common.sh", "lib-package.sh", "package.sh"];
     COMMIT_SWAP = "swap the binary", ["lib-common.sh", "commit-swap.sh"];
-    PUT_BACK = "restore the old binary", ["lib-common.sh", "put-back.sh"];
+    RESTORE_BINARY = "restore the old binary", ["lib-common.sh", "rollback-binary.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["lib-common.sh", "discard-swap.sh"];
-    LAY_SETTINGS = "change the settings", ["lib-common.sh", "lay-settings.sh"];
+    EDIT_SETTINGS = "change the settings", ["lib-common.sh", "write-settings.sh"];
     COPY_DATA = "copy the data directory", ["lib-common.sh", "copy-data.sh"];
     COPIED = "check the copy's progress", ["lib-common.sh", "copied.sh"];
     FLUSH = "flush the copy", ["lib-common.sh", "flush.sh"];
     SEAL = "hash the copy", ["lib-common.sh", "seal.sh"];
-    GIVE_UP_POINTS = "abandon rollback points", ["lib-common.sh", "give-up-points.sh"];
-    LAY_READY = "stage a copy", ["lib-common.sh", "lib-replace.sh", "lay-ready.sh"];
+    GIVE_UP_POINTS = "abandon rollback points", ["lib-common.sh", "abandon-points.sh"];
+    STAGE_COPY = "stage a copy", ["lib-common.sh", "lib-replace.sh", "stage-point.sh"];
     MARK_REPLACEMENT = "write the marker file", ["lib-common.sh", "lib-replace.sh", "mark-replacement.sh"];
     REPLACE_DATA = "replace the data", ["lib-common.sh", "lib-replace.sh", "replace-data.sh"];
-    EMPTY_READY = "inspect the data", ["lib-common.sh", "lib-replace.sh", "empty-ready.sh"];
+    EMPTY_READY = "inspect the data", ["lib-common.sh", "lib-replace.sh", "stage-empty.sh"];
     UNMARK_REPLACEMENT = "remove the marker file", ["lib-common.sh", "lib-replace.sh", "unmark-replacement.sh"];
     STOP_SYSTEMD = "stop", ["lib-common.sh", "lib-systemd.sh", "stop-systemd.sh"];
     START_SYSTEMD = "start", ["lib-common.sh", "lib-systemd.sh", "start-systemd.sh"];
     START_JOINING = "add the join options", ["lib-common.sh", "lib-systemd.sh", "start-joining.sh"];
     END_JOINING = "remove the join options", ["lib-common.sh", "lib-systemd.sh", "end-joining.sh"];
-    NOW_SYSTEMD = "check the member", ["lib-common.sh", "lib-systemd.sh", "now-systemd.sh"];
+    NOW_SYSTEMD = "check the member", ["lib-common.sh", "lib-systemd.sh", "status-systemd.sh"];
     LOG_SYSTEMD = "read the log", ["lib-common.sh", "lib-systemd.sh", "log-systemd.sh"];
     CREATE_SYSTEMD = "create the member", ["lib-common.sh", "lib-systemd.sh", "create-systemd.sh"];
     STOP_PROCESS = "stop", ["lib-common.sh", "lib-process.sh", "stop-process.sh"];
     START_PROCESS = "start", ["lib-common.sh", "lib-process.sh", "start-process.sh"];
-    NOW_PROCESS = "check the member", ["lib-common.sh", "lib-process.sh", "now-process.sh"];
+    NOW_PROCESS = "check the member", ["lib-common.sh", "lib-process.sh", "status-process.sh"];
     LOG_PROCESS = "read the log", ["lib-common.sh", "lib-process.sh", "log-process.sh"];
     CREATE_PROCESS = "create the member", ["lib-common.sh", "lib-process.sh", "create-process.sh"];
-    RESTORE_ROOM = "prepare for a restore", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "restore-room.sh"];
+    RESTORE_ROOM = "prepare for a restore", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "restore-dir.sh"];
     RESTORE_SNAPSHOT = "restore the snapshot", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "restore-snapshot.sh"];
     UNPACK_DATA = "unpack the data directory", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "unpack-data.sh"];
     LEFTOVERS = "list leftovers", ["lib-common.sh", "lib-leftovers.sh", "leftovers.sh"];
@@ -80,31 +80,31 @@ mod tests {
             .ok()?;
         child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
-        let said = [output.stdout, output.stderr].concat();
-        Some((output.status.success(), String::from_utf8_lossy(&said).into_owned()))
+        let printed = [output.stdout, output.stderr].concat();
+        Some((output.status.success(), String::from_utf8_lossy(&printed).into_owned()))
     }
 
     #[test]
-    fn every_shell_at_hand_reads_every_script() {
-        let mut tried = 0;
+    fn every_available_shell_parses_every_script() {
+        let mut checked = 0;
         for (shell, args) in [("sh", &["-n"][..]), ("dash", &["-n"]), ("bash", &["-n"]), ("busybox", &["sh", "-n"])] {
             for script in ALL {
-                if let Some((good, said)) = feed(shell, args, script.text) {
-                    assert!(good, "{shell}, {}: {said}", script.name);
-                    tried += 1;
+                if let Some((success, output)) = feed(shell, args, script.text) {
+                    assert!(success, "{shell}, {}: {output}", script.name);
+                    checked += 1;
                 }
             }
         }
-        assert!(tried >= ALL.len());
+        assert!(checked >= ALL.len());
     }
 
     #[test]
     #[ignore = "needs shellcheck"]
     fn shellcheck_finds_nothing() {
         for script in ALL {
-            let (good, said) =
+            let (success, output) =
                 feed("shellcheck", &["-s", "sh", "-f", "gcc", "-"], script.text).expect("shellcheck is not installed");
-            assert!(good, "{}: {said}", script.name);
+            assert!(success, "{}: {output}", script.name);
         }
     }
 }

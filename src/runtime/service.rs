@@ -5,9 +5,9 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::Sha256;
 
-use super::answer::{Answer, clean};
 use super::error::RuntimeError;
 use super::member_runtime;
+use super::response::{Response, sanitize};
 use super::site::Site;
 
 /// The extra time that a script may take beyond what it waits for.
@@ -172,23 +172,23 @@ pub struct ProcessNow {
 
 /// Stops a member with SIGTERM and waits up to `most` for it to exit. It never sends SIGKILL, although systemd applies
 /// its own TimeoutStopSec. Refuses, leaving the member running, if the disk lacks space for the next steps.
-pub async fn stop(host: &Host, site: &Site, most: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-    member_runtime(host, site).stop(most, room).await
+pub async fn stop(host: &Host, site: &Site, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+    member_runtime(host, site).stop(timeout, room).await
 }
 
-pub(super) fn stopped(answer: &Answer) -> Result<StopOutcome, RuntimeError> {
-    if let Some(pid) = answer.number("alive")? {
+pub(super) fn stopped(response: &Response) -> Result<StopOutcome, RuntimeError> {
+    if let Some(pid) = response.number("alive")? {
         return Ok(StopOutcome::StillAlive {
             pid,
-            waited: answer.span("took")?,
-            suspended: answer.get("suspended").is_some(),
+            waited: response.duration("took")?,
+            suspended: response.get("suspended").is_some(),
         });
     }
-    let exit = exit(answer)?;
-    if matches!(answer.need("was")?, "inactive" | "failed") {
+    let exit = exit(response)?;
+    if matches!(response.require("was")?, "inactive" | "failed") {
         return Ok(StopOutcome::AlreadyStopped { last_exit: exit });
     }
-    Ok(StopOutcome::Stopped { exit, took: answer.span("took")? })
+    Ok(StopOutcome::Stopped { exit, took: response.duration("took")? })
 }
 
 /// Starts a member and watches it for at most `watch`. A Type=notify unit is watched until it reports readiness, and
@@ -197,19 +197,19 @@ pub async fn start(host: &Host, site: &Site, watch: Duration) -> Result<StartOut
     member_runtime(host, site).start(watch).await
 }
 
-pub(super) fn started(answer: &Answer) -> Result<StartOutcome, RuntimeError> {
-    let unit = unit_state(answer)?;
-    if answer.get("died").is_some() {
-        let (said, log) = (answer.texts("said"), answer.texts("log"));
-        return Ok(StartOutcome::Died(Death { exit: exit(answer)?, said, log, unit }));
+pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError> {
+    let unit = unit_state(response)?;
+    if response.get("died").is_some() {
+        let (output, log) = (response.texts("said"), response.texts("log"));
+        return Ok(StartOutcome::Died(Death { exit: exit(response)?, said: output, log, unit }));
     }
     Ok(StartOutcome::Running(Started {
-        pid: answer.need_number("pid")?,
-        started: answer.need_number("started")?,
-        ready: answer.need("ready")? == "yes",
-        exe: clean(answer.need("exe")?),
-        exe_replaced: answer.need("replaced")? == "yes",
-        already: answer.get("already").is_some(),
+        pid: response.require_number("pid")?,
+        started: response.require_number("started")?,
+        ready: response.require("ready")? == "yes",
+        exe: sanitize(response.require("exe")?),
+        exe_replaced: response.require("replaced")? == "yes",
+        already: response.get("already").is_some(),
         unit,
     }))
 }
@@ -219,43 +219,43 @@ pub async fn is_running(host: &Host, site: &Site, digest: Digest) -> Result<Memb
     member_runtime(host, site).is_running(digest).await
 }
 
-pub(super) fn now(answer: &Answer) -> Result<MemberNow, RuntimeError> {
-    let unit = unit_state(answer)?;
-    let Some(pid) = answer.number("pid")? else {
-        return Ok(MemberNow::Stopped { last_exit: exit(answer)?, unit });
+pub(super) fn parse_state(response: &Response) -> Result<MemberNow, RuntimeError> {
+    let unit = unit_state(response)?;
+    let Some(pid) = response.number("pid")? else {
+        return Ok(MemberNow::Stopped { last_exit: exit(response)?, unit });
     };
     Ok(MemberNow::Running(ProcessNow {
         pid,
-        started: answer.need_number("started")?,
-        exe: clean(answer.need("exe")?),
-        exe_replaced: answer.need("replaced")? == "yes",
-        exe_sha256: answer.digest("digest"),
-        uptime: answer.span("uptime")?,
+        started: response.require_number("started")?,
+        exe: sanitize(response.require("exe")?),
+        exe_replaced: response.require("replaced")? == "yes",
+        exe_sha256: response.digest("digest"),
+        uptime: response.duration("uptime")?,
         unit,
     }))
 }
 
-fn exit(answer: &Answer) -> Result<Option<Exit>, RuntimeError> {
-    if answer.get("result") == Some("oom-kill") {
+fn exit(response: &Response) -> Result<Option<Exit>, RuntimeError> {
+    if response.get("result") == Some("oom-kill") {
         return Ok(Some(Exit::OutOfMemory));
     }
-    if let Some(signal) = answer.number("exit-signal")? {
+    if let Some(signal) = response.number("exit-signal")? {
         return Ok(Some(Exit::Signal(signal)));
     }
-    Ok(answer.number("exit-code")?.map(Exit::Code))
+    Ok(response.number("exit-code")?.map(Exit::Code))
 }
 
-fn unit_state(answer: &Answer) -> Result<Option<UnitState>, RuntimeError> {
-    if answer.get("sub").is_none() {
+fn unit_state(response: &Response) -> Result<Option<UnitState>, RuntimeError> {
+    if response.get("sub").is_none() {
         return Ok(None);
     }
     Ok(Some(UnitState {
-        active: clean(answer.need("active")?),
-        sub: clean(answer.need("sub")?),
-        result: clean(answer.need("result")?),
-        restarts: answer.need_number("restarts")?,
-        need_daemon_reload: answer.need("reload")? == "yes",
-        file_state: clean(answer.need("file-state")?),
+        active: sanitize(response.require("active")?),
+        sub: sanitize(response.require("sub")?),
+        result: sanitize(response.require("result")?),
+        restarts: response.require_number("restarts")?,
+        need_daemon_reload: response.require("reload")? == "yes",
+        file_state: sanitize(response.require("file-state")?),
     }))
 }
 

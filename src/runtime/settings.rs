@@ -7,8 +7,8 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::observe::settings::{FileEdit, SettingsKind};
 
-use super::answer::ask;
 use super::error::RuntimeError;
+use super::response::run_script;
 use super::scripts;
 use super::site::check_path;
 
@@ -32,22 +32,22 @@ pub enum SettingsState {
 }
 
 /// Stages the new file next to the old one, and saves the old one.
-pub async fn ready_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
-    lay(host, edit, "ready", Some(keep), None).await
+pub async fn stage_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+    apply_edit(host, edit, "ready", Some(keep), None).await
 }
 
 /// Installs the new file, creating it first if it is not staged. Reloads systemd if the file is a unit.
 pub async fn place_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
-    lay(host, edit, "place", Some(keep), None).await
+    apply_edit(host, edit, "place", Some(keep), None).await
 }
 
 /// Rolls back a file by applying the reverse edit. `kept` is a copy of the old contents, which is used if the disk is
 /// full.
-pub async fn put_settings_back(host: &Host, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
-    lay(host, back, "place", None, Some(kept)).await
+pub async fn restore_settings(host: &Host, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
+    apply_edit(host, back, "place", None, Some(kept)).await
 }
 
-async fn lay(
+async fn apply_edit(
     host: &Host,
     edit: &FileEdit,
     mode: &str,
@@ -72,8 +72,8 @@ async fn lay(
         args.extend(hunk.new.iter().cloned());
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    let answer = ask(host, scripts::LAY_SETTINGS, &args, DEADLINE).await?;
-    Ok(match answer.need("state")? {
+    let response = run_script(host, scripts::EDIT_SETTINGS, &args, DEADLINE).await?;
+    Ok(match response.require("state")? {
         "already" => SettingsState::Already,
         "ready" => SettingsState::Ready,
         _ => SettingsState::Changed,

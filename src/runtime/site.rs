@@ -7,7 +7,7 @@ use super::error::RuntimeError;
 use super::layout;
 
 /// The maximum path length: PATH_MAX minus the suffixes that this module adds.
-const LONGEST_PATH: usize = 3800;
+const MAX_PATH_BYTES: usize = 3800;
 
 /// What every operation needs to know about a member on its host. All paths are absolute.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,18 +43,18 @@ pub fn staged_path(store: &str, version: &Version, program: &str) -> String {
 /// Checks that a path is safe to pass to a script (absolute, normalized and on one line), and returns it without a
 /// trailing slash.
 pub(super) fn check_path(what: &'static str, path: &str) -> Result<String, RuntimeError> {
-    let wrong = |rule| Err(RuntimeError::Value { what, value: path.chars().take(200).collect(), rule });
+    let invalid = |rule| Err(RuntimeError::Value { what, value: path.chars().take(200).collect(), rule });
     let path_trimmed = path.trim_end_matches('/');
     if !path.starts_with('/') {
-        wrong("is not an absolute path")
+        invalid("is not an absolute path")
     } else if path_trimmed.is_empty() {
-        wrong("is the root of the file system")
-    } else if path.len() > LONGEST_PATH {
-        wrong("is too long for a path")
+        invalid("is the root of the file system")
+    } else if path.len() > MAX_PATH_BYTES {
+        invalid("is too long for a path")
     } else if path.chars().any(char::is_control) {
-        wrong("contains a control character")
+        invalid("contains a control character")
     } else if path.split('/').any(|part| part == "..") {
-        wrong("contains \"..\"")
+        invalid("contains \"..\"")
     } else {
         Ok(path_trimmed.to_owned())
     }
@@ -83,7 +83,7 @@ mod tests {
     use crate::spec::model::Process;
 
     #[test]
-    fn paths_are_absolute_normal_and_of_one_line() {
+    fn paths_must_be_absolute_normalized_and_on_one_line() {
         assert_eq!(check_path("x", "/var/lib/etcd//").unwrap(), "/var/lib/etcd");
         for bad in
             ["", "/", "//", "a", "./a", "/a/../b", "/a\nb", "/a\0", "/\u{1b}[1m", &format!("/{}", "x".repeat(9000))]
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_member_lives_in_a_folder_of_its_name() {
+    fn a_process_member_has_a_directory_with_its_name() {
         let process = Process { dir: "/srv/etcd/".into() };
         let site = Site::process(&process, &"m1".parse().unwrap(), None, None).unwrap();
         assert_eq!((site.binary.as_str(), site.data_dir.as_str()), ("/srv/etcd/m1/etcd", "/srv/etcd/m1/data"));

@@ -7,8 +7,8 @@ use std::time::Duration;
 use crate::host::{Host, HostError, Sent, Stored};
 use crate::units::{Bytes, Sha256, Version};
 
-use super::answer::{Answer, ask, clean};
 use super::error::RuntimeError;
+use super::response::{Response, run_script, sanitize};
 use super::scripts;
 use super::site::{check_path, staged_path};
 
@@ -16,7 +16,7 @@ use super::site::{check_path, staged_path};
 pub const PREFLIGHT_DEADLINE: Duration = Duration::from_secs(300);
 
 /// How often sending a file is attempted if the connection is lost each time.
-const MOST_SENDS: u32 = 4;
+const MAX_SEND_ATTEMPTS: u32 = 4;
 
 /// One program of a release, on the controller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,22 +52,22 @@ pub async fn stage(
         args.extend([check_program(&program.name)?.to_owned(), program.digest.to_string()]);
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    let answer = ask(host, scripts::FOLDER, &args, PREFLIGHT_DEADLINE).await?;
-    let there = answer.all("there");
-    if there.len() != programs.len() {
-        return Err(answer.broken("it lists the wrong number of programs", ""));
+    let response = run_script(host, scripts::FOLDER, &args, PREFLIGHT_DEADLINE).await?;
+    let present = response.all("there");
+    if present.len() != programs.len() {
+        return Err(response.malformed("it lists the wrong number of programs", ""));
     }
     let mut staged = Vec::with_capacity(programs.len());
-    for (program, there) in programs.iter().zip(there) {
+    for (program, present) in programs.iter().zip(present) {
         let path = staged_path(&store, version, &program.name);
-        let (sent, print) = match there.split_once(' ') {
-            Some(("yes", print)) => (Sent::AlreadyThere, print.to_owned()),
+        let (sent, fingerprint) = match present.split_once(' ') {
+            Some(("yes", fingerprint)) => (Sent::AlreadyThere, fingerprint.to_owned()),
             _ => {
                 let stored = send(host, program, &path, progress).await?;
                 (Sent::Whole(stored.size), stored.print)
             }
         };
-        staged.push(Staged { path, sent, print });
+        staged.push(Staged { path, sent, print: fingerprint });
     }
     Ok(staged)
 }
@@ -79,11 +79,11 @@ async fn send(
     progress: &(dyn Fn(&str, Bytes) + Send + Sync),
 ) -> Result<Stored, RuntimeError> {
     let report = |sent| progress(&program.name, sent);
-    let mut tries = 1;
+    let mut attempts = 1;
     loop {
-        match host.send_file_anew(&program.local, path, 0o755, program.digest, &report).await {
+        match host.send_new_file(&program.local, path, 0o755, program.digest, &report).await {
             // A partial transfer is discarded.
-            Err(HostError::Interrupted { .. }) if tries < MOST_SENDS => tries += 1,
+            Err(HostError::Interrupted { .. }) if attempts < MAX_SEND_ATTEMPTS => attempts += 1,
             stored => return Ok(stored?),
         }
     }
@@ -99,10 +99,10 @@ fn check_program(name: &str) -> Result<&str, RuntimeError> {
 
 /// Returns the digests of files on a host, in order, with `None` for a file that is missing or unreadable.
 pub async fn check_staged(host: &Host, paths: &[&str]) -> Result<Vec<Option<Sha256>>, RuntimeError> {
-    let answer = ask(host, scripts::DIGESTS, paths, PREFLIGHT_DEADLINE).await?;
-    let digests: Vec<Option<Sha256>> = answer.all("file").into_iter().map(|text| text.parse().ok()).collect();
+    let response = run_script(host, scripts::DIGESTS, paths, PREFLIGHT_DEADLINE).await?;
+    let digests: Vec<Option<Sha256>> = response.all("file").into_iter().map(|text| text.parse().ok()).collect();
     if digests.len() != paths.len() {
-        return Err(answer.broken("it lists the wrong number of files", ""));
+        return Err(response.malformed("it lists the wrong number of files", ""));
     }
     Ok(digests)
 }
@@ -137,71 +137,71 @@ pub enum PreflightOutcome {
 
 /// Runs the new binary's flag parser on the member's arguments, without starting etcd or changing any file. Only
 /// arguments are checked, because etcd reads its environment and config file later.
-pub async fn preflight(host: &Host, try_out: &Preflight) -> Result<PreflightOutcome, RuntimeError> {
-    let binary = check_path("binary", &try_out.binary)?;
-    for arg in &try_out.args {
+pub async fn preflight(host: &Host, request: &Preflight) -> Result<PreflightOutcome, RuntimeError> {
+    let binary = check_path("binary", &request.binary)?;
+    for arg in &request.args {
         // `--version=false` would make etcd start.
         if arg.trim_start_matches('-').split('=').next() == Some("version") && arg.starts_with('-') {
             return Err(RuntimeError::Value {
                 what: "argument",
-                value: clean(arg),
+                value: sanitize(arg),
                 rule: "cannot be used in a preflight check",
             });
         }
     }
-    let user = try_out.user.as_deref().unwrap_or_default();
-    let arch = try_out.unsupported_arch.as_deref().unwrap_or_default();
-    let sha256 = try_out.sha256.map(|digest| digest.to_string()).unwrap_or_default();
+    let user = request.user.as_deref().unwrap_or_default();
+    let arch = request.unsupported_arch.as_deref().unwrap_or_default();
+    let sha256 = request.sha256.map(|digest| digest.to_string()).unwrap_or_default();
     let mut args = vec![binary.as_str(), &sha256, user, arch];
-    args.extend(try_out.args.iter().map(String::as_str));
-    let answer = ask(host, scripts::PREFLIGHT, &args, PREFLIGHT_DEADLINE).await?;
-    tried(&answer, &try_out.wanted)
+    args.extend(request.args.iter().map(String::as_str));
+    let response = run_script(host, scripts::PREFLIGHT, &args, PREFLIGHT_DEADLINE).await?;
+    parse_preflight(&response, &request.wanted)
 }
 
-pub(super) fn tried(answer: &Answer, wanted: &Version) -> Result<PreflightOutcome, RuntimeError> {
-    let said = answer.texts("said");
-    let code = answer.need_number("code")?;
-    Ok(judge(code, &said, wanted, clean(answer.need("ran-as")?)))
+pub(super) fn parse_preflight(response: &Response, wanted: &Version) -> Result<PreflightOutcome, RuntimeError> {
+    let output = response.texts("said");
+    let code = response.require_number("code")?;
+    Ok(classify_preflight(code, &output, wanted, sanitize(response.require("ran-as")?)))
 }
 
-fn judge(code: i32, said: &[String], wanted: &Version, ran_as: String) -> PreflightOutcome {
+fn classify_preflight(code: i32, output: &[String], wanted: &Version, ran_as: String) -> PreflightOutcome {
     match code {
-        0 => match printed_version(said) {
+        0 => match printed_version(output) {
             Some(version) if version.parse().as_ref() == Ok(wanted) => PreflightOutcome::Accepted { ran_as },
             Some(version) => PreflightOutcome::WrongVersion { printed: version.to_owned() },
-            None => PreflightOutcome::WrongVersion { printed: clean(&said.join("; ")) },
+            None => PreflightOutcome::WrongVersion { printed: sanitize(&output.join("; ")) },
         },
         // Exit codes of timeout, env and the shell: 124 means timed out, 125 to 127 mean not started, and higher ones
         // mean killed by a signal.
-        124..=127 => PreflightOutcome::NotRunnable { code, said: clean(&said.join("; ")) },
-        code if code > 128 => PreflightOutcome::NotRunnable { code, said: clean(&said.join("; ")) },
-        code => PreflightOutcome::Rejected { code, complaint: complaint(said) },
+        124..=127 => PreflightOutcome::NotRunnable { code, said: sanitize(&output.join("; ")) },
+        code if code > 128 => PreflightOutcome::NotRunnable { code, said: sanitize(&output.join("; ")) },
+        code => PreflightOutcome::Rejected { code, complaint: parser_error(output) },
     }
 }
 
 /// Extracts the version from `etcd Version: 3.2.32`. etcd 2.x uses the same format.
-fn printed_version(said: &[String]) -> Option<&str> {
-    said.iter().find_map(|line| line.trim().strip_prefix("etcd Version: ")).map(str::trim)
+fn printed_version(output: &[String]) -> Option<&str> {
+    output.iter().find_map(|line| line.trim().strip_prefix("etcd Version: ")).map(str::trim)
 }
 
 /// Returns the line with the parser's error, without the usage text that follows it.
-fn complaint(said: &[String]) -> String {
-    let named = said.iter().find(|line| {
+fn parser_error(output: &[String]) -> String {
+    let named = output.iter().find(|line| {
         ["flag provided but not defined", "invalid value", "is not a valid flag", "flag needs an argument", "error"]
             .iter()
             .any(|words| line.contains(words))
     });
-    let text = named.or_else(|| said.iter().find(|line| !line.trim().is_empty()));
-    text.map_or_else(|| "it printed no error".to_owned(), |line| clean(line.trim()))
+    let text = named.or_else(|| output.iter().find(|line| !line.trim().is_empty()));
+    text.map_or_else(|| "it printed no error".to_owned(), |line| sanitize(line.trim()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn outcome(code: i32, said: &str) -> PreflightOutcome {
-        let said: Vec<String> = said.lines().map(str::to_owned).collect();
-        judge(code, &said, &Version::new(3, 5, 33), "etcd".into())
+    fn outcome(code: i32, output: &str) -> PreflightOutcome {
+        let output: Vec<String> = output.lines().map(str::to_owned).collect();
+        classify_preflight(code, &output, &Version::new(3, 5, 33), "etcd".into())
     }
 
     #[test]
@@ -213,17 +213,17 @@ mod tests {
     }
 
     #[test]
-    fn the_complaint_of_the_flag_parser_is_told_without_its_usage_text() {
-        let said = "flag provided but not defined: -enable-v2\nUsage:\n\n  etcd [flags]";
-        let complaint = "flag provided but not defined: -enable-v2".to_owned();
-        assert_eq!(outcome(2, said), PreflightOutcome::Rejected { code: 2, complaint });
+    fn the_flag_parser_error_is_reported_without_usage_text() {
+        let output = "flag provided but not defined: -enable-v2\nUsage:\n\n  etcd [flags]";
+        let parser_error = "flag provided but not defined: -enable-v2".to_owned();
+        assert_eq!(outcome(2, output), PreflightOutcome::Rejected { code: 2, complaint: parser_error });
     }
 
     #[test]
-    fn what_cannot_run_is_told_apart() {
-        let said = "timeout: failed to run command '/x/etcd': Permission denied";
+    fn a_binary_that_cannot_run_is_detected() {
+        let output = "timeout: failed to run command '/x/etcd': Permission denied";
         assert!(
-            matches!(outcome(126, said), PreflightOutcome::NotRunnable { code: 126, said } if said.contains("Permission"))
+            matches!(outcome(126, output), PreflightOutcome::NotRunnable { code: 126, said: output } if output.contains("Permission"))
         );
         assert!(matches!(outcome(139, ""), PreflightOutcome::NotRunnable { code: 139, .. }));
     }

@@ -10,7 +10,7 @@ use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::model::Plan;
 use crate::plan::{Creation, Input, PlannedBackup, plan_backup};
 use crate::session::plan::Live;
-use crate::session::releases::{Found, get};
+use crate::session::releases::{FetchedReleases, get};
 use crate::session::{Events, Session, SessionError};
 use crate::spec::model::Toggle;
 use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
@@ -36,9 +36,9 @@ pub struct BackupSummary {
 impl Session {
     /// Observes the cluster, takes a backup, and verifies it as the spec requires.
     pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
-        let mut live = self.look(Toggle::Off).await?;
+        let mut live = self.observe(Toggle::Off).await?;
         live.count_hidden_v2_keys().await;
-        let wanted = self.plan_backup(&live, &Found::default())?.wanted;
+        let wanted = self.plan_backup(&live, &FetchedReleases::default())?.wanted;
         live.found = get(self, wanted, events).await?;
         let missing = || SessionError::NoTools { missing: live.found.missing.clone() };
         let mut plan = self.plan_backup(&live, &live.found)?.plan.ok_or_else(missing)?;
@@ -62,7 +62,7 @@ impl Session {
         }
     }
 
-    fn plan_backup(&self, live: &Live, found: &Found) -> Result<PlannedBackup, SessionError> {
+    fn plan_backup(&self, live: &Live, found: &FetchedReleases) -> Result<PlannedBackup, SessionError> {
         plan_backup(&Input {
             releases: &found.pins(),
             missing_releases: &found.missing,

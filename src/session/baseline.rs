@@ -1,6 +1,6 @@
 //! The drift baseline: the options and units that members had when the user last approved them.
 
-use crate::drift::AsLeft;
+use crate::drift::Baseline;
 use crate::observe::inventory::Inventory;
 use crate::session::Session;
 use crate::session::plan::Live;
@@ -9,34 +9,40 @@ use crate::units::MemberName;
 
 impl Session {
     /// Records the members' current startup options as the baseline. Returns the members whose options changed.
-    pub fn approve_of(&self, live: &Live) -> Vec<MemberName> {
+    pub fn accept_baseline(&self, live: &Live) -> Vec<MemberName> {
         self.approve(&live.observation.inventory)
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `accept_baseline`"]
+    pub fn approve_of(&self, live: &Live) -> Vec<MemberName> {
+        self.accept_baseline(live)
+    }
+
     pub(super) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {
-        let before = self.as_left().unwrap_or_default();
+        let before = self.baseline().unwrap_or_default();
         let newest = changing_runs(&self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
         let next = before.renewed(inventory, &self.modules.knowledge).after(newest.map(|(id, _)| id));
         let changed = before.changed(&next).cloned().collect();
-        self.keep_as_left(&before, &next);
+        self.save_baseline(&before, &next);
         changed
     }
 
     /// A member that is observed for the first time has no baseline, so its current options become one.
     pub(super) fn remember_new_members(&self, inventory: &Inventory) {
-        let before = self.as_left().unwrap_or_default();
-        self.keep_as_left(&before, &before.with_new_members(inventory, &self.modules.knowledge));
+        let before = self.baseline().unwrap_or_default();
+        self.save_baseline(&before, &before.with_new_members(inventory, &self.modules.knowledge));
     }
 
-    pub(super) fn as_left(&self) -> Option<AsLeft> {
-        serde_json::from_slice(&self.state.as_left(&self.cluster.name)).ok()
+    pub(super) fn baseline(&self) -> Option<Baseline> {
+        serde_json::from_slice(&self.state.baseline(&self.cluster.name)).ok()
     }
 
-    fn keep_as_left(&self, before: &AsLeft, next: &AsLeft) {
+    fn save_baseline(&self, before: &Baseline, next: &Baseline) {
         if before != next
             && let Ok(text) = serde_json::to_vec(next)
         {
-            self.state.keep_as_left(&self.cluster.name, &text);
+            self.state.save_baseline(&self.cluster.name, &text);
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::units::ClusterName;
 
 /// The minimum similarity for a "did you mean" suggestion.
-const ALIKE: f64 = 0.7;
+const MIN_SIMILARITY: f64 = 0.7;
 
 /// Returns the named cluster, or the only one. Otherwise, the error lists the declared clusters.
 pub fn choose_cluster<'a>(declared: &'a [ClusterName], wanted: Option<&str>) -> Result<&'a ClusterName, String> {
@@ -24,7 +24,7 @@ pub fn choose_cluster<'a>(declared: &'a [ClusterName], wanted: Option<&str>) -> 
         .iter()
         .map(|name| (strsim::jaro_winkler(name.as_str(), wanted), name))
         .max_by(|a, b| a.0.total_cmp(&b.0))
-        .filter(|(likeness, _)| *likeness >= ALIKE);
+        .filter(|(similarity, _)| *similarity >= MIN_SIMILARITY);
     let hint = closest.map(|(_, name)| format!("; did you mean \"{name}\"?")).unwrap_or_default();
     Err(format!("-cluster=\"{wanted}\": no such cluster; the spec declares: {}{hint}", all()))
 }
@@ -38,14 +38,14 @@ mod tests {
     }
 
     #[test]
-    fn the_only_one_needs_no_name() {
+    fn a_single_cluster_needs_no_name() {
         let one = names(&["prod"]);
         assert_eq!(choose_cluster(&one, None), Ok(&one[0]));
         assert_eq!(choose_cluster(&one, Some("prod")), Ok(&one[0]));
     }
 
     #[test]
-    fn of_two_one_must_be_named() {
+    fn several_clusters_require_a_name() {
         let two = names(&["prod", "staging"]);
         assert_eq!(choose_cluster(&two, Some("staging")), Ok(&two[1]));
         let error = choose_cluster(&two, None).unwrap_err();
@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_nearly_right_gets_a_hint() {
+    fn a_misspelled_name_gets_a_suggestion() {
         let two = names(&["prod", "staging"]);
         assert!(choose_cluster(&two, Some("stagin")).unwrap_err().contains("did you mean \"staging\"?"));
         assert!(!choose_cluster(&two, Some("xyz")).unwrap_err().contains("did you mean"));

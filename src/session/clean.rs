@@ -10,7 +10,7 @@ use crate::backup;
 use crate::execute::world::{facts_of, site};
 use crate::host::Host;
 use crate::observe::inventory::EtcdProcess;
-use crate::plan::leftovers::{Extent, Known, why_kept};
+use crate::plan::leftovers::{CleanupFacts, Extent, why_kept};
 use crate::runtime::{Leftover, LeftoverKind, Site, leftovers, remove_leftovers};
 use crate::session::plan::Live;
 use crate::session::records::needed_runs_of;
@@ -27,7 +27,7 @@ pub enum Place {
 
 /// A leftover, with the reason to keep it, if any.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Found {
+pub struct FoundLeftover {
     pub place: Place,
     pub path: String,
     pub size: Bytes,
@@ -37,7 +37,7 @@ pub struct Found {
 
 /// The leftovers on all hosts and the controller.
 pub struct Cleaning {
-    pub found: Vec<Found>,
+    pub found: Vec<FoundLeftover>,
     /// The hosts that could not be checked, and why.
     pub unseen: Vec<String>,
     live: Live,
@@ -56,7 +56,7 @@ pub struct Cleaned {
 impl Session {
     /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
-        let live = self.look(Toggle::Off).await?;
+        let live = self.observe(Toggle::Off).await?;
         let mut unseen = live.locks.missing.clone();
         let mut sites = BTreeMap::new();
         for member in &self.cluster.members {
@@ -83,28 +83,28 @@ impl Session {
                 Err(error) => unseen.push(format!("{name}: {error}", error = error.with_inline_hints())),
             }
         }
-        let mut found = self.on_controller()?;
-        found.extend(self.judged(&live, listed, extent)?);
+        let mut found = self.controller_leftovers()?;
+        found.extend(self.classify_leftovers(&live, listed, extent)?);
         found.sort_by(|one, other| (&one.place, &one.path).cmp(&(&other.place, &other.path)));
         Ok(Cleaning { found, unseen, live, sites })
     }
 
-    fn judged(
+    fn classify_leftovers(
         &self,
         live: &Live,
         listed: Vec<(MemberName, String, Leftover)>,
         extent: Extent,
-    ) -> Result<Vec<Found>, SessionError> {
+    ) -> Result<Vec<FoundLeftover>, SessionError> {
         let mut needed = needed_runs_of(&self.state, &self.cluster.name)?;
         // A cluster that had a different name in the spec has a separate history here.
         let is_own = |id: &String| self.state.run_head(id).is_none_or(|head| head.cluster == self.cluster.name);
         let own: BTreeSet<String> = self.state.run_ids()?.into_iter().filter(is_own).collect();
         // Keep the binaries needed by rollback points that another state's runs created.
-        let of_others = listed.iter().filter_map(|(_, _, left)| match &left.kind {
+        let foreign_versions = listed.iter().filter_map(|(_, _, left)| match &left.kind {
             LeftoverKind::RollbackPoint { run, version } if !own.contains(run) => Some(version.clone()),
             _ => None,
         });
-        needed.versions.extend(of_others);
+        needed.versions.extend(foreign_versions);
         let inventory = &live.observation.inventory;
         let mut versions: BTreeSet<Version> = BTreeSet::new();
         let mut shared_store = BTreeSet::new();
@@ -126,18 +126,18 @@ impl Session {
             }
         }
         // The version of an unobserved member is unknown.
-        let is_seen = |member: &MemberName| {
+        let is_observed = |member: &MemberName| {
             let runs = inventory.member(member).is_some_and(|view| view.etcd.known().is_some());
             runs || facts_of(inventory, member).is_some_and(|facts| facts.binary.version.is_some())
         };
-        let is_mixed = versions.len() > 1 || !self.cluster.members.iter().all(|member| is_seen(&member.name));
+        let is_mixed = versions.len() > 1 || !self.cluster.members.iter().all(|member| is_observed(&member.name));
         versions.insert(self.cluster.version.clone());
         let being_replaced = listed
             .iter()
             .filter(|(_, _, left)| left.kind == LeftoverKind::Note)
             .map(|(name, _, _)| name.clone())
             .collect();
-        let known = Known {
+        let known = CleanupFacts {
             needed: &needed,
             own: &own,
             versions: &versions,
@@ -146,10 +146,10 @@ impl Session {
             shared_store: &shared_store,
             extent,
         };
-        let judge = |(member, host, left): (MemberName, String, Leftover)| Found {
+        let judge = |(member, host, left): (MemberName, String, Leftover)| FoundLeftover {
             kept: why_kept(&member, &left, &known),
             place: Place::Host { member, host },
-            kind: word(&left.kind),
+            kind: kind_label(&left.kind),
             path: left.path,
             size: left.size,
         };
@@ -158,11 +158,11 @@ impl Session {
 
     /// Lists what test restores and interrupted backups left on the controller. The lock ensures that none of it is in
     /// use.
-    fn on_controller(&self) -> Result<Vec<Found>, SessionError> {
+    fn controller_leftovers(&self) -> Result<Vec<FoundLeftover>, SessionError> {
         let scratch = self.state.scratch_dir()?;
         let entries = fs::read_dir(&scratch).into_iter().flatten().flatten().map(|entry| (entry.path(), "scratch"));
-        let halves = backup::orphans(&self.cluster.backup.dir).into_iter().map(|path| (path, "half of a backup"));
-        let found = entries.chain(halves).map(|(path, kind)| Found {
+        let incomplete = backup::orphans(&self.cluster.backup.dir).into_iter().map(|path| (path, "half of a backup"));
+        let found = entries.chain(incomplete).map(|(path, kind)| FoundLeftover {
             place: Place::Controller,
             size: size_of(&path),
             path: path.display().to_string(),
@@ -178,25 +178,27 @@ impl Session {
         locks.held.check().await.map_err(|lost| SessionError::HostsNotLocked { missing: vec![lost] })?;
         let store = self.cluster.runtime.store();
         let mut cleaned = Cleaned::default();
-        for found in cleaning.to_go().filter(|found| found.place == Place::Controller) {
-            match remove_here(Path::new(&found.path), found.kind) {
-                Ok(()) => cleaned.took(found),
+        for found in cleaning.removable().filter(|found| found.place == Place::Controller) {
+            match remove_local(Path::new(&found.path), found.kind) {
+                Ok(()) => cleaned.record_removed(found),
                 Err(why) => cleaned.left.push(why),
             }
         }
         for (name, (host, site)) in &cleaning.sites {
-            let of_member = || {
-                cleaning.to_go().filter(|found| matches!(&found.place, Place::Host { member, .. } if member == name))
+            let for_member = || {
+                cleaning
+                    .removable()
+                    .filter(|found| matches!(&found.place, Place::Host { member, .. } if member == name))
             };
-            let paths: Vec<String> = of_member().map(|found| found.path.clone()).collect();
+            let paths: Vec<String> = for_member().map(|found| found.path.clone()).collect();
             if paths.is_empty() {
                 continue;
             }
             match remove_leftovers(host, site, &store, &paths).await {
                 Ok(removed) => {
-                    of_member()
+                    for_member()
                         .filter(|found| removed.gone.contains(&found.path))
-                        .for_each(|found| cleaned.took(found));
+                        .for_each(|found| cleaned.record_removed(found));
                     cleaned.left.extend(removed.kept.into_iter().map(|why| format!("{name}: {why}")));
                 }
                 Err(error) => cleaned.left.push(format!("{name}: {error}", error = error.with_inline_hints())),
@@ -207,8 +209,14 @@ impl Session {
 }
 
 impl Cleaning {
-    pub fn to_go(&self) -> impl Iterator<Item = &Found> {
+    pub fn removable(&self) -> impl Iterator<Item = &FoundLeftover> {
         self.found.iter().filter(|found| found.kept.is_none())
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `removable`"]
+    pub fn to_go(&self) -> impl Iterator<Item = &FoundLeftover> {
+        self.removable()
     }
 
     pub async fn close(self) {
@@ -219,13 +227,13 @@ impl Cleaning {
 }
 
 impl Cleaned {
-    fn took(&mut self, found: &Found) {
+    fn record_removed(&mut self, found: &FoundLeftover) {
         self.gone.push((found.place.clone(), found.path.clone()));
         self.size = Bytes(self.size.0.saturating_add(found.size.0));
     }
 }
 
-fn word(kind: &LeftoverKind) -> &'static str {
+fn kind_label(kind: &LeftoverKind) -> &'static str {
     match kind {
         LeftoverKind::Release { .. } | LeftoverKind::UsedRelease => "release",
         LeftoverKind::RollbackPoint { .. } => "rollback point",
@@ -237,7 +245,7 @@ fn word(kind: &LeftoverKind) -> &'static str {
     }
 }
 
-fn remove_here(path: &Path, kind: &str) -> Result<(), String> {
+fn remove_local(path: &Path, kind: &str) -> Result<(), String> {
     if kind == "scratch" {
         let removed =
             if path.is_dir() && !path.is_symlink() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
@@ -249,11 +257,11 @@ fn remove_here(path: &Path, kind: &str) -> Result<(), String> {
 /// Returns the total size of the files under a path. Unreadable entries count as zero.
 fn size_of(path: &Path) -> Bytes {
     let mut total = 0u64;
-    let mut open: Vec<PathBuf> = vec![path.to_owned()];
-    while let Some(path) = open.pop() {
+    let mut pending: Vec<PathBuf> = vec![path.to_owned()];
+    while let Some(path) = pending.pop() {
         match fs::symlink_metadata(&path) {
             Ok(meta) if meta.is_dir() => {
-                open.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
+                pending.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
             }
             Ok(meta) => total = total.saturating_add(meta.len()),
             Err(_) => {}

@@ -19,19 +19,19 @@ pub async fn connect_each<T, E>(
     socket_dir: &Path,
     then: impl AsyncFn(&Connection, &Host) -> Result<T, E>,
 ) -> Result<(Hosts, Vec<T>), E> {
-    let mut different: Vec<&Connection> = Vec::new();
+    let mut distinct: Vec<&Connection> = Vec::new();
     for member in &cluster.members {
-        if !different.contains(&&member.connection) {
-            different.push(&member.connection);
+        if !distinct.contains(&&member.connection) {
+            distinct.push(&member.connection);
         }
     }
-    let each = different.iter().map(async |connection| match Host::connect(connection, socket_dir).await {
+    let each = distinct.iter().map(async |connection| match Host::connect(connection, socket_dir).await {
         Ok(host) => then(connection, &host).await.map(|done| (Ok(host), Some(done))),
         Err(error) => Ok((Err(error.advised().pack()), None)),
     });
     let (opened, done): (Vec<_>, Vec<_>) = try_join_all(each).await?.into_iter().unzip();
     let host_of = |connection: &Connection| {
-        different
+        distinct
             .iter()
             .position(|other| *other == connection)
             .and_then(|at| opened.get(at))

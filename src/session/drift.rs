@@ -8,7 +8,7 @@ use crate::artifact::{Platform, in_cache};
 use crate::backup;
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, NewestBackup, RunOutcome};
-use crate::journal::{Ending, Entry, asked_to_stop_by};
+use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::inventory::Inventory;
 use crate::plan::declared_releases;
 use crate::plan::model::ReleasePin;
@@ -20,55 +20,68 @@ use crate::state::{Holder, StoredRun};
 use crate::units::{Hinted, Span};
 
 /// Long enough for an election, or a member's shutdown, to finish.
-const PASSING: Duration = Duration::from_secs(2);
+const RECHECK_DELAY: Duration = Duration::from_secs(2);
 
 /// How long `status` waits for etcd to respond.
-const HURRIED: Span = Span::from_secs(2);
+const STATUS_TIMEOUT: Span = Span::from_secs(2);
 
 impl Session {
     /// Shortens the timeout for unresponsive members, for commands that should return quickly.
     #[must_use]
+    pub fn with_short_timeout(self) -> Self {
+        Self { etcd_timeout: STATUS_TIMEOUT, ..self }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `with_short_timeout`"]
     pub fn in_a_hurry(self) -> Self {
-        Self { patience: HURRIED, ..self }
+        self.with_short_timeout()
     }
 
     /// Describes the timeouts of an observation, for a progress message.
     #[must_use]
-    pub fn patience(&self) -> String {
+    pub fn describe_timeouts(&self) -> String {
         let connect = self.cluster.members.iter().filter_map(|member| match &member.connection {
             Connection::Ssh(ssh) => Some(ssh.connect_timeout),
             Connection::Local { .. } => None,
         });
         match connect.max() {
             Some(connect) => {
-                format!("up to {connect} for an unresponsive host, {} for a member", self.patience)
+                format!("up to {connect} for an unresponsive host, {} for a member", self.etcd_timeout)
             }
-            None => format!("up to {} for an unresponsive member", self.patience),
+            None => format!("up to {} for an unresponsive member", self.etcd_timeout),
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `describe_timeouts`"]
+    pub fn patience(&self) -> String {
+        self.describe_timeouts()
     }
 
     /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
-        let inventory = self.look_once(Toggle::Off).await?;
-        let mut status = status::of(&self.cluster, &inventory, &self.modules.knowledge, OffsetDateTime::now_utc());
+        let inventory = self.observe_once(Toggle::Off).await?;
+        let mut status =
+            status::from_inventory(&self.cluster, &inventory, &self.modules.knowledge, OffsetDateTime::now_utc());
         // A user who cannot read the state can still check the cluster.
         status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(&inventory));
-        if status.is_blind() { Err(self.blind(&inventory)) } else { Ok(status) }
+        if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
     }
 
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
     /// finding that may be transient is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
         let drift = self.drift_now().await?;
-        if !drift.findings.iter().any(|finding| finding.check.may_pass()) {
+        if !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
             return Ok(drift);
         }
-        tokio::time::sleep(PASSING).await;
+        tokio::time::sleep(RECHECK_DELAY).await;
         self.drift_now().await
     }
 
     async fn drift_now(&self) -> Result<Drift, SessionError> {
-        let inventory = self.look_once(self.drift.compare_hashes).await?;
+        let inventory = self.observe_once(self.drift.compare_hashes).await?;
         let releases = self.releases_in_cache(&inventory).await?;
         let mut drift = drift::find(&drift::Input {
             cluster: &self.cluster,
@@ -76,21 +89,21 @@ impl Session {
             inventory: &inventory,
             knowledge: &self.modules.knowledge,
             releases: &releases,
-            memory: &self.remembered(),
+            memory: &self.load_memory(),
             now: OffsetDateTime::now_utc(),
         });
         drift.under_way = drift.under_way.or_else(|| run_on_hosts(&inventory));
-        if drift.is_blind() { Err(self.blind(&inventory)) } else { Ok(drift) }
+        if drift.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(drift) }
     }
 
-    pub(super) async fn look_once(&self, hashes: Toggle) -> Result<Inventory, SessionError> {
-        let live = self.look(hashes).await?;
+    pub(super) async fn observe_once(&self, hashes: Toggle) -> Result<Inventory, SessionError> {
+        let live = self.observe(hashes).await?;
         let inventory = live.observation.inventory.clone();
         live.close().await;
         Ok(inventory)
     }
 
-    fn blind(&self, inventory: &Inventory) -> SessionError {
+    fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
         // Strip each member's hints, because the error gives one hint for all of them.
         let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
         SessionError::NothingSeen { cluster: self.cluster.name.clone(), why: why.collect() }
@@ -106,15 +119,15 @@ impl Session {
         Ok(found)
     }
 
-    fn remembered(&self) -> Memory {
+    fn load_memory(&self) -> Memory {
         let newest_backup =
             backup::list(&self.cluster.backup.dir).map_err(|error| error.advised().pack()).map(|listing| {
                 let own = listing.complete.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
                 let newest = own.max_by(|one, other| one.manifest.taken_at.cmp(&other.manifest.taken_at));
                 newest.map(|kept| NewestBackup { id: kept.manifest.id, taken_at: kept.manifest.taken_at })
             });
-        let last_run = self.last_changing_run().map_err(|error| error.told().seen);
-        Memory { last_run, newest_backup, as_left: self.as_left() }
+        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
+        Memory { last_run, newest_backup, as_left: self.baseline() }
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.
@@ -124,7 +137,7 @@ impl Session {
         Ok(newest.map(|(id, run)| {
             let outcome = match run {
                 Ok(run) => outcome(&run, under_way.as_deref() == Some(id.as_str())),
-                Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).told().seen },
+                Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).explain().seen },
             };
             LastRun { id, outcome }
         }))
@@ -146,6 +159,6 @@ fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {
             Ending::Failed { reason, .. } => RunOutcome::Failed { reason: reason.clone() },
         },
         _ if is_under_way => RunOutcome::UnderWay,
-        _ => RunOutcome::Died { after_signal: asked_to_stop_by(&run.journal.lines).map(str::to_owned) },
+        _ => RunOutcome::Died { after_signal: stop_signal(&run.journal.lines).map(str::to_owned) },
     }
 }

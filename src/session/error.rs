@@ -70,7 +70,7 @@ pub enum SessionError {
 
 /// An error message for the user, with at least one hint.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct Explanation {
     pub seen: String,
     pub todo: Vec<String>,
 }
@@ -92,19 +92,25 @@ impl Hinted for SessionError {
 impl SessionError {
     /// Returns the message with the error's own hints, or otherwise with the default hint for its kind.
     #[must_use]
-    pub fn told(&self) -> Told {
+    pub fn explain(&self) -> Explanation {
         let Advised { seen, advice: mut todo } = self.advised();
         if todo.is_empty() {
             todo.push(self.advice().to_owned());
         }
-        Told { seen, todo }
+        Explanation { seen, todo }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `explain`"]
+    pub fn told(&self) -> Explanation {
+        self.explain()
     }
 
     /// Returns the rule that `explain` describes. Spec errors and refusals carry their own rules, so they return
     /// `None`.
     #[must_use]
     pub fn rule(&self) -> Option<CommandRule> {
-        super::rules::of(self)
+        super::rules::rule_for(self)
     }
 
     fn advice(&self) -> &'static str {
@@ -113,12 +119,12 @@ impl SessionError {
             Self::Refused(_) => "resolve each refusal, then plan again",
             Self::Stale(_) => "create a new plan: `quorate plan -out=FILE`",
             Self::Cluster(_) => "select one of the spec's clusters with -cluster=NAME",
-            Self::State(error) => of_state(error),
+            Self::State(error) => state_hint(error),
             Self::Knowledge(_) => {
                 "fix that file in the `modules` directory of the quorate block, or remove it to use the built-in one"
             }
-            Self::Template(error) => of_runtime(error),
-            Self::Execute(error) => of_execute(error),
+            Self::Template(error) => runtime_hint(error),
+            Self::Execute(error) => execute_hint(error),
             Self::NothingSeen { .. } => "check that `ssh` can reach the hosts with the spec's settings, then try again",
             Self::Import(_) => {
                 "fix the reported problem, or specify the hosts, the unit (-unit) and the account (-user, -sudo)"
@@ -132,8 +138,8 @@ impl SessionError {
             Self::NoTools { .. } => "check the `release` blocks, or put the release where one of them points",
             Self::BackupFailed { .. } => "fix the problem that the check reports, then run `quorate backup` again",
             Self::BackupStopped { .. } => "run `quorate backup` again",
-            Self::Backup(error) => of_backup(error),
-            Self::NotRestorable(error) => of_restore(error),
+            Self::Backup(error) => backup_hint(error),
+            Self::NotRestorable(error) => restore_hint(error),
             Self::HostLocked { .. } => {
                 "wait for that run to finish, or stop it safely with Ctrl-C; the lock is released when its \
                  connection closes, even after kill -9"
@@ -148,16 +154,16 @@ impl SessionError {
 }
 
 /// Only a fallback, because state errors carry their own hints.
-fn of_state(_: &StateError) -> &'static str {
-    LOOK_AGAIN
+fn state_hint(_: &StateError) -> &'static str {
+    REPLAN_HINT
 }
 
-fn of_execute(error: &ExecuteError) -> &'static str {
+fn execute_hint(error: &ExecuteError) -> &'static str {
     match error {
-        ExecuteError::Runtime(error) => of_runtime(error),
-        ExecuteError::Etcd(error) => of_etcd(error),
-        ExecuteError::State(error) => of_state(error),
-        ExecuteError::Backup(error) => of_backup(error),
+        ExecuteError::Runtime(error) => runtime_hint(error),
+        ExecuteError::Etcd(error) => etcd_hint(error),
+        ExecuteError::State(error) => state_hint(error),
+        ExecuteError::Backup(error) => backup_hint(error),
         ExecuteError::NoCluster => "plan again when a member responds",
         ExecuteError::UnknownMember { .. } | ExecuteError::WrongStep { .. } => {
             "create a new plan; this one does not match the spec"
@@ -204,24 +210,24 @@ fn of_execute(error: &ExecuteError) -> &'static str {
     }
 }
 
-const LOOK_AGAIN: &str = "run `quorate plan` to check the cluster and see the remaining work";
+const REPLAN_HINT: &str = "run `quorate plan` to check the cluster and see the remaining work";
 
-fn of_runtime(error: &RuntimeError) -> &'static str {
+fn runtime_hint(error: &RuntimeError) -> &'static str {
     match error {
-        RuntimeError::Host(error) => of_host(error),
+        RuntimeError::Host(error) => host_hint(error),
         RuntimeError::Refused { refusal, .. } => refusal.fix(),
-        RuntimeError::Answer { .. } => LOOK_AGAIN,
+        RuntimeError::Answer { .. } => REPLAN_HINT,
         RuntimeError::Value { .. } => "fix the value in the spec",
         RuntimeError::Template { .. } => "fix the template, or remove it to use the built-in one",
     }
 }
 
-fn of_host(_: &HostError) -> &'static str {
+fn host_hint(_: &HostError) -> &'static str {
     "check that the host is up and `ssh` can reach it with the spec's settings, then try again to continue from the \
      current state"
 }
 
-fn of_etcd(error: &EtcdError) -> &'static str {
+fn etcd_hint(error: &EtcdError) -> &'static str {
     match error {
         EtcdError::Dial { .. } | EtcdError::Deadline { .. } | EtcdError::Stalled { .. } | EtcdError::Broken { .. } => {
             "check that the member is running, and read its log; then try again"
@@ -243,10 +249,10 @@ fn of_etcd(error: &EtcdError) -> &'static str {
     }
 }
 
-fn of_backup(error: &BackupError) -> &'static str {
+fn backup_hint(error: &BackupError) -> &'static str {
     match error {
-        BackupError::Etcd(error) => of_etcd(error),
-        BackupError::Host(error) => of_host(error),
+        BackupError::Etcd(error) => etcd_hint(error),
+        BackupError::Host(error) => host_hint(error),
         BackupError::File { .. } => "check that the controller has free disk space and the directory is writable",
         BackupError::Assembly { .. } => "no member has been stopped; check the etcd log for the cause, then try again",
         BackupError::Damaged { .. } => "use another backup; run `quorate backup list` to list them",
@@ -260,9 +266,9 @@ fn of_backup(error: &BackupError) -> &'static str {
 }
 
 /// No member has been stopped yet, so the problem is the backup or this machine.
-fn of_restore(error: &BackupError) -> &'static str {
+fn restore_hint(error: &BackupError) -> &'static str {
     match error {
-        BackupError::Host(_) | BackupError::Etcd(_) => of_backup(error),
+        BackupError::Host(_) | BackupError::Etcd(_) => backup_hint(error),
         BackupError::File { .. } => {
             "check that the backup exists, and is complete and readable: `quorate backup verify ID`"
         }
@@ -319,9 +325,9 @@ mod tests {
     }
 
     #[test]
-    fn every_error_says_what_was_seen_and_what_to_do() {
+    fn every_error_has_a_message_and_a_hint() {
         for error in one_of_each() {
-            let Told { seen, todo } = error.told();
+            let Explanation { seen, todo } = error.explain();
             assert!(!seen.is_empty() && !seen.contains("do:"), "{error:?}: {seen}");
             assert!(!todo.is_empty() && todo.iter().all(|what| what.len() > 5 && !what.contains('\n')), "{todo:?}");
         }
@@ -331,21 +337,21 @@ mod tests {
     #[test]
     fn every_error_names_a_rule() {
         for error in one_of_each() {
-            let names_its_own = matches!(error, SessionError::Spec(_) | SessionError::Refused(_));
-            assert_eq!(error.rule().is_none(), names_its_own, "{error:?}");
+            let has_own_rule = matches!(error, SessionError::Spec(_) | SessionError::Refused(_));
+            assert_eq!(error.rule().is_none(), has_own_rule, "{error:?}");
         }
     }
 
     #[test]
-    fn advice_that_an_error_brings_is_taken() {
+    fn an_error_keeps_its_own_hints() {
         let error = SessionError::NotConnected {
             member: "m1".parse().unwrap(),
             why: "no route\n  do: start the host\n  do: or name another".to_owned(),
         };
-        let told = Told {
+        let expected = Explanation {
             seen: "m1: no route".to_owned(),
             todo: vec!["start the host".to_owned(), "or name another".to_owned()],
         };
-        assert_eq!(error.told(), told);
+        assert_eq!(error.explain(), expected);
     }
 }

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use crate::drift::AsLeft;
-use crate::import::{Asked, ImportError, Target, draft, follow, missing_rights, spec_text};
+use crate::drift::Baseline;
+use crate::import::{ImportError, ImportRequest, Target, draft, follow, missing_permissions, spec_text};
 use crate::session::{Session, SessionError};
 use crate::spec::Inputs;
 use crate::spec::model::Toggle;
@@ -11,10 +11,10 @@ use crate::units::Version;
 
 /// One observation for the units, one for the members' names and unlisted members, one for their units, one that finds
 /// nothing new, and one spare.
-const MOST_LOOKS: usize = 5;
+const MAX_OBSERVATIONS: usize = 5;
 
 /// The maximum number of member directories to inspect.
-const MOST_FOLDERS: usize = 100;
+const MAX_MEMBER_DIRS: usize = 100;
 
 /// The file with a member's arguments, which identifies a directory of the process runtime.
 const ARGS: &str = "args";
@@ -28,36 +28,40 @@ pub struct Imported {
     /// What a plan reports other than "no changes", and rights that the account lacks.
     pub problems: Vec<String>,
     /// The initial drift baseline, to be saved in the spec's state.
-    pub as_left: Option<AsLeft>,
+    pub as_left: Option<Baseline>,
 }
 
 /// Observes the cluster and generates a spec for it. Writes only to its own temporary directory.
-pub async fn import(asked: &Asked, inputs: &Inputs) -> Result<Imported, SessionError> {
+pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported, SessionError> {
     let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
-    let mut asked = asked.clone();
-    if asked.targets.is_empty()
-        && let Some(dir) = asked.run_by.members_dir()
+    let mut request = request.clone();
+    if request.targets.is_empty()
+        && let Some(dir) = request.run_by.members_dir()
     {
-        asked.targets = members_of(Path::new(dir))?;
+        request.targets = members_in_dir(Path::new(dir))?;
     }
     let state = scratch.path().join("state").display().to_string();
-    for _ in 0..MOST_LOOKS {
-        let session = open(scratch.path(), &draft(&asked, &state), inputs)?;
-        let inventory = session.look_once(Toggle::Off).await?;
-        if let Some(next) = follow(&asked, &inventory)? {
-            asked = next;
+    for _ in 0..MAX_OBSERVATIONS {
+        let session = open(scratch.path(), &draft(&request, &state), inputs)?;
+        let inventory = session.observe_once(Toggle::Off).await?;
+        if let Some(next) = follow(&request, &inventory)? {
+            request = next;
             continue;
         }
-        let text = spec_text(&asked, &inventory, &session.modules.knowledge)?;
-        let mut imported = tried((scratch.path(), inputs), &state, text).await?;
-        imported.problems.extend(missing_rights(&inventory));
+        let text = spec_text(&request, &inventory, &session.modules.knowledge)?;
+        let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text).await?;
+        imported.problems.extend(missing_permissions(&inventory));
         return Ok(imported);
     }
-    Err(ImportError(vec![format!("the member list is still changing after {MOST_LOOKS} observations")]).into())
+    Err(ImportError(vec![format!("the member list is still changing after {MAX_OBSERVATIONS} observations")]).into())
 }
 
 /// Plans the generated spec, and collects any problems.
-async fn tried((scratch, inputs): (&Path, &Inputs), state: &str, text: String) -> Result<Imported, SessionError> {
+async fn plan_generated_spec(
+    (scratch, inputs): (&Path, &Inputs),
+    state: &str,
+    text: String,
+) -> Result<Imported, SessionError> {
     let text_with_state = format!("{text}\nquorate {{\n  state \"local\" {{ path = \"{state}\" }}\n}}\n");
     let session = open(scratch, &text_with_state, inputs)?;
     let problems = match session.plan(&|_| ()).await {
@@ -76,7 +80,7 @@ async fn tried((scratch, inputs): (&Path, &Inputs), state: &str, text: String) -
         Err(error) => return Err(error),
     };
     let members = session.cluster.members.iter().map(|member| member.name.to_string()).collect();
-    let as_left = session.as_left();
+    let as_left = session.baseline();
     Ok(Imported { text, version: session.cluster.version.clone(), members, problems, as_left })
 }
 
@@ -84,8 +88,8 @@ fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionE
     std::fs::write(scratch.join("cluster.hcl"), text).map_err(|reason| SessionError::Scratch { reason })?;
     Session::open(scratch, inputs, None).map_err(|error| match error {
         // The user never sees this temporary file, so report the problems without their locations.
-        SessionError::Spec(wrong) => {
-            let each = wrong.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));
+        SessionError::Spec(diagnostics) => {
+            let each = diagnostics.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));
             ImportError(each.collect()).into()
         }
         error => error,
@@ -93,10 +97,10 @@ fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionE
 }
 
 /// Lists the members in a directory of the process runtime.
-fn members_of(dir: &Path) -> Result<Vec<Target>, SessionError> {
+fn members_in_dir(dir: &Path) -> Result<Vec<Target>, SessionError> {
     let unreadable = |error: std::io::Error| ImportError(vec![format!("{}: {error}", dir.display())]);
     let mut names = Vec::new();
-    for entry in std::fs::read_dir(dir).map_err(unreadable)?.take(MOST_FOLDERS) {
+    for entry in std::fs::read_dir(dir).map_err(unreadable)?.take(MAX_MEMBER_DIRS) {
         let entry = entry.map_err(unreadable)?;
         let name = entry.file_name().to_str().and_then(|name| name.parse().ok());
         names.extend(name.filter(|_| entry.path().join(ARGS).is_file()));

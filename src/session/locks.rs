@@ -61,14 +61,14 @@ impl Session {
             member.map(|member| self.cluster.runtime_of(&member.name).lock())
         };
         let take = async |connection: &Connection, host: &Host| {
-            let (Some(lock), Some((folder, name))) = (&self.lock, lock_of(connection)) else { return Ok(None) };
+            let (Some(lock), Some((dir, name))) = (&self.lock, lock_of(connection)) else { return Ok(None) };
             let place = if Some(connection) == first { LockPlace::First } else { LockPlace::Other };
-            let wanted = LockRequest { folder, name, record: lock.holder.line(), place };
+            let wanted = LockRequest { folder: dir, name, record: lock.holder.line(), place };
             match host.lock(&wanted).await {
                 Ok(lock) => Ok(Some(Ok(lock))),
                 // The host has two names, and this run already holds its lock.
                 Err(LockError::Taken { record, .. }) if record == wanted.record => Ok(None),
-                Err(error @ LockError::Taken { .. }) => Err(taken(error)),
+                Err(error @ LockError::Taken { .. }) => Err(lock_error(error)),
                 Err(error) => Ok(Some(Err(error.advised().pack()))),
             }
         };
@@ -103,13 +103,13 @@ pub fn is_here(holder: &Holder) -> bool {
 
 /// Returns the ID of the active run in this state, if any.
 pub fn run_under_way(state: &State) -> Result<Option<String>, SessionError> {
-    Ok(match state.look_at_lock()? {
+    Ok(match state.lock_status()? {
         crate::state::LockSeen::Held(Some(holder)) => holder.run,
         _ => None,
     })
 }
 
-fn taken(error: LockError) -> SessionError {
+fn lock_error(error: LockError) -> SessionError {
     let LockError::Taken { host, path, record } = error else {
         return SessionError::HostsNotLocked { missing: vec![error.advised().pack()] };
     };

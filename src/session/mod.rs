@@ -23,7 +23,7 @@ mod restore;
 mod rollback;
 mod rules;
 mod run;
-mod shelves;
+mod stored_ids;
 pub(crate) mod upgrade_path;
 
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::model::Plan;
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::spec::{Diagnostic, GivenOnLine, Inputs, Severity, SpecRule, cluster_names, default_state_dir, load};
+use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, cluster_names, default_state_dir, load};
 use crate::state::{State, StateLock};
 use crate::units::{ClusterName, Minor, Span};
 pub use backup::BackupSummary;
@@ -49,7 +49,7 @@ pub use rollback::RollbackPlanned;
 pub(crate) use rollback::changes;
 pub use rules::{CommandRule, RULES};
 pub use run::Ran;
-pub use shelves::Shelves;
+pub use stored_ids::StoredIds;
 
 /// The callback that receives a run's events.
 pub type Events<'a> = &'a (dyn Fn(crate::execute::event::Event) + Send + Sync);
@@ -67,7 +67,7 @@ pub struct Session {
     /// Held by commands that change something.
     lock: Option<StateLock>,
     /// How long an observation waits for etcd to respond.
-    patience: Span,
+    etcd_timeout: Span,
     /// The minor version at which a multi-version upgrade stops.
     until: Option<Minor>,
 }
@@ -91,13 +91,13 @@ impl Modules {
             let (knowledge, templates) = (Knowledge::embedded()?, Templates::default());
             return Ok(Self { dir: None, knowledge, templates });
         };
-        let unread = |why: String| KnowledgeError::Folder { dir: dir.to_owned(), why };
-        std::fs::read_dir(dir).map_err(|error| unread(error.to_string()))?;
+        let unreadable = |why: String| KnowledgeError::Folder { dir: dir.to_owned(), why };
+        std::fs::read_dir(dir).map_err(|error| unreadable(error.to_string()))?;
         let (etcd, runtime) = (dir.join("etcd"), dir.join("runtime"));
         // Either subdirectory is enough. A directory with neither is probably a mistake, often `modules/etcd` itself.
         if !etcd.exists() && !runtime.exists() {
             let why = "it has no \"etcd\" subdirectory (knowledge) and no \"runtime\" subdirectory (templates)";
-            return Err(unread(why.to_owned()).into());
+            return Err(unreadable(why.to_owned()).into());
         }
         let knowledge = Knowledge::load(etcd.exists().then_some(etcd.as_path()))?;
         let templates = Templates::from_dir(&runtime).map_err(SessionError::Template)?;
@@ -107,8 +107,14 @@ impl Modules {
 
 impl Session {
     /// Makes subsequent plans stop at this minor version.
-    pub fn go_until(&mut self, minor: Option<Minor>) {
+    pub fn stop_at_minor(&mut self, minor: Option<Minor>) {
         self.until = minor;
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `stop_at_minor`"]
+    pub fn go_until(&mut self, minor: Option<Minor>) {
+        self.stop_at_minor(minor)
     }
 
     /// Loads the spec and selects the named cluster, or the only one.
@@ -119,7 +125,7 @@ impl Session {
         let modules = Modules::load(loaded.spec.settings.modules_dir.as_deref())?;
         let drift = loaded.spec.drift.get(&cluster.name).cloned().unwrap_or_default();
         let mut sensitive = loaded.sensitive;
-        sensitive.extend(not_in_plans(&inputs.given, &cluster));
+        sensitive.extend(possibly_secret_variables(&inputs.given, &cluster));
         Ok(Self {
             cluster,
             warnings: loaded.warnings,
@@ -128,7 +134,7 @@ impl Session {
             modules,
             state,
             lock: None,
-            patience: plan::ETCD_DEADLINE,
+            etcd_timeout: plan::ETCD_DEADLINE,
             until: None,
         })
     }
@@ -145,7 +151,7 @@ impl Session {
             modules,
             state,
             lock: None,
-            patience: plan::ETCD_DEADLINE,
+            etcd_timeout: plan::ETCD_DEADLINE,
             until: None,
         })
     }
@@ -175,7 +181,7 @@ impl Records {
         }
         // Without a fully loaded spec, treat every value as sensitive.
         let sensitive = inputs.given.iter().filter_map(|given| match given {
-            GivenOnLine::Value { name, .. } => Some(name.clone()),
+            VarArgument::Value { name, .. } => Some(name.clone()),
             _ => None,
         });
         Ok(Self {
@@ -196,21 +202,21 @@ impl Records {
         };
         let named = cluster.and(clusters.first()).map(|cluster| cluster.name.clone());
         let mut sensitive = loaded.sensitive;
-        sensitive.extend(clusters.iter().flat_map(|cluster| not_in_plans(&inputs.given, cluster)));
+        sensitive.extend(clusters.iter().flat_map(|cluster| possibly_secret_variables(&inputs.given, cluster)));
         Ok(Self { state, clusters, named, warnings: loaded.warnings, sensitive })
     }
 }
 
 /// Shorter values are too short to be secrets.
-const SHORTEST_SECRET: usize = 4;
+const MIN_SECRET_LEN: usize = 4;
 
 /// Returns the variables whose values do not appear in a plan of this cluster. However they were declared, they may be
 /// part of a password or a URL token, so they are never repeated.
-fn not_in_plans(given: &[GivenOnLine], cluster: &Cluster) -> Vec<String> {
+fn possibly_secret_variables(given: &[VarArgument], cluster: &Cluster) -> Vec<String> {
     let stored = serde_json::to_string(&cluster.sealed()).unwrap_or_default();
-    let is_plain = |value: &str| value.parse::<bool>().is_ok() || value.chars().count() < SHORTEST_SECRET;
+    let is_plain = |value: &str| value.parse::<bool>().is_ok() || value.chars().count() < MIN_SECRET_LEN;
     let hidden = given.iter().filter_map(|given| match given {
-        GivenOnLine::Value { name, value } if !is_plain(value) && !stored.contains(value.as_str()) => {
+        VarArgument::Value { name, value } if !is_plain(value) && !stored.contains(value.as_str()) => {
             Some(name.clone())
         }
         _ => None,
@@ -232,18 +238,22 @@ fn choose(clusters: Vec<Cluster>, wanted: Option<&str>) -> Result<Cluster, Sessi
     found.ok_or_else(|| SessionError::Cluster("the spec declares no cluster".to_owned()))
 }
 
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::StoredIds as Shelves;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn what_a_plan_does_not_hold_is_not_repeated() {
+    fn values_absent_from_the_plan_are_sensitive() {
         let dir = tempfile::tempdir().unwrap();
         let spec = "variable \"pw\" {}\nvariable \"in\" {}\nvariable \"sig\" {}\nvariable \"release\" {}\nvariable \"on\" {}\n\
                     cluster \"p\" {\n  version = var.release\n  member \"m\" { address = \"a\" }\n  client {\n    user = \"root\"\n    \
                     password = \"${var.pw}-${jsondecode(var.in).x}\"\n  }\n  release {\n    url = \"https://a/b?s=${var.sig}\"\n  }\n}\n";
         std::fs::write(dir.path().join("p.hcl"), spec).unwrap();
-        let value = |name: &str, value: &str| GivenOnLine::Value { name: name.to_owned(), value: value.to_owned() };
+        let value = |name: &str, value: &str| VarArgument::Value { name: name.to_owned(), value: value.to_owned() };
         let given = vec![
             value("pw", "hush-1"),
             value("in", "{\"x\":\"hush-2\"}"),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::observe::inventory::{MemberView, Seen};
+use crate::observe::inventory::{MemberView, Observed};
 use crate::runtime::owning_package;
 use crate::session::connect::Hosts;
 use crate::spec::model::Cluster;
@@ -18,7 +18,7 @@ pub(super) async fn look_up(cluster: &Cluster, members: &mut [MemberView], hosts
     }
     let each = members.iter_mut().map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;
-        let Seen::Known(facts) = &mut view.host else { return None };
+        let Observed::Known(facts) = &mut view.host else { return None };
         let binary = &mut facts.member.as_mut()?.binary;
         let running = facts.processes.iter().find(|process| process.is_declared_member);
         let was_replaced = running.is_some_and(|process| process.exe_sha256 != binary.sha256);

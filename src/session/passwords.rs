@@ -17,12 +17,12 @@ use crate::session::{Events, Session};
 use crate::units::{Hinted, MemberName};
 
 /// Each login takes a member about a tenth of a second.
-const MOST_USERS: usize = 200;
+const MAX_USERS: usize = 200;
 
 impl Session {
     /// Reports the users that a member authenticates without a password.
-    pub(super) async fn tell_of_lost_passwords(&self, plan: &Plan, live: &Live, events: Events<'_>) {
-        if plan.kind != Kind::Upgrade || self.cluster.client.login.is_none() || !self.wants_users_frozen(plan) {
+    pub(super) async fn report_lost_passwords(&self, plan: &Plan, live: &Live, events: Events<'_>) {
+        if plan.kind != Kind::Upgrade || self.cluster.client.login.is_none() || !self.requires_frozen_auth(plan) {
             return;
         }
         let clients = &live.observation.clients;
@@ -39,8 +39,8 @@ impl Session {
                 return events(Event::Notice { text });
             }
         };
-        let tried = &users[..users.len().min(MOST_USERS)];
-        let each = clients.iter().map(async |(name, client)| (name, open_to(client, tried).await));
+        let checked = &users[..users.len().min(MAX_USERS)];
+        let each = clients.iter().map(async |(name, client)| (name, users_without_password(client, checked).await));
         let mut open: BTreeMap<String, Vec<&MemberName>> = BTreeMap::new();
         for (name, users) in join_all(each).await {
             for user in users {
@@ -57,16 +57,16 @@ impl Session {
             );
             events(Event::Notice { text });
         }
-        if users.len() > tried.len() {
+        if users.len() > checked.len() {
             let text = format!(
-                "the cluster has {} users, and the passwords of only the first {MOST_USERS} were checked",
+                "the cluster has {} users, and the passwords of only the first {MAX_USERS} were checked",
                 users.len()
             );
             events(Event::Notice { text });
         }
     }
 
-    fn wants_users_frozen(&self, plan: &Plan) -> bool {
+    fn requires_frozen_auth(&self, plan: &Plan) -> bool {
         let from = plan.summary.from.as_ref().map(crate::units::Version::minor);
         let rung = from.and_then(|from| self.modules.knowledge.rung(from, plan.summary.to.minor()));
         let mut requirements = rung.into_iter().flat_map(|rung| rung.requirements_for(&plan.summary.to));
@@ -74,10 +74,10 @@ impl Session {
     }
 }
 
-async fn open_to(client: &Client, users: &[String]) -> Vec<String> {
+async fn users_without_password(client: &Client, users: &[String]) -> Vec<String> {
     let mut open = Vec::new();
     for user in users {
-        if client.lets_in_without_password(user).await {
+        if client.authenticates_without_password(user).await {
             open.push(user.clone());
         }
     }

@@ -10,7 +10,9 @@ use crate::artifact::{Platform, warm_up};
 use crate::execute::world::RestoreWorld;
 use crate::journal::Entry;
 use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere};
-use crate::observe::{Observation, ObserveOptions, SeenFiles, conclude, look_at, peer_names, v2_left, wal};
+use crate::observe::{
+    FileCache, Observation, ObserveOptions, combine_observations, observe_member, peer_names, v2_left, wal,
+};
 use crate::plan::model::{Kind, Plan};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
@@ -18,7 +20,7 @@ use crate::plan::{Creation, Input, basis, plan, refused_creation, replacing, wan
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
 use crate::session::records::{changing_runs, has_succeeded};
-use crate::session::releases::{Found, get};
+use crate::session::releases::{FetchedReleases, get};
 use crate::session::{Events, Session, SessionError, packages};
 use crate::spec::model::Toggle;
 use crate::state::{StoredRun, new_id};
@@ -29,15 +31,15 @@ const PROBE_DEADLINE: Span = Span::from_secs(30);
 pub(super) const ETCD_DEADLINE: Span = Span::from_secs(5);
 
 /// The number of past runs of the same kind that are used to estimate step durations.
-const MOST_PAST_RUNS: usize = 3;
+const MAX_PAST_RUNS: usize = 3;
 /// The number of recent runs to search for them. It is much higher because backups are frequent.
-const MOST_RUNS: usize = 50;
+const MAX_RUNS_SEARCHED: usize = 50;
 
 /// Open connections, and the observation made over them.
 pub struct Live {
     pub(super) hosts: Hosts,
     pub(super) observation: Observation,
-    pub(super) found: Found,
+    pub(super) found: FetchedReleases,
     /// The backup to restore, if any.
     pub(super) restore: Option<RestoreWorld>,
     pub(super) locks: HostLocks,
@@ -52,15 +54,15 @@ pub struct Planned {
 impl Live {
     /// Returns the number of round trips to each host so far, by label.
     pub fn round_trips(&self) -> Vec<(String, u64)> {
-        let mut seen: Vec<(String, u64)> = self
+        let mut counts: Vec<(String, u64)> = self
             .hosts
             .values()
             .filter_map(|host| host.as_ref().ok())
             .map(|host| (host.label().to_owned(), host.round_trips()))
             .collect();
-        seen.sort();
-        seen.dedup();
-        seen
+        counts.sort();
+        counts.dedup();
+        counts
     }
 
     /// Completes the count of v2 keys before a backup is planned. This reads the members' WALs, so other commands skip it.
@@ -84,7 +86,7 @@ impl Session {
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
         let (live, ()) = tokio::join!(
-            self.look(self.cluster.rollout.compare_hashes),
+            self.observe(self.cluster.rollout.compare_hashes),
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
@@ -97,15 +99,15 @@ impl Session {
         packages::look_up(&self.cluster, members, &live.hosts, PROBE_DEADLINE.duration()).await;
         let lowest = members.iter().filter_map(|view| view.etcd.known()).map(|etcd| etcd.server_version.minor()).min();
         let (knowledge, declared) = (&self.modules.knowledge, &self.cluster.version);
-        let ends_v2_content = lowest.is_some_and(|lowest| knowledge.ends_v2_content(lowest, declared));
+        let ends_v2_content = lowest.is_some_and(|lowest| knowledge.path_rejects_v2_content(lowest, declared));
         if ends_v2_content {
             v2_left::look_up(&mut live.observation, &live.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
         }
         if lowest.is_some_and(|lowest| knowledge.next_rung_rejects_v2_entries(lowest, declared)) {
             wal::look_up(&mut live.observation, &live.hosts).await;
         }
-        let (held, creation) = (self.held(), self.creation());
-        let decide = |live: &Live, found: &Found| {
+        let (held, creation) = (self.paused_at(), self.creation());
+        let decide = |live: &Live, found: &FetchedReleases| {
             plan(&Input {
                 releases: &found.pins(),
                 missing_releases: &found.missing,
@@ -114,16 +116,16 @@ impl Session {
             })
         };
         // Download nothing for a plan that is empty, or that would be refused for other reasons.
-        let first = decide(&live, &Found::default());
+        let first = decide(&live, &FetchedReleases::default());
         let wanted = wanted_releases(&self.cluster, &live.observation.inventory, knowledge);
         let refusals = match first {
             Ok(plan) if plan.releases_needed() => Vec::new(),
-            Ok(plan) => return Ok(Planned { plan: self.at_its_pace(plan), live }),
+            Ok(plan) => return Ok(Planned { plan: self.with_adjusted_estimates(plan), live }),
             Err(refusals) => refusals.into_iter().filter(|refusal| !refusal.is(PlanRule::ReleaseAvailable)).collect(),
         };
         if !refusals.is_empty() {
             return match self.back_to_declared(&mut live, events).await? {
-                Some(plan) => Ok(Planned { plan: self.at_its_pace(plan), live }),
+                Some(plan) => Ok(Planned { plan: self.with_adjusted_estimates(plan), live }),
                 None => Err(SessionError::Refused(refusals)),
             };
         }
@@ -137,22 +139,22 @@ impl Session {
             Ok(mut plan) => {
                 live.found = found;
                 self.add_test_restore_releases(&mut plan, &mut live, events).await?;
-                Ok(Planned { plan: self.at_its_pace(plan), live })
+                Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
             }
             Err(refusals) => Err(SessionError::Refused(refusals)),
         }
     }
 
     /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
-    fn at_its_pace(&self, mut plan: Plan) -> Plan {
+    fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
         if plan.is_empty() {
             return plan;
         }
         let ids = self.state.run_ids().unwrap_or_default();
-        let runs = ids.iter().rev().take(MOST_RUNS).filter_map(|id| self.state.run(id).ok());
-        let is_alike = |past: &Plan| past.cluster == plan.cluster && past.kind == plan.kind;
-        let alike = runs.filter(|run| run.plan.as_ref().is_ok_and(is_alike)).take(MOST_PAST_RUNS);
-        let past: Vec<StepTook> = alike.flat_map(|run| run.steps_took()).collect();
+        let runs = ids.iter().rev().take(MAX_RUNS_SEARCHED).filter_map(|id| self.state.run(id).ok());
+        let is_similar = |past: &Plan| past.cluster == plan.cluster && past.kind == plan.kind;
+        let similar = runs.filter(|run| run.plan.as_ref().is_ok_and(is_similar)).take(MAX_PAST_RUNS);
+        let past: Vec<StepTook> = similar.flat_map(|run| run.steps_took()).collect();
         pace::correct(&mut plan, &past);
         plan
     }
@@ -162,7 +164,7 @@ impl Session {
         if saved.declared != self.cluster.sealed() {
             return Err(SessionError::Stale(vec!["the spec has changed since the plan was made".to_owned()]));
         }
-        let mut live = self.look(Toggle::Off).await?;
+        let mut live = self.observe(Toggle::Off).await?;
         let differences = changed_since(saved, &live.observation.inventory);
         if !differences.is_empty() {
             return Err(SessionError::Stale(differences));
@@ -171,7 +173,7 @@ impl Session {
             return Err(SessionError::Stale(vec![format!("run {run} has already applied this plan")]));
         }
         if saved.kind == Kind::Create {
-            self.still_creates(&live)?;
+            self.check_still_absent(&live)?;
         }
         let wanted = saved.releases.iter().map(|pin| (pin.version.clone(), pin.arch.clone()));
         live.found = get(self, wanted, events).await?;
@@ -205,7 +207,7 @@ impl Session {
     /// at the same versions with different data.
     fn applied_by(&self, saved: &Plan) -> Result<Option<String>, SessionError> {
         let digest = saved.digest();
-        let is_of_it = |run: &StoredRun| {
+        let applied_plan = |run: &StoredRun| {
             let started = run.journal.lines.first().map(|line| &line.entry);
             // An earlier release may have serialized the same plan differently, and so recorded another digest.
             let same = matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest)
@@ -213,11 +215,11 @@ impl Session {
             same && has_succeeded(run)
         };
         let mut runs = changing_runs(&self.state, &self.cluster.name)?;
-        Ok(runs.find_map(|(id, run)| run.ok().filter(is_of_it).map(|_| id)))
+        Ok(runs.find_map(|(id, run)| run.ok().filter(applied_plan).map(|_| id)))
     }
 
     /// Checks that the cluster is still absent, and does not just appear so because a disk is missing.
-    fn still_creates(&self, live: &Live) -> Result<(), SessionError> {
+    fn check_still_absent(&self, live: &Live) -> Result<(), SessionError> {
         let refusals = refused_creation(&self.input(live, self.creation()));
         if refusals.is_empty() { Ok(()) } else { Err(SessionError::Refused(refusals)) }
     }
@@ -235,7 +237,7 @@ impl Session {
             missing_releases: &[],
             held: None,
             creation,
-            cut_off: self.cut_off(),
+            cut_off: self.was_interrupted(),
             until: self.until,
         }
     }
@@ -243,90 +245,91 @@ impl Session {
     /// Returns the facts in the plan's basis that have changed, such as while the user was deciding whether to approve
     /// it. Observes again over the open connections.
     pub async fn changed_since(&self, plan: &Plan, live: &Live) -> Vec<String> {
-        changed_since(plan, &self.look_again(live).await)
+        changed_since(plan, &self.observe_again(live).await)
     }
 
-    pub(super) async fn look_again(&self, live: &Live) -> Inventory {
-        let seen_files = SeenFiles::read(&self.state.seen_files());
-        let options = self.looking(&seen_files, &new_id(), Toggle::Off);
+    pub(super) async fn observe_again(&self, live: &Live) -> Inventory {
+        let seen_files = FileCache::read(&self.state.seen_files());
+        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
         let members = self.cluster.members.iter().filter_map(|member| Some((member, live.hosts.get(&member.name)?)));
-        let looks = join_all(members.map(|(member, host)| look_at(&self.cluster, member, host, &options))).await;
-        let observation = conclude(&self.cluster, looks, &options).await;
+        let observations =
+            join_all(members.map(|(member, host)| observe_member(&self.cluster, member, host, &options))).await;
+        let observation = combine_observations(&self.cluster, observations, &options).await;
         self.remember_files(&seen_files, &observation);
         observation.inventory
     }
 
     /// Caches the file digests, so that the next observation need not read the files again.
-    fn remember_files(&self, before: &SeenFiles, observation: &Observation) {
+    fn remember_files(&self, before: &FileCache, observation: &Observation) {
         let next = before.clone().with(&observation.seen_files);
         if next != *before {
-            self.state.keep_seen_files(&next.text());
+            self.state.save_seen_files(&next.text());
         }
     }
 
-    fn looking<'a>(&'a self, seen_files: &'a SeenFiles, nonce: &str, hashes: Toggle) -> ObserveOptions<'a> {
+    fn observe_options<'a>(&'a self, seen_files: &'a FileCache, nonce: &str, hashes: Toggle) -> ObserveOptions<'a> {
         ObserveOptions {
             knowledge: &self.modules.knowledge,
             seen_files,
             now: OffsetDateTime::now_utc(),
             nonce: nonce.to_owned(),
             probe_deadline: PROBE_DEADLINE.duration(),
-            etcd_deadline: self.patience.duration(),
+            etcd_deadline: self.etcd_timeout.duration(),
             hashes,
         }
     }
 
-    pub(super) async fn look(&self, hashes: Toggle) -> Result<Live, SessionError> {
-        let seen_files = SeenFiles::read(&self.state.seen_files());
+    pub(super) async fn observe(&self, hashes: Toggle) -> Result<Live, SessionError> {
+        let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
-        let options = || self.looking(&seen_files, &nonce, hashes);
+        let options = || self.observe_options(&seen_files, &nonce, hashes);
         tracing::debug!("connecting to the hosts and observing each one");
-        let (hosts, locks, looks) = self
+        let (hosts, locks, observations) = self
             .connect(async |connection, host| {
                 let (host, options) = (Ok(host.clone()), options());
-                let there = self.cluster.members.iter().filter(|member| member.connection == *connection);
-                join_all(there.map(|member| look_at(&self.cluster, member, &host, &options))).await
+                let on_host = self.cluster.members.iter().filter(|member| member.connection == *connection);
+                join_all(on_host.map(|member| observe_member(&self.cluster, member, &host, &options))).await
             })
             .await?;
-        let mut looks: Vec<_> = looks.into_iter().flatten().collect();
+        let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
         for member in &self.cluster.members {
             if let Some(unreached @ Err(_)) = hosts.get(&member.name) {
-                looks.push(look_at(&self.cluster, member, unreached, &options).await);
+                observations.push(observe_member(&self.cluster, member, unreached, &options).await);
             }
         }
-        let mut observation = conclude(&self.cluster, looks, &options).await;
-        observation.inventory.places_here = self.places_here();
+        let mut observation = combine_observations(&self.cluster, observations, &options).await;
+        observation.inventory.places_here = self.local_disks();
         tracing::debug!("observed all hosts and members");
         self.remember_files(&seen_files, &observation);
-        self.remember_that_it_serves(&observation.inventory);
+        self.record_if_serving(&observation.inventory);
         self.remember_new_members(&observation.inventory);
-        Ok(Live { hosts, observation, found: Found::default(), restore: None, locks })
+        Ok(Live { hosts, observation, found: FetchedReleases::default(), restore: None, locks })
     }
 
     /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any
     /// problem appears when it is used.
-    fn places_here(&self) -> Vec<PlaceHere> {
+    fn local_disks(&self) -> Vec<PlaceHere> {
         let backups = Some((Holds::Backups, self.cluster.backup.dir.clone()));
-        let trials = self.state.scratch_dir().ok().map(|dir| (Holds::Trials, dir));
-        backups.into_iter().chain(trials).filter_map(|(holds, path)| place_here(holds, &path)).collect()
+        let test_restores = self.state.scratch_dir().ok().map(|dir| (Holds::Trials, dir));
+        backups.into_iter().chain(test_restores).filter_map(|(holds, path)| local_disk(holds, &path)).collect()
     }
 }
 
 fn changed_since(plan: &Plan, inventory: &Inventory) -> Vec<String> {
-    let mut differences = basis::differences(&plan.basis, &basis::of(inventory));
+    let mut differences = basis::differences(&plan.basis, &basis::from_inventory(inventory));
     differences.extend(replacing::differs(plan, inventory));
     differences
 }
 
 /// The directory may not exist yet, so this uses its nearest existing ancestor.
-fn place_here(holds: Holds, path: &Path) -> Option<PlaceHere> {
-    let there = path.ancestors().find(|folder| folder.is_dir())?;
-    let (room, folder) = (rustix::fs::statvfs(there).ok()?, there.metadata().ok()?);
+fn local_disk(holds: Holds, path: &Path) -> Option<PlaceHere> {
+    let existing = path.ancestors().find(|dir| dir.is_dir())?;
+    let (stats, dir) = (rustix::fs::statvfs(existing).ok()?, existing.metadata().ok()?);
     Some(PlaceHere {
         holds,
         path: path.display().to_string(),
-        free: Bytes(room.f_bavail.saturating_mul(room.f_frsize)),
-        device: Device(folder.dev()),
+        free: Bytes(stats.f_bavail.saturating_mul(stats.f_frsize)),
+        device: Device(dir.dev()),
     })
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::backup::{self, Kept, Listing, Manifest, Pruning};
+use crate::backup::{self, Listing, Manifest, Pruning, StoredBackup};
 use crate::execute::event::UnexpectedLines;
 use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
@@ -33,7 +33,7 @@ pub struct BrokenBackup {
 /// The backups of one cluster.
 pub struct Backups {
     pub cluster: ClusterName,
-    pub complete: Vec<Kept>,
+    pub complete: Vec<StoredBackup>,
     pub broken: Vec<BrokenBackup>,
     /// The backups that runs may still need, and why.
     pub needed: BTreeMap<String, String>,
@@ -59,7 +59,7 @@ impl Records {
             is_under_way: under_way.as_deref() == Some(id.as_str()),
             id,
         });
-        Ok(all.filter(|recorded| self.concerns(recorded)).collect())
+        Ok(all.filter(|recorded| self.is_selected(recorded)).collect())
     }
 
     pub fn run(&self, id: &str) -> Result<Recorded, SessionError> {
@@ -69,7 +69,7 @@ impl Records {
     }
 
     /// An unreadable run is included, because it could belong to any cluster.
-    fn concerns(&self, recorded: &Recorded) -> bool {
+    fn is_selected(&self, recorded: &Recorded) -> bool {
         let cluster = recorded.run.as_ref().ok().and_then(cluster_of);
         // Unless a cluster was selected, include the history of clusters that are no longer declared.
         self.clusters.len() != 1
@@ -83,7 +83,7 @@ impl Records {
 }
 
 /// Returns the backups in a run's journal that still exist.
-pub fn kept_backups(run: &StoredRun) -> Vec<Kept> {
+pub fn kept_backups(run: &StoredRun) -> Vec<StoredBackup> {
     let taken = run.journal.lines.iter().filter_map(|line| match &line.entry {
         Entry::Outcome { result: EffectResult::Done { detail: Detail::Backup { id, dir, .. } }, .. } => Some((id, dir)),
         _ => None,
@@ -95,15 +95,15 @@ pub fn kept_backups(run: &StoredRun) -> Vec<Kept> {
 /// Returns the version that the spec must declare to restore a backup from this run. If the run succeeded, this is the
 /// declared or target version, provided that it is known to accept the backup. Otherwise it is the version that the
 /// members ran before.
-pub fn restored_at(run: &StoredRun, kept: &Kept) -> Version {
+pub fn restored_at(run: &StoredRun, kept: &StoredBackup) -> Version {
     let manifest = &kept.manifest;
     let Ok(plan) = &run.plan else { return manifest.server_version.clone() };
     let Ok(knowledge) = knowledge_of(plan.modules_dir.as_deref()) else { return manifest.server_version.clone() };
-    let came_through =
+    let succeeded =
         matches!(run.journal.lines.last().map(|line| &line.entry), Some(Entry::RunEnded { ending: Ending::Succeeded }));
     let (before, to, declared) = (&manifest.server_version, &plan.summary.to, &plan.declared.version);
     // Some backups can only be restored by the next version.
-    let in_order = if came_through { [declared, to, before] } else { [before, to, declared] };
+    let in_order = if succeeded { [declared, to, before] } else { [before, to, declared] };
     let is_known = |to: &&Version| restore::is_known(&knowledge, before, manifest.v2.is_some(), to);
     in_order.into_iter().find(is_known).unwrap_or(before).clone()
 }
@@ -195,7 +195,7 @@ fn restored_by(holder: Option<&Holder>) -> String {
         || "a restore from it was started".to_owned(),
         |holder| {
             let text = format!("{} on {} started a restore from it at {}", holder.who, holder.controller, holder.since);
-            crate::etcd::shown(text.as_bytes())
+            crate::etcd::quote_untrusted(text.as_bytes())
         },
     );
     format!("{who} and is unfinished")
@@ -216,14 +216,14 @@ pub(super) fn changing_runs<'a>(
     state: &'a State,
     cluster: &'a ClusterName,
 ) -> Result<impl Iterator<Item = (String, Result<StoredRun, StateError>)> + 'a, StateError> {
-    let may_have =
+    let may_have_changed =
         |id: &String| state.run_head(id).is_none_or(|head| head.cluster == *cluster && head.kind != Kind::Backup);
     let read = |id: String| {
         let run = state.run(&id);
         let is_other = run.as_ref().ok().and_then(cluster_of).is_some_and(|name| name != *cluster);
         (!is_other).then_some((id, run))
     };
-    Ok(state.run_ids()?.into_iter().rev().filter(may_have).filter_map(read))
+    Ok(state.run_ids()?.into_iter().rev().filter(may_have_changed).filter_map(read))
 }
 
 pub(super) fn cluster_of(run: &StoredRun) -> Option<ClusterName> {

@@ -16,12 +16,12 @@ use crate::units::Version;
 
 /// The releases that were fetched, and why the others could not be.
 #[derive(Default)]
-pub struct Found {
+pub struct FetchedReleases {
     pub releases: Vec<Release>,
     pub missing: Vec<String>,
 }
 
-impl Found {
+impl FetchedReleases {
     pub fn pins(&self) -> Vec<ReleasePin> {
         self.releases.iter().map(pin).collect()
     }
@@ -31,17 +31,17 @@ pub async fn get(
     session: &Session,
     wanted: impl IntoIterator<Item = (Version, String)>,
     events: Events<'_>,
-) -> Result<Found, SessionError> {
+) -> Result<FetchedReleases, SessionError> {
     let cache = session.state.make_cache_dir()?;
     let each = wanted.into_iter().map(|(version, arch)| {
         let cache = cache.clone();
         async move {
-            let told = Mutex::new(0);
+            let reported_mib = Mutex::new(0);
             let progress = |fetched: Fetched| {
                 // Report progress at most once per megabyte.
-                let Ok(mut told) = told.lock() else { return };
-                if fetched.done.0 >> 20 > *told || Some(fetched.done) == fetched.total {
-                    *told = fetched.done.0 >> 20;
+                let Ok(mut reported_mib) = reported_mib.lock() else { return };
+                if fetched.done.0 >> 20 > *reported_mib || Some(fetched.done) == fetched.total {
+                    *reported_mib = fetched.done.0 >> 20;
                     let what = format!("etcd {version} for linux-{arch}");
                     let (done, total) = (fetched.done, fetched.total);
                     let stall_ms = Some(millis(FETCH_STALL));
@@ -61,7 +61,7 @@ pub async fn get(
             resolve(sources, &version, &platform, &cache, |_| None, &progress).await
         }
     });
-    let mut found = Found::default();
+    let mut found = FetchedReleases::default();
     for release in join_all(each).await {
         match release {
             Ok(release) => found.releases.push(release),

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use crate::backup::{self, BackupError, Examined, Kept, Opened, Tools, TrialListens, packed_set};
+use crate::backup::{self, BackupError, Examined, Opened, StoredBackup, Tools, TrialListens, packed_set};
 use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
@@ -16,7 +16,7 @@ use crate::plan::restore::{Begin, RestoreInput, plan};
 use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input, declared_releases};
 use crate::session::plan::{Live, Planned};
-use crate::session::releases::{Found, get};
+use crate::session::releases::{FetchedReleases, get};
 use crate::session::run::Ran;
 use crate::session::{Events, Session, SessionError};
 use crate::spec::model::{Toggle, Verify};
@@ -24,29 +24,39 @@ use crate::units::{Hinted, Version};
 
 impl Session {
     /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
-    pub async fn plan_restore(&self, which: &str, begin: Begin, events: Events<'_>) -> Result<Planned, SessionError> {
-        self.plan_restore_with_bump(which, begin, None, events).await
+    pub async fn plan_restore(
+        &self,
+        backup_ref: &str,
+        start_mode: Begin,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
+        self.plan_restore_with_bump(backup_ref, start_mode, None, events).await
     }
 
     /// As [`Self::plan_restore`], for a restore that raises the revision by `bump_revision`.
     pub(crate) async fn plan_restore_with_bump(
         &self,
-        which: &str,
-        begin: Begin,
+        backup_ref: &str,
+        start_mode: Begin,
         bump_revision: Option<u64>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        let opened = self.open_backup(which).await?;
+        let opened = self.open_backup(backup_ref).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
         let source = |examined: &Examined, proof| RestoreSource {
             bump_revision,
             ..self.restore_source(&opened, examined, proof, kubernetes)
         };
-        let mut live = self.look(Toggle::Off).await?;
+        let mut live = self.observe(Toggle::Off).await?;
         live.count_hidden_v2_keys().await;
         // Skip the download and the test restore if the plan would be refused for other reasons.
-        let told = Examined::by_manifest(&opened.kept.manifest);
-        if let Err(refusals) = self.decide_restore(&live, &Found::default(), &source(&told, Proof::Manifest), begin) {
+        let from_manifest = Examined::by_manifest(&opened.kept.manifest);
+        if let Err(refusals) = self.decide_restore(
+            &live,
+            &FetchedReleases::default(),
+            &source(&from_manifest, Proof::Manifest),
+            start_mode,
+        ) {
             let refusals: Vec<Refusal> =
                 refusals.into_iter().filter(|refusal| !refusal.is(PlanRule::ReleaseAvailable)).collect();
             if !refusals.is_empty() {
@@ -58,10 +68,11 @@ impl Session {
         live.found = get(self, wanted, events).await?;
         let (examined, proof) = match self.cluster.backup.verify {
             Verify::Restore => (self.examine(&opened, &live).await?, Proof::Trial),
-            Verify::Hash => (told, Proof::Manifest),
+            Verify::Hash => (from_manifest, Proof::Manifest),
         };
-        let plan =
-            self.decide_restore(&live, &live.found, &source(&examined, proof), begin).map_err(SessionError::Refused)?;
+        let plan = self
+            .decide_restore(&live, &live.found, &source(&examined, proof), start_mode)
+            .map_err(SessionError::Refused)?;
         live.restore =
             Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
         Ok(Planned { plan, live })
@@ -69,25 +80,25 @@ impl Session {
 
     /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
     /// backup, an earlier run may have recorded its path.
-    async fn open_backup(&self, which: &str) -> Result<Opened, SessionError> {
+    async fn open_backup(&self, backup_ref: &str) -> Result<Opened, SessionError> {
         let dir = &self.cluster.backup.dir;
-        if which.contains('/') || Path::new(which).is_file() || backup::find(dir, which)?.is_some() {
-            return backup::open(dir, which).await.map_err(SessionError::NotRestorable);
+        if backup_ref.contains('/') || Path::new(backup_ref).is_file() || backup::find(dir, backup_ref)?.is_some() {
+            return backup::open(dir, backup_ref).await.map_err(SessionError::NotRestorable);
         }
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
             let plan = self.state.run(run).ok()?.plan.ok()?;
             let backup =
-                plan.restored_from().filter(|backup| backup.id == which && plan.cluster == self.cluster.name)?;
+                plan.restored_from().filter(|backup| backup.id == backup_ref && plan.cluster == self.cluster.name)?;
             backup.path.exists().then(|| backup.path.clone())
         });
         if let Some(path) = recorded {
             let opened = backup::open_path(&path).await.map_err(SessionError::NotRestorable)?;
             // A nightly job may have overwritten a snapshot file.
-            if opened.kept.manifest.id == which {
+            if opened.kept.manifest.id == backup_ref {
                 return Ok(opened);
             }
         }
-        backup::open(dir, which).await.map_err(SessionError::NotRestorable)
+        backup::open(dir, backup_ref).await.map_err(SessionError::NotRestorable)
     }
 
     /// Executes a restore plan, and removes its packed data on success. A marker file protects the backup from pruning
@@ -112,33 +123,33 @@ impl Session {
         let ran = self.execute(plan, live, stop, events).await?;
         if ran.ending == Ending::Succeeded {
             // Cleanup errors do not fail the restore.
-            let told = |error: &dyn Hinted| {
+            let report = |error: &dyn Hinted| {
                 let error = error.with_inline_hints();
                 events(Event::Notice { text: format!("cannot remove the restore's leftover files: {error}") });
             };
             if let Err(error) = packed_set::forget(&restore.packed_dir) {
-                told(&error);
+                report(&error);
             }
             if let Err(error) = self.end_restores(backup) {
-                told(&error);
+                report(&error);
             }
         }
         Ok(ran)
     }
 
     /// Removes the restore markers, including those of earlier restores that were abandoned for this one.
-    fn end_restores(&self, restored: Option<&Kept>) -> Result<(), BackupError> {
+    fn end_restores(&self, restored: Option<&StoredBackup>) -> Result<(), BackupError> {
         let others = backup::list(&self.cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
-        let given_up = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
-        given_up.chain(restored).try_for_each(|kept| backup::end_restore(&kept.path))
+        let abandoned = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
+        abandoned.chain(restored).try_for_each(|kept| backup::end_restore(&kept.path))
     }
 
     fn decide_restore(
         &self,
         live: &Live,
-        found: &Found,
+        found: &FetchedReleases,
         backup: &RestoreSource,
-        begin: Begin,
+        start_mode: Begin,
     ) -> Result<Plan, Vec<Refusal>> {
         let dir = self.state.restores_dir(&self.cluster.name).ok();
         let packed =
@@ -150,7 +161,7 @@ impl Session {
                 ..self.input(live, Creation::NotKnown)
             },
             backup,
-            begin,
+            begin: start_mode,
             packed: &packed,
         })
     }
@@ -197,8 +208,8 @@ impl Session {
                 kubernetes,
             }),
             v2: opened.v2_archive.as_ref().map(|file| {
-                let told = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
-                let keys = examined.v2.as_ref().map(crate::etcd::V2Tree::digest).or(told);
+                let recorded = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
+                let keys = examined.v2.as_ref().map(crate::etcd::V2Tree::digest).or(recorded);
                 SavedV2 { size: file.size, keys: keys.map(|keys| (keys.keys, keys.digest)) }
             }),
             snapshot_file: None,

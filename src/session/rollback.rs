@@ -8,7 +8,8 @@ use crate::backup::{self, Manifest, has_manifest};
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::model::{Action, Kind, MemberAction, Operation, Plan, Refusal};
 use crate::plan::rollback::{
-    Asked, BackupTaken, By, Choices, LastRun, Rollback, RollbackInput, is_declared, plan, wanted_releases,
+    BackupTaken, Choices, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, is_declared, plan,
+    wanted_releases,
 };
 use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input};
@@ -28,9 +29,13 @@ pub enum RollbackPlanned {
 
 impl Session {
     /// Observes the cluster, and plans a rollback.
-    pub async fn plan_rollback(&self, asked: &Asked, events: Events<'_>) -> Result<RollbackPlanned, SessionError> {
-        let mut live = self.look(self.cluster.rollout.compare_hashes).await?;
-        match self.decide(&mut live, asked, events).await? {
+    pub async fn plan_rollback(
+        &self,
+        request: &RollbackRequest,
+        events: Events<'_>,
+    ) -> Result<RollbackPlanned, SessionError> {
+        let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
+        match self.decide(&mut live, request, events).await? {
             Ok(Rollback::Plan(plan)) => Ok(RollbackPlanned::Plan(Box::new(Planned { plan: *plan, live }))),
             Ok(Rollback::Nothing(why)) => {
                 live.close().await;
@@ -57,8 +62,8 @@ impl Session {
         if !is_declared(&self.input(live, Creation::NotKnown)) {
             return Ok(None);
         }
-        let asked = Asked { to: Some(self.cluster.version.clone()), by: By::Swap };
-        match self.decide(live, &asked, events).await? {
+        let request = RollbackRequest { to: Some(self.cluster.version.clone()), by: RollbackMethod::Swap };
+        match self.decide(live, &request, events).await? {
             Ok(Rollback::Plan(plan)) => Ok(Some(*plan)),
             // The caller's earlier refusals explain the problem better.
             Ok(Rollback::Nothing(_) | Rollback::Choices(_)) | Err(_) => Ok(None),
@@ -69,22 +74,28 @@ impl Session {
     async fn decide(
         &self,
         live: &mut Live,
-        asked: &Asked,
+        request: &RollbackRequest,
         events: Events<'_>,
     ) -> Result<Result<Rollback, Vec<Refusal>>, SessionError> {
-        let (runs, backups) = (&self.changes(asked.to.as_ref())?, &self.backups_by_version());
-        let is_unproved = self.rollback_was_cut_off();
-        let input = RollbackInput { input: self.input(live, Creation::NotKnown), runs, backups, asked, is_unproved };
+        let (runs, backups) = (&self.changes(request.to.as_ref())?, &self.backups_by_version());
+        let is_unverified = self.rollback_was_interrupted();
+        let input = RollbackInput {
+            input: self.input(live, Creation::NotKnown),
+            runs,
+            backups,
+            asked: request,
+            is_unproved: is_unverified,
+        };
         let (first, wanted) = (plan(&input), wanted_releases(&input));
-        let is_for_want_of_it =
+        let only_lacks_binary =
             |refusals: &Vec<Refusal>| refusals.iter().all(|refusal| refusal.is(PlanRule::OldBinaryKept));
-        if wanted.is_empty() || !first.as_ref().is_err_and(is_for_want_of_it) {
+        if wanted.is_empty() || !first.as_ref().is_err_and(only_lacks_binary) {
             return Ok(first);
         }
         let found = get(self, wanted, events).await?;
         let input =
             Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
-        let decided = plan(&RollbackInput { input, runs, backups, asked, is_unproved });
+        let decided = plan(&RollbackInput { input, runs, backups, asked: request, is_unproved: is_unverified });
         live.found = found;
         Ok(decided)
     }
@@ -129,10 +140,13 @@ pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
     let mut changes: Vec<LastRun> = Vec::new();
     for (id, plan, lines) in newest_first {
         let (plan, lines): (&Plan, &[Line]) = (plan.borrow(), lines.borrow());
-        if plan.cluster != *cluster || !matches!(plan.kind, Kind::Upgrade | Kind::Downgrade) || !began(plan, lines) {
+        if plan.cluster != *cluster
+            || !matches!(plan.kind, Kind::Upgrade | Kind::Downgrade)
+            || !started_version_change(plan, lines)
+        {
             continue;
         }
-        let Some(found) = left_by(&id, plan, lines) else { continue };
+        let Some(found) = change_record(&id, plan, lines) else { continue };
         match changes.last_mut() {
             None => changes.push(found),
             Some(last) if last.to == found.to && last.goes_down() == found.goes_down() => {
@@ -156,7 +170,7 @@ pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
 
 /// Returns whether the run started to change a member's version. This includes a plain restart, when the new binary was
 /// already in place.
-fn began(plan: &Plan, lines: &[Line]) -> bool {
+fn started_version_change(plan: &Plan, lines: &[Line]) -> bool {
     let changes = |name: &MemberName| {
         plan.steps().any(|step| match &step.action {
             Action::Member(action) => action.member == *name && action.from != action.to,
@@ -170,7 +184,7 @@ fn began(plan: &Plan, lines: &[Line]) -> bool {
     })
 }
 
-fn left_by(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
+fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     let changed: Vec<&MemberAction> = plan
         .steps()
         .filter_map(|step| match &step.action {

@@ -104,12 +104,12 @@ rules! {
 }
 
 /// Returns the rule for an error. Refusals and spec errors each carry their own rule.
-pub(super) fn of(error: &SessionError) -> Option<CommandRule> {
+pub(super) fn rule_for(error: &SessionError) -> Option<CommandRule> {
     Some(match error {
         SessionError::Spec(_) | SessionError::Refused(_) => return None,
         SessionError::Stale(_) => CommandRule::SavedPlanHolds,
         SessionError::Cluster(_) => CommandRule::ClusterChosen,
-        SessionError::State(error) | SessionError::Execute(ExecuteError::State(error)) => of_state(error),
+        SessionError::State(error) | SessionError::Execute(ExecuteError::State(error)) => state_rule(error),
         SessionError::Knowledge(_) | SessionError::Template(_) => CommandRule::ModulesSound,
         SessionError::Execute(ExecuteError::Backup(_))
         | SessionError::BackupFailed { .. }
@@ -128,7 +128,7 @@ pub(super) fn of(error: &SessionError) -> Option<CommandRule> {
     })
 }
 
-fn of_state(error: &StateError) -> CommandRule {
+fn state_rule(error: &StateError) -> CommandRule {
     match error {
         StateError::Io { .. } => CommandRule::StateUsable,
         StateError::Journal { .. } => CommandRule::JournalSound,
@@ -145,10 +145,10 @@ mod tests {
 
     /// An unused rule would be documented for no reason.
     #[test]
-    fn each_rule_is_one_that_some_error_names() {
+    fn every_rule_is_used_by_an_error() {
         let mut code = String::new();
-        for room in ["src/session", "src/cli"] {
-            for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(room)).unwrap() {
+        for module_dir in ["src/session", "src/cli"] {
+            for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(module_dir)).unwrap() {
                 code += &std::fs::read_to_string(entry.unwrap().path()).unwrap_or_default();
             }
         }

@@ -45,48 +45,50 @@ impl Session {
             _ => self.state.begin_run(plan)?,
         };
         lock.note_run(&run.id)?;
-        let at_the_end = Notify::new();
+        let hosts_settled = Notify::new();
         let last = last_to_change_hosts(plan);
-        let told = |event: Event| {
+        let on_event = |event: Event| {
             if matches!(&event, Event::Journal(Line { entry: Entry::ReadyFor { step, .. }, .. }) if Some(*step) == last)
             {
-                at_the_end.notify_one();
+                hosts_settled.notify_one();
             }
             events(event);
         };
-        let ending = self.approving(live, &at_the_end, execute(plan, &world, &run, &controller(), stop, &told)).await?;
+        let ending = self
+            .with_baseline_update(live, &hosts_settled, execute(plan, &world, &run, &controller(), stop, &on_event))
+            .await?;
         if ending == Ending::Succeeded {
-            self.tell_of_lost_passwords(plan, live, events).await;
+            self.report_lost_passwords(plan, live, events).await;
         }
         Ok(Ran { run, ending })
     }
 
     /// Awaits the run, and records the members' startup options as the drift baseline if it succeeds. To save time, it
     /// observes them while etcd updates the cluster version, when the hosts no longer change.
-    async fn approving(
+    async fn with_baseline_update(
         &self,
         live: &Live,
-        at_the_end: &Notify,
+        hosts_settled: &Notify,
         run: impl Future<Output = Result<Ending, ExecuteError>>,
     ) -> Result<Ending, ExecuteError> {
         let mut run = std::pin::pin!(run);
-        let mut look = std::pin::pin!(async {
-            at_the_end.notified().await;
-            self.look_again(live).await
+        let mut observation = std::pin::pin!(async {
+            hosts_settled.notified().await;
+            self.observe_again(live).await
         });
-        let mut looked = None;
+        let mut observed = None;
         let ending = loop {
             tokio::select! {
                 biased;
                 ending = &mut run => break ending?,
-                inventory = &mut look, if looked.is_none() => looked = Some(inventory),
+                inventory = &mut observation, if observed.is_none() => observed = Some(inventory),
             }
         };
         if ending == Ending::Succeeded {
-            at_the_end.notify_one();
-            self.approve(&match looked {
+            hosts_settled.notify_one();
+            self.approve(&match observed {
                 Some(inventory) => inventory,
-                None => look.await,
+                None => observation.await,
             });
         }
         Ok(ending)
@@ -121,12 +123,12 @@ impl Session {
             None => return Err(ExecuteError::UnknownMember { member: name.clone() }.into()),
         };
         let facts = facts_of(inventory, name);
-        let seen = inventory.member(name).and_then(|view| view.host.known());
-        let process = seen.and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
+        let host_facts = inventory.member(name).and_then(|view| view.host.known());
+        let process = host_facts.and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
         Ok(MemberWorld {
             client: client(live, name)?,
             host,
-            arch: seen.map(|host| host.arch.clone()).unwrap_or_default(),
+            arch: host_facts.map(|host| host.arch.clone()).unwrap_or_default(),
             site: site(&self.cluster, name, facts)?,
             user: process.map(|process| process.user.clone()),
             facts: facts.cloned(),

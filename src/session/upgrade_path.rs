@@ -44,11 +44,11 @@ pub(crate) trait Frontend {
 
 pub(crate) async fn apply<F: Frontend>(frontend: &F, mut plan: Plan, mut live: Live) -> Result<PathOutcome, F::Error> {
     let interrupted = |signal| Ok(PathOutcome::Ended(Ending::Interrupted { signal }));
-    let (goal, began) = (plan.goal().clone(), Instant::now());
+    let (goal, started) = (plan.goal().clone(), Instant::now());
     let mut completed = Completed::default();
     while !plan.is_empty() {
         let ending = frontend.run(&plan, live, completed).await?;
-        completed = Completed { rungs: completed.rungs + 1, took: began.elapsed() };
+        completed = Completed { rungs: completed.rungs + 1, took: started.elapsed() };
         let (Ending::Succeeded, Some(next)) = (&ending, plan.later.first()) else {
             if ending == Ending::Succeeded && completed.rungs > 1 {
                 frontend.report(PathEvent::Finished { goal: &goal, completed });

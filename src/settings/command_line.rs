@@ -2,11 +2,11 @@
 
 use crate::knowledge::Knowledge;
 use crate::observe::options::flags;
-use crate::settings::decide::{Fate, Setting};
+use crate::settings::decide::{Decision, Setting};
 
 /// The change to one word.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Word {
+pub enum WordChange {
     Stays,
     /// Only the option's name changes.
     Renamed {
@@ -21,48 +21,48 @@ pub enum Word {
 /// file.
 pub fn settings(words: &[String], hidden: bool, knowledge: &Knowledge) -> Vec<Setting> {
     let flags = flags(words, knowledge);
-    let later = |place: usize| flags[place + 1..].iter().any(|later| later.name == flags[place].name);
+    let is_repeated = |index: usize| flags[index + 1..].iter().any(|is_repeated| is_repeated.name == flags[index].name);
     flags
         .iter()
         .enumerate()
-        .map(|(place, flag)| Setting {
+        .map(|(index, flag)| Setting {
             name: flag.name.clone(),
             value: flag.value.clone(),
-            effective: !later(place) && (!hidden || flag.name == "config-file"),
+            effective: !is_repeated(index) && (!hidden || flag.name == "config-file"),
         })
         .collect()
 }
 
 /// Translates the decision for each option into a change to each word.
-pub fn words(words: &[String], fates: &[Fate], knowledge: &Knowledge) -> Vec<Word> {
-    let mut out = vec![Word::Stays; words.len()];
-    for (flag, fate) in flags(words, knowledge).iter().zip(fates) {
-        let Fate::Becomes(new) = fate else { continue };
+pub fn words(words: &[String], decisions: &[Decision], knowledge: &Knowledge) -> Vec<WordChange> {
+    let mut out = vec![WordChange::Stays; words.len()];
+    for (flag, decision) in flags(words, knowledge).iter().zip(decisions) {
+        let Decision::Becomes(new) = decision else { continue };
         if let [(name, value)] = new.as_slice()
             && *value == flag.value
         {
-            out[flag.at] = Word::Renamed { old: flag.name.clone(), new: name.clone() };
+            out[flag.at] = WordChange::Renamed { old: flag.name.clone(), new: name.clone() };
             continue;
         }
         let dashes = if words[flag.at].starts_with("--") { "--" } else { "-" };
         let whole = new.iter().map(|(name, value)| format!("{dashes}{name}={value}")).collect();
-        out[flag.at] = Word::Becomes(whole);
+        out[flag.at] = WordChange::Becomes(whole);
         for word in &mut out[flag.at + 1..flag.at + flag.words] {
-            *word = Word::Becomes(Vec::new());
+            *word = WordChange::Becomes(Vec::new());
         }
     }
     out
 }
 
 /// Returns the command line with the changes applied.
-pub fn applied(words: &[String], changes: &[Word]) -> Vec<String> {
+pub fn applied(words: &[String], changes: &[WordChange]) -> Vec<String> {
     words
         .iter()
         .zip(changes)
         .flat_map(|(word, change)| match change {
-            Word::Stays => vec![word.clone()],
-            Word::Renamed { old, new } => vec![renamed(word, old, new)],
-            Word::Becomes(new) => new.clone(),
+            WordChange::Stays => vec![word.clone()],
+            WordChange::Renamed { old, new } => vec![renamed(word, old, new)],
+            WordChange::Becomes(new) => new.clone(),
         })
         .collect()
 }

@@ -2,9 +2,9 @@
 //! quoting are preserved. The result is parsed again, and returned only if it has exactly the intended options.
 
 use crate::knowledge::{ConfigRuleKind, Knowledge};
-use crate::observe::config_file::{Entry, Place, options, parse, parse_placed};
+use crate::observe::config_file::{Entry, Location, options, parse, parse_with_locations};
 use crate::settings::config_value::{self, is_of_wrong_type, section_and_leaf};
-use crate::settings::decide::{Fate, Setting, is_same};
+use crate::settings::decide::{Decision, Setting, is_same};
 use crate::units::Version;
 
 /// etcd reads JSON as YAML, but other programs may need the file to stay JSON.
@@ -16,7 +16,8 @@ fn stays_json(before: &str, after: &str) -> Result<(), String> {
 }
 
 /// Why a file is not edited.
-const NOT_PLAIN: &str = "it uses a syntax that quorate does not edit (only one `key: value` per line is supported)";
+const UNSUPPORTED_SYNTAX: &str =
+    "it uses a syntax that quorate does not edit (only one `key: value` per line is supported)";
 
 /// Returns the options of a config file as a version reads them, one for each entry.
 pub fn settings(entries: &[Entry], version: &Version, knowledge: &Knowledge) -> Vec<Setting> {
@@ -26,17 +27,16 @@ pub fn settings(entries: &[Entry], version: &Version, knowledge: &Knowledge) -> 
 
 /// Adjusts the decisions to the file format. A value is rewritten in the type that the version expects. A key without a
 /// value is removed if another option takes its name, or if the version rejects it.
-pub fn fit_to_file(entries: &[Entry], fates: &mut [Fate], to: &Version, knowledge: &Knowledge) {
+pub fn fit_to_file(entries: &[Entry], decisions: &mut [Decision], to: &Version, knowledge: &Knowledge) {
     for (at, (entry, setting)) in entries.iter().zip(settings(entries, to, knowledge)).enumerate() {
-        let takes_its_name =
-            |fate: &Fate| matches!(fate, Fate::Becomes(new) if new.iter().any(|(name, _)| *name == setting.name));
-        if fates[at] != Fate::Stays {
+        let reuses_name = |decision: &Decision| matches!(decision, Decision::Becomes(new) if new.iter().any(|(name, _)| *name == setting.name));
+        if decisions[at] != Decision::Stays {
             continue;
         }
         if is_of_wrong_type(entry, to, knowledge) {
-            fates[at] = Fate::Becomes(vec![(setting.name, setting.value)]);
-        } else if entry.is_null() && (fates.iter().any(takes_its_name) || needs_value(&entry.key, to, knowledge)) {
-            fates[at] = Fate::Becomes(Vec::new());
+            decisions[at] = Decision::Becomes(vec![(setting.name, setting.value)]);
+        } else if entry.is_null() && (decisions.iter().any(reuses_name) || needs_value(&entry.key, to, knowledge)) {
+            decisions[at] = Decision::Becomes(Vec::new());
         }
     }
 }
@@ -49,7 +49,7 @@ fn needs_value(key: &str, version: &Version, knowledge: &Knowledge) -> bool {
 }
 
 /// Adds an option to the file: after its key if that exists without a value, otherwise in its section or at the end.
-pub fn with_another(
+pub fn add_option(
     text: &str,
     (name, value): (&str, &str),
     to: &Version,
@@ -58,36 +58,36 @@ pub fn with_another(
     let key = config_value::key(name, to, knowledge)?;
     let mut before = parse(text).map_err(|error| error.to_string())?;
     if let Some(empty) = before.iter().rposition(|entry| entry.key == key) {
-        let mut fates = vec![Fate::Stays; before.len()];
-        fates[empty] = Fate::Becomes(vec![(name.to_owned(), value.to_owned())]);
-        return edited(text, &fates, to, knowledge);
+        let mut decisions = vec![Decision::Stays; before.len()];
+        decisions[empty] = Decision::Becomes(vec![(name.to_owned(), value.to_owned())]);
+        return edited(text, &decisions, to, knowledge);
     }
     let (section, leaf) = section_and_leaf(key);
-    let line = format!("{leaf}: {}", config_value::written(name, value, to, knowledge)?);
-    let out = with_line(text, section, &line).ok_or(NOT_PLAIN)?;
-    let mut after = parse(&out).map_err(|_| NOT_PLAIN)?;
-    let is_it = |set: &Setting| set.effective && set.name == name && is_same(&set.value, value);
-    after.remove(settings(&after, to, knowledge).iter().position(is_it).ok_or(NOT_PLAIN)?);
+    let line = format!("{leaf}: {}", config_value::format_value(name, value, to, knowledge)?);
+    let out = insert_line(text, section, &line).ok_or(UNSUPPORTED_SYNTAX)?;
+    let mut after = parse(&out).map_err(|_| UNSUPPORTED_SYNTAX)?;
+    let is_added = |set: &Setting| set.effective && set.name == name && is_same(&set.value, value);
+    after.remove(settings(&after, to, knowledge).iter().position(is_added).ok_or(UNSUPPORTED_SYNTAX)?);
     // A section that was empty no longer counts as an entry.
     before.retain(|entry| entry.key != section);
     if after != before {
-        return Err(NOT_PLAIN.to_owned());
+        return Err(UNSUPPORTED_SYNTAX.to_owned());
     }
     stays_json(text, &out).map(|()| out)
 }
 
 /// Inserts a line at the start of a section, or at the end of the file. Returns `None` if the section's header is
 /// ambiguous, because etcd reads only the second of two sections with the same name.
-fn with_line(text: &str, section: &str, line: &str) -> Option<String> {
+fn insert_line(text: &str, section: &str, line: &str) -> Option<String> {
     let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
     let whole = if text.is_empty() || text.ends_with('\n') { text.to_owned() } else { format!("{text}{end}") };
     if section.is_empty() {
         return Some(format!("{whole}{line}{end}"));
     }
     let lines: Vec<&str> = whole.split_inclusive('\n').collect();
-    let naming: Vec<usize> =
+    let mentions: Vec<usize> =
         (0..lines.len()).filter(|&at| lines[at].contains(section) && !is_comment(lines[at])).collect();
-    match naming[..] {
+    match mentions[..] {
         [] if !section.contains('.') => Some(format!("{whole}{section}:{end}  {line}{end}")),
         [head] if lines[head].starts_with(section) => {
             let (above, below) = lines.split_at(head + 1);
@@ -107,17 +107,17 @@ struct Change {
 }
 
 /// Returns the file with the decisions applied.
-pub fn edited(text: &str, fates: &[Fate], to: &Version, knowledge: &Knowledge) -> Result<String, String> {
-    let (entries, places): (Vec<_>, Vec<_>) =
-        parse_placed(text).map_err(|error| error.to_string())?.into_iter().unzip();
+pub fn edited(text: &str, decisions: &[Decision], to: &Version, knowledge: &Knowledge) -> Result<String, String> {
+    let (entries, locations): (Vec<_>, Vec<_>) =
+        parse_with_locations(text).map_err(|error| error.to_string())?.into_iter().unzip();
     let before = settings(&entries, to, knowledge);
-    let mark = usize::from(text.starts_with('\u{feff}'));
+    let bom_len = usize::from(text.starts_with('\u{feff}'));
     let characters: Vec<char> = text.chars().collect();
-    let writer = Writer { characters: &characters, mark, to, knowledge };
+    let writer = Writer { characters: &characters, bom_len, to, knowledge };
     let mut changes = Vec::new();
-    for ((old, place), fate) in entries.iter().zip(&before).zip(&places).zip(fates) {
-        if let Fate::Becomes(new) = fate {
-            writer.change(old, place, new, &mut changes)?;
+    for ((old, location), decision) in entries.iter().zip(&before).zip(&locations).zip(decisions) {
+        if let Decision::Becomes(new) = decision {
+            writer.change(old, location, new, &mut changes)?;
         }
     }
     changes.sort_by_key(|change| change.from);
@@ -125,21 +125,21 @@ pub fn edited(text: &str, fates: &[Fate], to: &Version, knowledge: &Knowledge) -
     let mut at = 0;
     for change in &changes {
         if change.from < at {
-            return Err(NOT_PLAIN.to_owned());
+            return Err(UNSUPPORTED_SYNTAX.to_owned());
         }
         out.extend(&characters[at..change.from]);
         out.push_str(&change.text);
         at = change.to;
     }
     out.extend(&characters[at..]);
-    says_what_it_should(&settings(&parse(&out).map_err(|_| NOT_PLAIN)?, to, knowledge), &before, fates)?;
+    verify_edit(&settings(&parse(&out).map_err(|_| UNSUPPORTED_SYNTAX)?, to, knowledge), &before, decisions)?;
     stays_json(text, &out)?;
     Ok(out)
 }
 
 struct Writer<'a> {
     characters: &'a [char],
-    mark: usize,
+    bom_len: usize,
     to: &'a Version,
     knowledge: &'a Knowledge,
 }
@@ -148,29 +148,29 @@ impl Writer<'_> {
     fn change(
         &self,
         (entry, setting): (&Entry, &Setting),
-        place: &Place,
+        location: &Location,
         new: &[(String, String)],
         changes: &mut Vec<Change>,
     ) -> Result<(), String> {
-        let (key, mut value) = (self.moved(&place.key), self.moved(&place.value));
+        let (key, mut value) = (self.file_range(&location.key), self.file_range(&location.value));
         // The parser includes the rest of the line in the range of a quoted value.
         value.1 = self.end_of_quotes(value.0).map_or(value.1, |end| end.min(value.1));
-        let (begin, end) = self.line(key.0);
+        let (start, end) = self.line(key.0);
         // For a key without a value, such as `discovery:`, the parser reports a location elsewhere.
         if entry.value.is_empty() && (value.0 == value.1 || value.1 > end) {
             let colon = self.characters[key.1.min(end)..end].iter().position(|&c| c == ':');
-            let behind = colon.map_or(value.0, |colon| key.1 + colon + 1);
-            value = (behind, behind);
+            let after_colon = colon.map_or(value.0, |colon| key.1 + colon + 1);
+            value = (after_colon, after_colon);
         }
         let on_one_line = value.1 <= end && value.0 > key.1;
-        let plain = self.characters[begin..key.0].iter().all(|&c| c == ' ');
-        let Some(((name, becomes), more)) = new.split_first() else {
+        let starts_line = self.characters[start..key.0].iter().all(|&c| c == ' ');
+        let Some(((name, new_value), more)) = new.split_first() else {
             let rest = &self.characters[value.1.min(end)..end];
-            if !on_one_line || !plain || !is_comment(&String::from_iter(rest)) {
-                return Err(NOT_PLAIN.to_owned());
+            if !on_one_line || !starts_line || !is_comment(&String::from_iter(rest)) {
+                return Err(UNSUPPORTED_SYNTAX.to_owned());
             }
             // Remove the line break too, so that no empty line is left.
-            changes.push(Change { from: begin, to: (end + 1).min(self.characters.len()), text: String::new() });
+            changes.push(Change { from: start, to: (end + 1).min(self.characters.len()), text: String::new() });
             return Ok(());
         };
         let (parent, _) = section_and_leaf(&entry.key);
@@ -178,32 +178,37 @@ impl Writer<'_> {
         // Keep the quotes around the key, which JSON requires.
         let is_quoted = self.characters.get(key.0) == Some(&'"') && self.characters.get(key.1 - 1) == Some(&'"');
         changes.push(Change { from: key.0, to: key.1, text: if is_quoted { format!("\"{leaf}\"") } else { leaf } });
-        if entry.is_null() || *becomes != setting.value || is_of_wrong_type(entry, self.to, self.knowledge) {
+        if entry.is_null() || *new_value != setting.value || is_of_wrong_type(entry, self.to, self.knowledge) {
             if !on_one_line {
-                return Err(NOT_PLAIN.to_owned());
+                return Err(UNSUPPORTED_SYNTAX.to_owned());
             }
             let gap = if value.0 == value.1 { " " } else { "" };
-            changes.push(Change { from: value.0, to: value.1, text: format!("{gap}{}", self.written(name, becomes)?) });
+            changes.push(Change {
+                from: value.0,
+                to: value.1,
+                text: format!("{gap}{}", self.format_value(name, new_value)?),
+            });
         }
         if more.is_empty() {
             return Ok(());
         }
-        if !on_one_line || !plain {
-            return Err(NOT_PLAIN.to_owned());
+        if !on_one_line || !starts_line {
+            return Err(UNSUPPORTED_SYNTAX.to_owned());
         }
-        let indent: String = self.characters[begin..key.0].iter().collect();
-        let line_end = if end > begin && self.characters[end - 1] == '\r' { "\r\n" } else { "\n" };
-        for (name, becomes) in more {
-            let line = format!("{line_end}{indent}{}: {}", self.leaf(name, parent)?, self.written(name, becomes)?);
+        let indent: String = self.characters[start..key.0].iter().collect();
+        let line_end = if end > start && self.characters[end - 1] == '\r' { "\r\n" } else { "\n" };
+        for (name, new_value) in more {
+            let line =
+                format!("{line_end}{indent}{}: {}", self.leaf(name, parent)?, self.format_value(name, new_value)?);
             let at = if line_end == "\r\n" { end - 1 } else { end };
             changes.push(Change { from: at, to: at, text: line });
         }
         Ok(())
     }
 
-    fn moved(&self, range: &std::ops::Range<usize>) -> (usize, usize) {
-        let most = self.characters.len();
-        ((range.start + self.mark).min(most), (range.end + self.mark).min(most))
+    fn file_range(&self, range: &std::ops::Range<usize>) -> (usize, usize) {
+        let len = self.characters.len();
+        ((range.start + self.bom_len).min(len), (range.end + self.bom_len).min(len))
     }
 
     /// Returns the position after the closing quote, if a quoted value starts at `from`.
@@ -224,23 +229,23 @@ impl Writer<'_> {
     /// Returns the start and end of the line that contains a character. The end is its line break, or the end of the
     /// file.
     fn line(&self, at: usize) -> (usize, usize) {
-        let begin = self.characters[..at].iter().rposition(|&c| c == '\n').map_or(0, |place| place + 1);
+        let start = self.characters[..at].iter().rposition(|&c| c == '\n').map_or(0, |index| index + 1);
         let length = self.characters[at..].iter().position(|&c| c == '\n').unwrap_or(self.characters.len() - at);
-        (begin, at + length)
+        (start, at + length)
     }
 
     /// Returns the last part of an option's key, which must be in the same section as the key that it replaces.
-    fn leaf(&self, name: &str, below: &str) -> Result<String, String> {
+    fn leaf(&self, name: &str, parent: &str) -> Result<String, String> {
         let key = config_value::key(name, self.to, self.knowledge)?;
         let (section, leaf) = section_and_leaf(key);
-        if section != below {
+        if section != parent {
             return Err(format!("its replacement {key} belongs in another section of the file"));
         }
         Ok(leaf.to_owned())
     }
 
-    fn written(&self, name: &str, value: &str) -> Result<String, String> {
-        config_value::written(name, value, self.to, self.knowledge)
+    fn format_value(&self, name: &str, value: &str) -> Result<String, String> {
+        config_value::format_value(name, value, self.to, self.knowledge)
     }
 }
 
@@ -250,12 +255,13 @@ fn is_comment(text: &str) -> bool {
 }
 
 /// Checks that the edited file has the same options as before, apart from the intended changes.
-fn says_what_it_should(after: &[Setting], before: &[Setting], fates: &[Fate]) -> Result<(), String> {
-    let of = |(old, fate): (&Setting, &Fate)| match fate {
-        Fate::Becomes(new) => new.clone(),
-        Fate::Stays | Fate::Unfit(_) => vec![(old.name.clone(), old.value.clone())],
+fn verify_edit(after: &[Setting], before: &[Setting], decisions: &[Decision]) -> Result<(), String> {
+    let expected = |(old, decision): (&Setting, &Decision)| match decision {
+        Decision::Becomes(new) => new.clone(),
+        Decision::Stays | Decision::Unfit(_) => vec![(old.name.clone(), old.value.clone())],
     };
-    let wanted: Vec<(String, String)> = before.iter().zip(fates).flat_map(of).collect();
-    let agree = after.iter().zip(&wanted).all(|(is, (name, value))| is.name == *name && is_same(&is.value, value));
-    if agree && after.len() == wanted.len() { Ok(()) } else { Err(NOT_PLAIN.to_owned()) }
+    let wanted: Vec<(String, String)> = before.iter().zip(decisions).flat_map(expected).collect();
+    let agree =
+        after.iter().zip(&wanted).all(|(actual, (name, value))| actual.name == *name && is_same(&actual.value, value));
+    if agree && after.len() == wanted.len() { Ok(()) } else { Err(UNSUPPORTED_SYNTAX.to_owned()) }
 }

@@ -20,9 +20,9 @@ pub fn section_and_leaf(key: &str) -> (&str, &str) {
 }
 
 /// Formats a command-line value as YAML of the type that the version expects.
-pub fn written(name: &str, value: &str, to: &Version, knowledge: &Knowledge) -> Result<String, String> {
+pub fn format_value(name: &str, value: &str, to: &Version, knowledge: &Knowledge) -> Result<String, String> {
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
-    let is_not = |what: &str| format!("in a config file, {name} must be {what}, not {}", quoted(value));
+    let type_error = |what: &str| format!("in a config file, {name} must be {what}, not {}", quoted(value));
     let (key, kind) = knowledge.flag(name).map_or((name, FlagKind::String), |flag| (flag.key(), flag.kind));
     match (wanted_type(key, to, knowledge), kind) {
         (Some(YamlType::List), _) => {
@@ -30,13 +30,13 @@ pub fn written(name: &str, value: &str, to: &Version, knowledge: &Knowledge) -> 
             Ok(format!("[{}]", items.join(", ")))
         }
         (Some(YamlType::Bool), _) | (None, FlagKind::Bool) => {
-            value.parse::<bool>().map(|switch| switch.to_string()).map_err(|_| is_not("true or false"))
+            value.parse::<bool>().map(|flag_value| flag_value.to_string()).map_err(|_| type_error("true or false"))
         }
         (Some(YamlType::Int), _) | (None, FlagKind::Int | FlagKind::Int64 | FlagKind::Uint | FlagKind::Uint64) => {
-            value.parse::<i128>().map(|number| number.to_string()).map_err(|_| is_not("an integer"))
+            value.parse::<i128>().map(|number| number.to_string()).map_err(|_| type_error("an integer"))
         }
         (None, FlagKind::Duration) => {
-            GoDuration::parse(value).map(|span| span.0.to_string()).ok_or_else(|| is_not("a duration"))
+            GoDuration::parse(value).map(|duration| duration.0.to_string()).ok_or_else(|| type_error("a duration"))
         }
         (Some(YamlType::String), _) | (None, FlagKind::String | FlagKind::Value | FlagKind::Ignored) => {
             Ok(quoted(value))
@@ -46,7 +46,7 @@ pub fn written(name: &str, value: &str, to: &Version, knowledge: &Knowledge) -> 
 
 /// Describes the line that a user would write for an option, and its section.
 pub fn line_to_write(name: &str, value: &str, to: &Version, knowledge: &Knowledge) -> Result<String, String> {
-    let value = written(name, value, to, knowledge)?;
+    let value = format_value(name, value, to, knowledge)?;
     Ok(match section_and_leaf(key(name, to, knowledge)?) {
         ("", leaf) => format!("`{leaf}: {value}`"),
         (section, leaf) => format!("`{leaf}: {value}` under {section}"),
@@ -69,14 +69,16 @@ pub fn is_of_wrong_type(entry: &Entry, to: &Version, knowledge: &Knowledge) -> b
 /// Describes the type that an option needs in a config file, if the actual type of its value is not accepted. Keys with
 /// a rule of their own are left to that rule.
 #[must_use]
-pub fn type_wanted(flag: &Flag, is: &str, to: &Version, knowledge: &Knowledge) -> Option<&'static str> {
+pub fn type_wanted(flag: &Flag, actual: &str, to: &Version, knowledge: &Knowledge) -> Option<&'static str> {
     let (fits, wanted) = match flag.kind {
-        FlagKind::Bool => (is == "bool", "true or false, without quotes"),
+        FlagKind::Bool => (actual == "bool", "true or false, without quotes"),
         FlagKind::Int | FlagKind::Int64 | FlagKind::Uint | FlagKind::Uint64 => {
-            (matches!(is, "int" | "float"), "a number without quotes")
+            (matches!(actual, "int" | "float"), "a number without quotes")
         }
-        FlagKind::Duration => (matches!(is, "int" | "float"), "a number of nanoseconds"),
-        FlagKind::String | FlagKind::Value | FlagKind::Ignored => (!matches!(is, "list" | "map"), "a single string"),
+        FlagKind::Duration => (matches!(actual, "int" | "float"), "a number of nanoseconds"),
+        FlagKind::String | FlagKind::Value | FlagKind::Ignored => {
+            (!matches!(actual, "list" | "map"), "a single string")
+        }
     };
     (!fits && wanted_type(flag.key(), to, knowledge).is_none()).then_some(wanted)
 }

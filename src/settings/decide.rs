@@ -21,7 +21,7 @@ pub struct Setting {
 
 /// What happens to an option.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fate {
+pub enum Decision {
     Stays,
     /// The option is replaced by these, or removed if there are none.
     Becomes(Vec<(String, String)>),
@@ -29,15 +29,15 @@ pub enum Fate {
     Unfit(String),
 }
 
-impl Fate {
+impl Decision {
     /// Whether the option is replaced or removed.
-    pub fn changes(&self) -> bool {
+    pub fn is_change(&self) -> bool {
         matches!(self, Self::Becomes(_))
     }
 }
 
 /// The inputs for deciding on the options of one source.
-pub struct Question<'a> {
+pub struct Context<'a> {
     pub knowledge: &'a Knowledge,
     pub to: &'a Version,
     /// Returns the value that the spec declares for an option.
@@ -48,85 +48,93 @@ pub struct Question<'a> {
     pub elsewhere: &'a dyn Fn(&str) -> Option<String>,
 }
 
-pub fn decide(settings: &[Setting], question: &Question<'_>) -> Vec<Fate> {
+pub fn decide(settings: &[Setting], context: &Context<'_>) -> Vec<Decision> {
     let mut gates = Vec::new();
-    let mut fates: Vec<Fate> = settings
+    let mut decisions: Vec<Decision> = settings
         .iter()
         .enumerate()
-        .map(|(place, setting)| one((place, setting), settings, question, &mut gates))
+        .map(|(index, setting)| decide_one((index, setting), settings, context, &mut gates))
         .collect();
-    merge_gates(settings, &gates, question, &mut fates);
-    for place in 0..fates.len() {
-        if let Err(why) = no_conflict(place, settings, question, &mut fates) {
-            fates[place] = Fate::Unfit(why);
+    merge_gates(settings, &gates, context, &mut decisions);
+    for index in 0..decisions.len() {
+        if let Err(why) = check_conflicts(index, settings, context, &mut decisions) {
+            decisions[index] = Decision::Unfit(why);
         }
     }
-    fates
+    decisions
 }
 
 /// A feature gate that replaces an option.
 struct Gate {
-    place: usize,
+    index: usize,
     name: String,
     value: String,
 }
 
-fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question<'_>, gates: &mut Vec<Gate>) -> Fate {
-    let (knowledge, to) = (question.knowledge, question.to);
+fn decide_one(
+    (index, setting): (usize, &Setting),
+    all: &[Setting],
+    context: &Context<'_>,
+    gates: &mut Vec<Gate>,
+) -> Decision {
+    let (knowledge, to) = (context.knowledge, context.to);
     let FlagState::Absent { comes_with, instead, .. } = knowledge.flag_state(&setting.name, to) else {
-        if let Some(fate) = under_its_new_name(place, setting, question, gates) {
-            return fate;
+        if let Some(decision) = migrate_to_declared_name(index, setting, context, gates) {
+            return decision;
         }
-        let declared = (question.declared)(&setting.name).filter(|_| setting.effective);
-        let becomes = match declared {
+        let declared = (context.declared)(&setting.name).filter(|_| setting.effective);
+        let new_value = match declared {
             Some(declared) => Some(as_declared(&setting.name, &setting.value, declared)),
             None if setting.effective => substitute_value(&setting.name, &setting.value, to, knowledge),
             None => None,
         };
-        return becomes
+        return new_value
             .filter(|value| *value != setting.value)
-            .map_or(Fate::Stays, |value| Fate::Becomes(vec![(setting.name.clone(), value)]));
+            .map_or(Decision::Stays, |value| Decision::Becomes(vec![(setting.name.clone(), value)]));
     };
-    if (question.ignored_today)(&setting.name) {
-        return Fate::Stays;
+    if (context.ignored_today)(&setting.name) {
+        return Decision::Stays;
     }
     if !setting.effective {
-        return Fate::Becomes(Vec::new());
+        return Decision::Becomes(Vec::new());
     }
     let kind = knowledge.flag(&setting.name).map(|flag| flag.kind);
-    let value = plain(&setting.value, kind);
+    let value = normalize_bool(&setting.value, kind);
     if let Some(first) = comes_with {
         let older = older_form(&setting.name, &value, to, knowledge).into_iter().collect::<Option<Vec<_>>>();
-        let older =
-            older.map(|parts| parts.into_iter().map(|(name, value)| as_wanted(name, value, question)).collect());
+        let older = older
+            .map(|parts| parts.into_iter().map(|(name, value)| with_declared_value(name, value, context)).collect());
         let why = || format!("{} was only added in {first}", setting.name);
-        return older.map_or_else(|| Fate::Unfit(why()), Fate::Becomes);
+        return older.map_or_else(|| Decision::Unfit(why()), Decision::Becomes);
     }
     // An empty value counts as unset.
     if value.is_empty() {
-        return Fate::Becomes(Vec::new());
+        return Decision::Becomes(Vec::new());
     }
     match instead {
-        Some(Replacement::Renamed { to }) => {
-            Fate::Becomes(vec![as_wanted(to.clone(), zero(setting, to, value, knowledge), question)])
-        }
+        Some(Replacement::Renamed { to }) => Decision::Becomes(vec![with_declared_value(
+            to.clone(),
+            preserve_zero_meaning(setting, to, value, knowledge),
+            context,
+        )]),
         Some(Replacement::FeatureGate { gate }) => {
-            gates.push(Gate { place, name: gate.clone(), value });
-            Fate::Becomes(Vec::new())
+            gates.push(Gate { index, name: gate.clone(), value });
+            Decision::Becomes(Vec::new())
         }
         Some(Replacement::Options { set, when_value }) if when_value.as_ref().is_none_or(|when| *when == value) => {
-            let set = set.iter().map(|(name, becomes)| (name.clone(), becomes.replace("{value}", &value)));
+            let set = set.iter().map(|(name, new_value)| (name.clone(), new_value.replace("{value}", &value)));
             // The option that keeps the value comes first, so that only the name changes.
-            let (mut kept, others): (Vec<_>, Vec<_>) = set.partition(|(_, becomes)| *becomes == value);
+            let (mut kept, others): (Vec<_>, Vec<_>) = set.partition(|(_, new_value)| *new_value == value);
             kept.extend(others);
-            Fate::Becomes(kept)
+            Decision::Becomes(kept)
         }
         Some(Replacement::Url(url)) => {
-            let is_here = |name: &str| all.iter().any(|set| set.effective && set.name == name && !set.value.is_empty());
-            Fate::Becomes(url.options(&value, |name| is_here(name) || (question.elsewhere)(name).is_some()))
+            let is_set_here =
+                |name: &str| all.iter().any(|set| set.effective && set.name == name && !set.value.is_empty());
+            Decision::Becomes(url.options(&value, |name| is_set_here(name) || (context.elsewhere)(name).is_some()))
         }
-        Some(Replacement::Options { .. } | Replacement::Remove) => Fate::Becomes(Vec::new()),
-        None => Fate::Unfit(format!("{} has no known replacement", setting.name)),
+        Some(Replacement::Options { .. } | Replacement::Remove) => Decision::Becomes(Vec::new()),
+        None => Decision::Unfit(format!("{} has no known replacement", setting.name)),
     }
 }
 
@@ -144,31 +152,36 @@ pub(crate) fn substitute_value(name: &str, value: &str, version: &Version, knowl
 
 /// Handles an option that this version knows under two names, or also as a feature gate. If the spec declares the newer
 /// form, it replaces the older one, because etcd exits if both are set.
-fn under_its_new_name(place: usize, setting: &Setting, question: &Question<'_>, gates: &mut Vec<Gate>) -> Option<Fate> {
-    let flag = question.knowledge.flag(&setting.name).filter(|_| setting.effective)?;
+fn migrate_to_declared_name(
+    index: usize,
+    setting: &Setting,
+    context: &Context<'_>,
+    gates: &mut Vec<Gate>,
+) -> Option<Decision> {
+    let flag = context.knowledge.flag(&setting.name).filter(|_| setting.effective)?;
     match flag.replacement.as_ref()? {
-        Replacement::Renamed { to } if is_known(to, question) => {
-            let declared = (question.declared)(to)?;
-            Some(Fate::Becomes(vec![(to.clone(), declared.to_owned())]))
+        Replacement::Renamed { to } if is_known(to, context) => {
+            let declared = (context.declared)(to)?;
+            Some(Decision::Becomes(vec![(to.clone(), declared.to_owned())]))
         }
-        Replacement::FeatureGate { gate } if is_known(FEATURE_GATES, question) => {
-            let mut declared = crate::settings::gates((question.declared)(FEATURE_GATES)?);
+        Replacement::FeatureGate { gate } if is_known(FEATURE_GATES, context) => {
+            let mut declared = crate::settings::gates((context.declared)(FEATURE_GATES)?);
             declared.find(|(name, _)| name == gate)?;
-            gates.push(Gate { place, name: gate.clone(), value: plain(&setting.value, Some(flag.kind)) });
-            Some(Fate::Becomes(Vec::new()))
+            gates.push(Gate { index, name: gate.clone(), value: normalize_bool(&setting.value, Some(flag.kind)) });
+            Some(Decision::Becomes(Vec::new()))
         }
         _ => None,
     }
 }
 
-fn is_known(name: &str, question: &Question<'_>) -> bool {
-    question.knowledge.has_flag(name, question.to)
+fn is_known(name: &str, context: &Context<'_>) -> bool {
+    context.knowledge.has_flag(name, context.to)
 }
 
 /// Returns the option with the value that the spec declares, if any.
-fn as_wanted(name: String, value: String, question: &Question<'_>) -> (String, String) {
+fn with_declared_value(name: String, value: String, context: &Context<'_>) -> (String, String) {
     let value =
-        (question.declared)(&name).map_or_else(|| value.clone(), |declared| as_declared(&name, &value, declared));
+        (context.declared)(&name).map_or_else(|| value.clone(), |declared| as_declared(&name, &value, declared));
     (name, value)
 }
 
@@ -204,7 +217,7 @@ pub fn by_live_names(
 ) -> BTreeMap<String, String> {
     let is_known = |name: &str| knowledge.has_flag(name, to);
     let mut all = BTreeMap::new();
-    let mut of_gates: Vec<String> = Vec::new();
+    let mut gate_values: Vec<String> = Vec::new();
     for (name, value) in declared {
         let newer = newer(facts, name, knowledge).filter(|_| facts.option(name).is_none());
         let is_gate = matches!(
@@ -212,14 +225,14 @@ pub fn by_live_names(
             Some(Replacement::FeatureGate { .. })
         );
         match newer {
-            Some((gate, _)) if is_gate && is_known(FEATURE_GATES) => of_gates.push(format!("{gate}={value}")),
+            Some((gate, _)) if is_gate && is_known(FEATURE_GATES) => gate_values.push(format!("{gate}={value}")),
             Some((other, _)) if !is_gate && is_known(&other) => drop(all.insert(other, value.clone())),
             _ => drop(all.insert(name.clone(), value.clone())),
         }
     }
-    if !of_gates.is_empty() {
-        of_gates.extend(all.remove(FEATURE_GATES));
-        all.insert(FEATURE_GATES.to_owned(), of_gates.join(","));
+    if !gate_values.is_empty() {
+        gate_values.extend(all.remove(FEATURE_GATES));
+        all.insert(FEATURE_GATES.to_owned(), gate_values.join(","));
     }
     all
 }
@@ -230,15 +243,16 @@ pub fn older_form(name: &str, value: &str, to: &Version, knowledge: &Knowledge) 
     let is_known = |flag: &&Flag| !matches!(knowledge.flag_state(&flag.name, to), FlagState::Absent { .. });
     let known = || knowledge.flags().iter().filter(is_known);
     if name != FEATURE_GATES {
-        let had = known().find(|flag| matches!(&flag.replacement, Some(Replacement::Renamed { to }) if to == name));
-        return vec![had.map(|flag| (flag.name.clone(), value.to_owned()))];
+        let old_flag =
+            known().find(|flag| matches!(&flag.replacement, Some(Replacement::Renamed { to }) if to == name));
+        return vec![old_flag.map(|flag| (flag.name.clone(), value.to_owned()))];
     }
-    let of_gate = |(name, value): (&str, &str)| {
-        let switches =
+    let flag_for_gate = |(name, value): (&str, &str)| {
+        let sets_gate =
             |flag: &&Flag| matches!(&flag.replacement, Some(Replacement::FeatureGate { gate }) if gate == name);
-        Some((known().find(switches)?.name.clone(), value.to_owned()))
+        Some((known().find(sets_gate)?.name.clone(), value.to_owned()))
     };
-    gates(value).map(of_gate).collect()
+    gates(value).map(flag_for_gate).collect()
 }
 
 /// Parses the names and values of `feature-gates`: `A=true,B=false`.
@@ -267,7 +281,7 @@ fn as_declared(name: &str, live: &str, declared: &str) -> String {
 
 /// Whether two values are equivalent. A duration can be written in many ways.
 pub fn is_same(one: &str, other: &str) -> bool {
-    one == other || GoDuration::parse(one).is_some_and(|span| GoDuration::parse(other) == Some(span))
+    one == other || GoDuration::parse(one).is_some_and(|duration| GoDuration::parse(other) == Some(duration))
 }
 
 /// Whether an option has the value that the spec declares.
@@ -277,16 +291,16 @@ pub fn is_as_declared(name: &str, live: Option<&str>, declared: &str) -> bool {
 }
 
 /// Preserves the special meaning of a 0 under the option's new name.
-fn zero(setting: &Setting, to: &str, value: String, knowledge: &Knowledge) -> String {
-    let meant = |name: &str| knowledge.flag(name).and_then(|flag| flag.zero_means.clone());
-    match meant(&setting.name) {
-        Some(meaning) if value.trim() == "0" && meant(to).as_ref() != Some(&meaning) => meaning,
+fn preserve_zero_meaning(setting: &Setting, to: &str, value: String, knowledge: &Knowledge) -> String {
+    let zero_meaning = |name: &str| knowledge.flag(name).and_then(|flag| flag.zero_means.clone());
+    match zero_meaning(&setting.name) {
+        Some(meaning) if value.trim() == "0" && zero_meaning(to).as_ref() != Some(&meaning) => meaning,
         _ => value,
     }
 }
 
 /// Normalizes a boolean as Go and YAML read it.
-fn plain(value: &str, kind: Option<FlagKind>) -> String {
+fn normalize_bool(value: &str, kind: Option<FlagKind>) -> String {
     if kind != Some(FlagKind::Bool) {
         return value.to_owned();
     }
@@ -299,18 +313,18 @@ fn plain(value: &str, kind: Option<FlagKind>) -> String {
 
 /// Merges all gates into one option, at the position of the existing `feature-gates` or otherwise of the first option
 /// that becomes a gate.
-fn merge_gates(settings: &[Setting], gates: &[Gate], question: &Question<'_>, fates: &mut [Fate]) {
+fn merge_gates(settings: &[Setting], gates: &[Gate], context: &Context<'_>, decisions: &mut [Decision]) {
     let Some(first) = gates.first() else { return };
-    if let Some(other) = (question.elsewhere)(FEATURE_GATES) {
+    if let Some(other) = (context.elsewhere)(FEATURE_GATES) {
         for gate in gates {
-            fates[gate.place] =
-                Fate::Unfit(format!("{FEATURE_GATES} is already set {other}, and can only be set in one place"));
+            decisions[gate.index] =
+                Decision::Unfit(format!("{FEATURE_GATES} is already set {other}, and can only be set in one place"));
         }
         return;
     }
-    let there = settings.iter().rposition(|setting| setting.effective && setting.name == FEATURE_GATES);
-    let live = there.map_or("", |place| settings[place].value.as_str());
-    let declared = (question.declared)(FEATURE_GATES);
+    let existing = settings.iter().rposition(|setting| setting.effective && setting.name == FEATURE_GATES);
+    let live = existing.map_or("", |index| settings[index].value.as_str());
+    let declared = (context.declared)(FEATURE_GATES);
     let wanted = declared.map_or_else(|| live.to_owned(), |declared| as_declared(FEATURE_GATES, live, declared));
     let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
     let mut merged: Vec<(String, String)> = crate::settings::gates(&wanted).map(owned).collect();
@@ -318,50 +332,57 @@ fn merge_gates(settings: &[Setting], gates: &[Gate], question: &Question<'_>, fa
     for gate in gates {
         match merged.iter().find(|(name, _)| *name == gate.name) {
             None => merged.push((gate.name.clone(), gate.value.clone())),
-            Some((_, value)) if plain(value, Some(FlagKind::Bool)) == gate.value || is_declared(&gate.name) => {}
+            Some((_, value))
+                if normalize_bool(value, Some(FlagKind::Bool)) == gate.value || is_declared(&gate.name) => {}
             Some((_, value)) => {
-                fates[gate.place] = Fate::Unfit(format!("{FEATURE_GATES} already sets {}={value}", gate.name));
+                decisions[gate.index] = Decision::Unfit(format!("{FEATURE_GATES} already sets {}={value}", gate.name));
             }
         }
     }
     if !merged.iter().map(|(name, value)| (name.as_str(), value.as_str())).eq(crate::settings::gates(live)) {
         let text: Vec<String> = merged.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        fates[there.unwrap_or(first.place)] = Fate::Becomes(vec![(FEATURE_GATES.to_owned(), text.join(","))]);
+        decisions[existing.unwrap_or(first.index)] =
+            Decision::Becomes(vec![(FEATURE_GATES.to_owned(), text.join(","))]);
     }
 }
 
 /// Checks that an option's replacements do not conflict with other options, and drops duplicates.
-fn no_conflict(place: usize, settings: &[Setting], question: &Question<'_>, fates: &mut [Fate]) -> Result<(), String> {
-    let Fate::Becomes(new) = fates[place].clone() else { return Ok(()) };
+fn check_conflicts(
+    index: usize,
+    settings: &[Setting],
+    context: &Context<'_>,
+    decisions: &mut [Decision],
+) -> Result<(), String> {
+    let Decision::Becomes(new) = decisions[index].clone() else { return Ok(()) };
     let mut kept = Vec::new();
     for (name, value) in new {
-        let state = question.knowledge.flag_state(&name, question.to);
+        let state = context.knowledge.flag_state(&name, context.to);
         if matches!(state, FlagState::Absent { .. } | FlagState::Unknown) {
-            return Err(format!("its replacement {name} is not known to {} either", question.to));
+            return Err(format!("its replacement {name} is not known to {} either", context.to));
         }
-        let others = settings.iter().zip(fates.iter()).enumerate().filter(|(other, _)| *other != place);
-        let set_beside: Vec<String> = others
+        let others = settings.iter().zip(decisions.iter()).enumerate().filter(|(other, _)| *other != index);
+        let other_values: Vec<String> = others
             .filter(|(_, (setting, _))| setting.effective)
-            .flat_map(|(other, (setting, fate))| match fate {
-                Fate::Stays | Fate::Unfit(_) if setting.name == name => vec![setting.value.clone()],
+            .flat_map(|(other, (setting, decision))| match decision {
+                Decision::Stays | Decision::Unfit(_) if setting.name == name => vec![setting.value.clone()],
                 // If two options get the same replacement, only the first is kept.
-                Fate::Becomes(others) if other < place => {
+                Decision::Becomes(others) if other < index => {
                     others.iter().filter(|(other, _)| *other == name).map(|(_, value)| value.clone()).collect()
                 }
                 _ => Vec::new(),
             })
             .collect();
-        let kind = question.knowledge.flag(&name).map(|flag| flag.kind);
-        if let Some(other) = set_beside.iter().find(|other| plain(other, kind) != value) {
+        let kind = context.knowledge.flag(&name).map(|flag| flag.kind);
+        if let Some(other) = other_values.iter().find(|other| normalize_bool(other, kind) != value) {
             return Err(format!("{name} is also set, to \"{other}\""));
         }
-        if let Some(other) = (question.elsewhere)(&name) {
+        if let Some(other) = (context.elsewhere)(&name) {
             return Err(format!("its replacement {name} is already set {other}"));
         }
-        if set_beside.is_empty() {
+        if other_values.is_empty() {
             kept.push((name, value));
         }
     }
-    fates[place] = Fate::Becomes(kept);
+    decisions[index] = Decision::Becomes(kept);
     Ok(())
 }

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 
 use crate::observe::environment_file::{Assignment, assignments};
-use crate::settings::unit::{self, Piece, is_safe};
+use crate::settings::unit::{self, Token, is_safe};
 
 /// Why a file is not edited.
-const NOT_PLAIN: &str = "it uses a syntax that quorate does not edit (only one NAME=value per line is supported)";
+const UNSUPPORTED_SYNTAX: &str =
+    "it uses a syntax that quorate does not edit (only one NAME=value per line is supported)";
 
 /// A variable, and where it is set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,7 +28,7 @@ pub type Changes = BTreeMap<usize, Vec<(String, String)>>;
 impl Variable {
     /// Returns the words that a unit splits the value into on a command line, or `None` if it has escapes, which
     /// versions of systemd read differently.
-    pub fn words(&self) -> Option<Vec<Piece>> {
+    pub fn words(&self) -> Option<Vec<Token>> {
         (!self.value.contains('\\')).then(|| unit::words(&self.value, 0))
     }
 }
@@ -38,7 +39,7 @@ pub fn variables(text: &str) -> Result<Vec<Variable>, String> {
     let spans_lines = |assignment: &Assignment| text[assignment.at.clone()].contains('\n');
     if text.contains('\r') || text.lines().any(|line| line.trim_end().ends_with('\\')) || found.iter().any(spans_lines)
     {
-        return Err(NOT_PLAIN.to_owned());
+        return Err(UNSUPPORTED_SYNTAX.to_owned());
     }
     let variable =
         |Assignment { name, value, at }| Variable { name, value, place: text[..at.start].matches('\n').count() };
@@ -46,11 +47,11 @@ pub fn variables(text: &str) -> Result<Vec<Variable>, String> {
 }
 
 /// Appends a variable to the file.
-pub fn with_another(text: &str, name: &str, value: &str) -> Result<String, String> {
+pub fn add_variable(text: &str, name: &str, value: &str) -> Result<String, String> {
     let line_break = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
     let text = format!("{text}{line_break}{name}={}\n", quoted(name, value)?);
     let is_set = variables(&text)?.last().is_some_and(|last| last.name == name && last.value == value);
-    if is_set { Ok(text) } else { Err(NOT_PLAIN.to_owned()) }
+    if is_set { Ok(text) } else { Err(UNSUPPORTED_SYNTAX.to_owned()) }
 }
 
 /// Returns the file with the changes applied. Removing a variable removes its line.
@@ -76,8 +77,8 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
         Some(new) => new.clone(),
         None => vec![(variable.name.clone(), variable.value.clone())],
     });
-    let is = variables(&text)?.into_iter().map(|variable| (variable.name, variable.value));
-    if is.eq(wanted) { Ok(text) } else { Err(NOT_PLAIN.to_owned()) }
+    let actual = variables(&text)?.into_iter().map(|variable| (variable.name, variable.value));
+    if actual.eq(wanted) { Ok(text) } else { Err(UNSUPPORTED_SYNTAX.to_owned()) }
 }
 
 /// Quotes a value or an assignment of the variable `name`, if needed. The error explains why it cannot be written.

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::settings::command_line::Word;
+use crate::settings::command_line::WordChange;
 use crate::settings::unit::{Command, changed, plain};
 
 /// Returns the variable that etcd reads an option from.
@@ -13,29 +13,29 @@ pub fn variable(option: &str) -> String {
 }
 
 /// A unit file from whose command some arguments were removed.
-pub struct Without {
+pub struct StrippedCommand {
     pub path: String,
     pub text: String,
     pub options: BTreeSet<String>,
 }
 
 /// Removes the arguments that repeat their own variables, for the `selected` options. Returns `None` if there are none.
-pub fn without(
+pub fn remove_repeated_arguments(
     files: &[(&str, &str)],
     command: &Command,
     selected: &dyn Fn(&str) -> bool,
-) -> Result<Option<Without>, String> {
+) -> Result<Option<StrippedCommand>, String> {
     let words = plain(command);
-    let (mut changes, mut options) = (vec![Word::Stays; words.len()], BTreeSet::new());
-    for (place, word) in words.iter().enumerate() {
+    let (mut changes, mut options) = (vec![WordChange::Stays; words.len()], BTreeSet::new());
+    for (index, word) in words.iter().enumerate() {
         let Some(argument) = word.strip_prefix("--").or_else(|| word.strip_prefix('-')) else { continue };
         let (option, value, count) = match argument.split_once('=') {
             Some((option, value)) => (option, value, 1),
-            None => (argument, words.get(place + 1).map_or("", String::as_str), 2),
+            None => (argument, words.get(index + 1).map_or("", String::as_str), 2),
         };
         let name = variable(option);
         if selected(option) && (value == format!("${{{name}}}") || value == format!("${name}")) {
-            changes[place..place + count].fill(Word::Becomes(Vec::new()));
+            changes[index..index + count].fill(WordChange::Becomes(Vec::new()));
             options.insert(option.to_owned());
         }
     }
@@ -43,16 +43,16 @@ pub fn without(
         return Ok(None);
     }
     let (path, text) = changed(files, command, &changes)?;
-    Ok(Some(Without { path, text, options }))
+    Ok(Some(StrippedCommand { path, text, options }))
 }
 
 /// Whether the command refers to a variable.
 pub fn uses(command: &Command, name: &str) -> bool {
-    let goes_on = |rest: &str| rest.starts_with(|next: char| next.is_ascii_alphanumeric() || next == '_');
+    let continues_name = |rest: &str| rest.starts_with(|next: char| next.is_ascii_alphanumeric() || next == '_');
     let is_in = |text: &str| {
-        let plain = format!("${name}");
+        let bare = format!("${name}");
         text.contains(&format!("${{{name}"))
-            || text.match_indices(&plain).any(|(at, _)| !goes_on(&text[at + plain.len()..]))
+            || text.match_indices(&bare).any(|(at, _)| !continues_name(&text[at + bare.len()..]))
     };
     command.line.iter().any(|word| is_in(&word.raw))
 }

@@ -7,8 +7,8 @@ use crate::knowledge::{ConfigRule, ConfigRuleKind, FlagState, Knowledge};
 use crate::observe::config_file as yaml;
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::observe::options::Sources;
-use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFile, SettingsKind};
-use crate::settings::decide::{Fate, Question, Setting, by_live_names, decide};
+use crate::observe::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
+use crate::settings::decide::{Context, Decision, Setting, by_live_names, decide};
 use crate::settings::environment::{Changes, Variable};
 use crate::settings::from_variables::{self, variable};
 use crate::settings::{command_line, config_file, drop_in, environment, unit, unit_variables};
@@ -25,12 +25,12 @@ pub struct Rewrite {
     /// The member's facts after the rewrite.
     pub after: MemberFacts,
     /// Options that remain although the version does not accept them.
-    pub unfit: Vec<Unfit>,
+    pub unfit: Vec<UnrewritableOption>,
 }
 
 /// An option that cannot be rewritten, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unfit {
+pub struct UnrewritableOption {
     pub option: String,
     pub source: OptionSource,
     pub why: String,
@@ -38,7 +38,7 @@ pub struct Unfit {
 
 /// Options that must be set, with their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Wanted {
+pub struct RequiredOptions {
     /// Added only if missing. An existing value is the user's choice, and is kept.
     pub set: BTreeMap<String, String>,
     /// Added if missing. An existing value is overwritten.
@@ -50,12 +50,12 @@ pub struct Wanted {
 pub fn rewrite(
     facts: &MemberFacts,
     (runs, to): (Option<&Version>, &Version),
-    wanted: &Wanted,
+    wanted: &RequiredOptions,
     knowledge: &Knowledge,
 ) -> Rewrite {
     let (texts, edits) = (facts.files.clone(), BTreeMap::new());
     let declared = by_live_names(&wanted.declared, facts, to, knowledge);
-    let mut work = Work {
+    let mut rewriter = Rewriter {
         facts,
         to,
         declared: &declared,
@@ -66,12 +66,12 @@ pub fn rewrite(
         words: facts.args.clone(),
         freed: BTreeSet::new(),
     };
-    work.free_variables();
-    let mut args = work.arguments();
-    let mut entries = work.config_file(runs);
+    rewriter.remove_repeated_arguments();
+    let mut args = rewriter.arguments();
+    let mut entries = rewriter.config_file(runs);
     // Rewrite the environment first, because a newly added argument would stop a variable from being rewritten into
     // that option.
-    let mut environment = work.environment(runs, &args);
+    let mut environment = rewriter.environment(runs, &args);
     let in_file = |entries: &Option<Vec<_>>| Some(yaml::options(entries.as_ref()?, Some(to), knowledge));
     for (name, value) in wanted.set.iter().chain(&declared) {
         // A replacement of another option also counts as set.
@@ -81,11 +81,11 @@ pub fn rewrite(
             Some(options) => options.iter().any(|set| set.effective && set.name == *name),
             None => facts.option(name).is_some() || (facts.config_file.is_none() && (is_argument || is_variable)),
         };
-        if !is_set && !work.add_as_variable(name, value, &mut environment) {
-            work.add(name, value, &mut args, &mut entries);
+        if !is_set && !rewriter.add_as_variable(name, value, &mut environment) {
+            rewriter.add(name, value, &mut args, &mut entries);
         }
     }
-    let Work { texts, edits, unfit, .. } = work;
+    let Rewriter { texts, edits, unfit, .. } = rewriter;
     if edits.is_empty() {
         return Rewrite { change: None, after: facts.clone(), unfit };
     }
@@ -96,13 +96,13 @@ pub fn rewrite(
 }
 
 /// A word of a command line, and its origin.
-struct Visible {
-    piece: unit::Piece,
-    place: Place,
+struct CommandWord {
+    piece: unit::Token,
+    origin: Origin,
 }
 
 /// Where a word is written.
-enum Place {
+enum Origin {
     /// At this index among the words of the unit's command.
     Unit(usize),
     /// In the value of the variable with this name.
@@ -112,7 +112,7 @@ enum Place {
 /// The assignments that replace each variable, keyed by its name.
 type Replacements = BTreeMap<String, Vec<(String, String)>>;
 
-struct Work<'a> {
+struct Rewriter<'a> {
     facts: &'a MemberFacts,
     to: &'a Version,
     declared: &'a BTreeMap<String, String>,
@@ -121,39 +121,43 @@ struct Work<'a> {
     texts: Vec<SettingsFile>,
     /// Keyed by index into `texts`.
     edits: BTreeMap<usize, FileEdit>,
-    unfit: Vec<Unfit>,
+    unfit: Vec<UnrewritableOption>,
     /// The arguments with the edits so far.
     words: Vec<String>,
     /// Options whose argument only repeated their variable and was removed, so that only the variable sets them now.
     freed: BTreeSet<String>,
 }
 
-impl Work<'_> {
+impl Rewriter<'_> {
     /// Removes an argument that repeats its own variable, if the version rejects the two together or the option has to change.
-    fn free_variables(&mut self) {
+    fn remove_repeated_arguments(&mut self) {
         let units = self.of_kind(SettingsKind::Unit);
         let texts = self.paths_and_texts(&units);
         let Ok(command) = unit::find(&texts) else { return };
         // If the command cannot be edited, the variables that it uses are refused later.
-        let (settings, fates) = self.decide_arguments();
+        let (settings, decisions) = self.decide_arguments();
         let changes = |name: &str| {
             self.variable(&variable(name)).is_some()
-                && settings.iter().zip(&fates).any(|(setting, fate)| setting.name == name && fate.changes())
+                && settings
+                    .iter()
+                    .zip(&decisions)
+                    .any(|(setting, decision)| setting.name == name && decision.is_change())
         };
-        let selected = |name: &str| self.is_twice(name) && (self.in_one_place_only() || changes(name));
-        let Ok(Some(without)) = from_variables::without(&texts, &command, &selected) else { return };
-        if self.commit_path(without.path, without.text).is_err() {
+        let selected = |name: &str| self.is_set_twice(name) && (self.in_one_place_only() || changes(name));
+        let Ok(Some(stripped)) = from_variables::remove_repeated_arguments(&texts, &command, &selected) else { return };
+        if self.commit_path(stripped.path, stripped.text).is_err() {
             return;
         }
-        let is_gone = |setting: &Setting| without.options.contains(&setting.name);
-        let fate = |setting: &Setting| if is_gone(setting) { Fate::Becomes(Vec::new()) } else { Fate::Stays };
-        let fates: Vec<Fate> = settings.iter().map(fate).collect();
-        self.words = command_line::applied(&self.words, &command_line::words(&self.words, &fates, self.knowledge));
-        self.freed = without.options;
+        let is_removed = |setting: &Setting| stripped.options.contains(&setting.name);
+        let decision =
+            |setting: &Setting| if is_removed(setting) { Decision::Becomes(Vec::new()) } else { Decision::Stays };
+        let decisions: Vec<Decision> = settings.iter().map(decision).collect();
+        self.words = command_line::applied(&self.words, &command_line::words(&self.words, &decisions, self.knowledge));
+        self.freed = stripped.options;
     }
 
     /// Whether an option is set both as an argument and as a variable. With a config file, neither has any effect.
-    fn is_twice(&self, name: &str) -> bool {
+    fn is_set_twice(&self, name: &str) -> bool {
         let is_hidden = |option: &OptionFact| {
             option.name == name && option.source == OptionSource::Environment && !option.effective
         };
@@ -163,19 +167,19 @@ impl Work<'_> {
     }
 
     /// Returns why a variable cannot be changed, if the unit's command uses it or a script might.
-    fn is_used(&self, variable: &str, is_twice: bool) -> Option<String> {
+    fn why_in_use(&self, variable: &str, is_set_twice: bool) -> Option<String> {
         let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit))).ok()?;
-        let by_script = is_twice && !command.is_etcd();
+        let by_script = is_set_twice && !command.is_etcd();
         (by_script || from_variables::uses(&command, variable))
             .then(|| format!("the unit's command builds an argument from {variable}"))
     }
 
     /// Returns the options in the arguments, and the decision for each.
-    fn decide_arguments(&self) -> (Vec<Setting>, Vec<Fate>) {
+    fn decide_arguments(&self) -> (Vec<Setting>, Vec<Decision>) {
         let settings = command_line::settings(&self.words, self.facts.config_file.is_some(), self.knowledge);
         let declared = self.declared;
         // etcd exits on an unknown argument, whether or not it would have an effect.
-        let question = Question {
+        let context = Context {
             knowledge: self.knowledge,
             to: self.to,
             declared: &|name| declared.get(name).map(String::as_str),
@@ -183,27 +187,27 @@ impl Work<'_> {
             // A variable that an argument already overrides does not conflict: it stays overridden, or is removed.
             elsewhere: &|name| self.in_environment(name).filter(|_| settings.iter().all(|set| set.name != name)),
         };
-        let fates = decide(&settings, &question);
-        (settings, fates)
+        let decisions = decide(&settings, &context);
+        (settings, decisions)
     }
 
     /// Rewrites the arguments and returns the new command line.
     fn arguments(&mut self) -> Vec<String> {
         let words = &self.words.clone();
-        let (settings, fates) = self.decide_arguments();
-        self.note_unfit(&settings, &fates, &|_| OptionSource::Argument);
-        let changed: Vec<usize> = (0..fates.len()).filter(|&place| fates[place].changes()).collect();
+        let (settings, decisions) = self.decide_arguments();
+        self.record_unrewritable(&settings, &decisions, &|_| OptionSource::Argument);
+        let changed: Vec<usize> = (0..decisions.len()).filter(|&index| decisions[index].is_change()).collect();
         if changed.is_empty() {
             return words.clone();
         }
         let before = (self.texts.clone(), self.edits.clone());
-        match self.edit_command(&settings, &fates) {
-            Ok(()) => command_line::applied(words, &command_line::words(words, &fates, self.knowledge)),
+        match self.edit_command(&settings, &decisions) {
+            Ok(()) => command_line::applied(words, &command_line::words(words, &decisions, self.knowledge)),
             Err(why) => {
                 (self.texts, self.edits) = before;
-                for place in changed {
-                    let option = settings[place].name.clone();
-                    self.unfit.push(Unfit { option, source: OptionSource::Argument, why: why.clone() });
+                for index in changed {
+                    let option = settings[index].name.clone();
+                    self.unfit.push(UnrewritableOption { option, source: OptionSource::Argument, why: why.clone() });
                 }
                 words.clone()
             }
@@ -220,18 +224,20 @@ impl Work<'_> {
         let (name, value) = (variable(option), value.to_owned());
         if let Some((_, empty)) = environment.iter_mut().find(|(set, _)| *set == name) {
             let replacement = Replacements::from([(name.clone(), vec![(name.clone(), value.clone())])]);
-            match self.is_used(&name, false).map_or_else(|| self.replace_variables(&replacement), Err) {
+            match self.why_in_use(&name, false).map_or_else(|| self.replace_variables(&replacement), Err) {
                 Ok(()) => *empty = value,
-                Err(why) => {
-                    self.unfit.push(Unfit { option: option.to_owned(), source: OptionSource::Environment, why })
-                }
+                Err(why) => self.unfit.push(UnrewritableOption {
+                    option: option.to_owned(),
+                    source: OptionSource::Environment,
+                    why,
+                }),
             }
             return true;
         }
         let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit)));
         let Some(&file) = self.of_kind(SettingsKind::Environment).last() else { return false };
         let is_added = command.is_ok_and(|command| command.is_behind_shell() && !from_variables::uses(&command, &name))
-            && environment::with_another(&self.texts[file].text, &name, &value)
+            && environment::add_variable(&self.texts[file].text, &name, &value)
                 .and_then(|text| self.commit(file, text))
                 .is_ok();
         environment.extend(is_added.then_some((name, value)));
@@ -242,80 +248,80 @@ impl Work<'_> {
     /// the arguments.
     fn add(&mut self, name: &str, value: &str, args: &mut Vec<String>, entries: &mut Option<Vec<yaml::Entry>>) {
         let word = format!("--{name}={value}");
-        let done = if let Some(place) = self.of_kind(SettingsKind::ConfigFile).first().copied() {
-            let text = config_file::with_another(&self.texts[place].text, (name, value), self.to, self.knowledge);
-            text.and_then(|text| self.commit(place, text))
-                .map(|()| *entries = yaml::parse(&self.texts[place].text).ok())
+        let done = if let Some(index) = self.of_kind(SettingsKind::ConfigFile).first().copied() {
+            let text = config_file::add_option(&self.texts[index].text, (name, value), self.to, self.knowledge);
+            text.and_then(|text| self.commit(index, text))
+                .map(|()| *entries = yaml::parse(&self.texts[index].text).ok())
         } else if let Some(path) = &self.facts.config_file {
             Err(format!("{path} overrides all arguments, but was not read in full (it may contain a secret)"))
-        } else if let [place] = self.of_kind(SettingsKind::Arguments)[..] {
-            let text = &self.texts[place].text;
+        } else if let [index] = self.of_kind(SettingsKind::Arguments)[..] {
+            let text = &self.texts[index].text;
             let text = format!("{text}{}{word}\n", if text.is_empty() || text.ends_with('\n') { "" } else { "\n" });
-            self.commit(place, text).map(|()| args.push(word))
+            self.commit(index, text).map(|()| args.push(word))
         } else {
             self.add_to_unit(&word).map(|()| args.insert(0, word))
         };
         if let Err(why) = done {
-            self.unfit.push(Unfit { option: name.to_owned(), source: OptionSource::Argument, why });
+            self.unfit.push(UnrewritableOption { option: name.to_owned(), source: OptionSource::Argument, why });
         }
     }
 
     fn add_to_unit(&mut self, word: &str) -> Result<(), String> {
         let units = self.of_kind(SettingsKind::Unit);
         let texts = self.paths_and_texts(&units);
-        let (path, text) = unit::with_another(&texts, &unit::find(&texts)?, word)?;
+        let (path, text) = unit::add_argument(&texts, &unit::find(&texts)?, word)?;
         self.commit_path(path, text)
     }
 
     /// Like [`Self::commit`], but by path, so the file may be new.
     fn commit_path(&mut self, path: String, text: String) -> Result<(), String> {
-        let place = self.texts.iter().position(|file| file.path == path).unwrap_or_else(|| {
+        let index = self.texts.iter().position(|file| file.path == path).unwrap_or_else(|| {
             self.texts.push(SettingsFile { path, kind: SettingsKind::Unit, text: String::new() });
             self.texts.len() - 1
         });
-        self.commit(place, text)
+        self.commit(index, text)
     }
 
     /// Records a file's new text.
-    fn commit(&mut self, place: usize, text: String) -> Result<(), String> {
-        if self.edits.len() >= MOST_FILES && !self.edits.contains_key(&place) {
-            return Err(format!("more than {MOST_FILES} files would change"));
+    fn commit(&mut self, index: usize, text: String) -> Result<(), String> {
+        if self.edits.len() >= MAX_FILES && !self.edits.contains_key(&index) {
+            return Err(format!("more than {MAX_FILES} files would change"));
         }
-        let new = || SettingsFile { kind: SettingsKind::DropIn, text: String::new(), ..self.texts[place].clone() };
-        let before = self.facts.files.get(place).cloned().unwrap_or_else(new);
-        self.edits.insert(place, FileEdit::of(&before, &text)?);
-        self.texts[place].text = text;
+        let new = || SettingsFile { kind: SettingsKind::DropIn, text: String::new(), ..self.texts[index].clone() };
+        let before = self.facts.files.get(index).cloned().unwrap_or_else(new);
+        self.edits.insert(index, FileEdit::between(&before, &text)?);
+        self.texts[index].text = text;
         Ok(())
     }
 
-    fn paths_and_texts(&self, places: &[usize]) -> Vec<(&str, &str)> {
-        places.iter().map(|&place| (self.texts[place].path.as_str(), self.texts[place].text.as_str())).collect()
+    fn paths_and_texts(&self, indexes: &[usize]) -> Vec<(&str, &str)> {
+        indexes.iter().map(|&index| (self.texts[index].path.as_str(), self.texts[index].text.as_str())).collect()
     }
 
     /// Returns the indexes of the files of one kind, in the order in which they are read. Drop-ins, including new ones,
     /// follow their unit, sorted by name.
     fn of_kind(&self, kind: SettingsKind) -> Vec<usize> {
-        let mut places: Vec<usize> = (0..self.texts.len()).filter(|&place| self.texts[place].kind == kind).collect();
-        if let (SettingsKind::Unit, [_, drop_ins @ ..]) = (kind, &mut places[..]) {
-            drop_ins.sort_by_key(|&place| drop_in::file_name(&self.texts[place].path));
+        let mut indexes: Vec<usize> = (0..self.texts.len()).filter(|&index| self.texts[index].kind == kind).collect();
+        if let (SettingsKind::Unit, [_, drop_ins @ ..]) = (kind, &mut indexes[..]) {
+            drop_ins.sort_by_key(|&index| drop_in::file_name(&self.texts[index].path));
         }
-        places
+        indexes
     }
 
     /// Edits the files that contain the arguments.
-    fn edit_command(&mut self, settings: &[Setting], fates: &[Fate]) -> Result<(), String> {
-        if let [place] = self.of_kind(SettingsKind::Arguments)[..] {
-            let file = &self.texts[place];
+    fn edit_command(&mut self, settings: &[Setting], decisions: &[Decision]) -> Result<(), String> {
+        if let [index] = self.of_kind(SettingsKind::Arguments)[..] {
+            let file = &self.texts[index];
             let words: Vec<String> = file.text.lines().map(str::to_owned).collect();
-            let fates = self.by_name(&words, settings, fates)?;
-            let changes = command_line::words(&words, &fates, self.knowledge);
+            let decisions = self.by_name(&words, settings, decisions)?;
+            let changes = command_line::words(&words, &decisions, self.knowledge);
             let after = command_line::applied(&words, &changes);
             let end = if file.text.ends_with('\n') && !after.is_empty() { "\n" } else { "" };
             let text = format!("{}{end}", after.join("\n"));
             if text.contains('\r') || words.iter().any(String::is_empty) {
                 return Err(format!("{} contains empty lines or carriage returns", file.path));
             }
-            return self.commit(place, text);
+            return self.commit(index, text);
         }
         let units = self.of_kind(SettingsKind::Unit);
         if units.is_empty() {
@@ -325,53 +331,54 @@ impl Work<'_> {
         let command = unit::find(&texts)?;
         let words = self.words(&command)?;
         let visible: Vec<String> = words.iter().map(|word| word.piece.plain()).collect();
-        let fates = self.by_name(&visible, settings, fates)?;
-        let changes = command_line::words(&visible, &fates, self.knowledge);
-        let mut of_unit = vec![command_line::Word::Stays; command.words.len()];
-        let mut of_variables: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let decisions = self.by_name(&visible, settings, decisions)?;
+        let changes = command_line::words(&visible, &decisions, self.knowledge);
+        let mut unit_changes = vec![command_line::WordChange::Stays; command.words.len()];
+        let mut variable_words: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         let mut changed_variables = BTreeSet::new();
         for (word, change) in words.iter().zip(&changes) {
-            match &word.place {
-                Place::Unit(place) => of_unit[*place] = change.clone(),
-                Place::Variable(name) => {
-                    if matches!(change, command_line::Word::Becomes(new) if new.iter().any(|word| word.contains(' '))) {
+            match &word.origin {
+                Origin::Unit(index) => unit_changes[*index] = change.clone(),
+                Origin::Variable(name) => {
+                    if matches!(change, command_line::WordChange::Becomes(new) if new.iter().any(|word| word.contains(' ')))
+                    {
                         return Err(format!("a value with a space cannot be written into ${name}"));
                     }
                     let after =
                         command_line::applied(std::slice::from_ref(&word.piece.raw), std::slice::from_ref(change));
-                    of_variables.entry(name).or_default().extend(after);
-                    changed_variables.extend((*change != command_line::Word::Stays).then_some(name.as_str()));
+                    variable_words.entry(name).or_default().extend(after);
+                    changed_variables.extend((*change != command_line::WordChange::Stays).then_some(name.as_str()));
                 }
             }
         }
-        if of_unit.iter().any(|change| *change != command_line::Word::Stays) {
-            let (path, text) = unit::changed(&texts, &command, &of_unit)?;
+        if unit_changes.iter().any(|change| *change != command_line::WordChange::Stays) {
+            let (path, text) = unit::changed(&texts, &command, &unit_changes)?;
             self.commit_path(path, text)?;
         }
-        let replacement = |name: &str| (name.to_owned(), vec![(name.to_owned(), of_variables[name].join(" "))]);
+        let replacement = |name: &str| (name.to_owned(), vec![(name.to_owned(), variable_words[name].join(" "))]);
         self.replace_variables(&changed_variables.into_iter().map(replacement).collect())
     }
 
     /// Returns the words of the command, including those in its variables where these can be expanded reliably.
-    fn words(&self, command: &unit::Command) -> Result<Vec<Visible>, String> {
+    fn words(&self, command: &unit::Command) -> Result<Vec<CommandWord>, String> {
         let mut visible = Vec::new();
-        for (place, piece) in command.words.iter().enumerate() {
+        for (position, piece) in command.words.iter().enumerate() {
             let Some(name) = piece.variable() else {
-                visible.push(Visible { piece: piece.clone(), place: Place::Unit(place) });
+                visible.push(CommandWord { piece: piece.clone(), origin: Origin::Unit(position) });
                 continue;
             };
             // A variable that occurs twice cannot be changed for only one of its uses.
             let is_alone = command.words.iter().filter(|other| other.variable() == Some(name)).count() == 1;
             let found = self.variable(name).filter(|_| is_alone);
             if let Some(words) = found.and_then(|(_, variable)| variable.words()) {
-                let place = |piece| Visible { piece, place: Place::Variable(name.to_owned()) };
-                visible.extend(words.into_iter().map(place));
+                let position = |piece| CommandWord { piece, origin: Origin::Variable(name.to_owned()) };
+                visible.extend(words.into_iter().map(position));
                 continue;
             }
-            let before = place.checked_sub(1).map(|before| &command.words[before].raw);
+            let before = position.checked_sub(1).map(|before| &command.words[before].raw);
             let takes_next = before.filter(|word| word.starts_with('-') && !word.contains('='));
-            let is_gone = |name: &str| matches!(self.knowledge.flag_state(name, self.to), FlagState::Absent { .. });
-            if takes_next.is_some_and(|option| is_gone(option.trim_start_matches('-'))) {
+            let is_removed = |name: &str| matches!(self.knowledge.flag_state(name, self.to), FlagState::Absent { .. });
+            if takes_next.is_some_and(|option| is_removed(option.trim_start_matches('-'))) {
                 return Err(format!("its value comes from the variable {}", piece.raw));
             }
         }
@@ -390,8 +397,8 @@ impl Work<'_> {
         let by_unit = unit_variables::variables(&self.paths_and_texts(&units));
         let mut all: Vec<_> = by_unit.into_iter().map(|(unit, variable)| (units[unit], variable)).collect();
         for file in self.of_kind(SettingsKind::Environment) {
-            let of_file = environment::variables(&self.texts[file].text).unwrap_or_default();
-            all.extend(of_file.into_iter().map(|variable| (file, variable)));
+            let from_file = environment::variables(&self.texts[file].text).unwrap_or_default();
+            all.extend(from_file.into_iter().map(|variable| (file, variable)));
         }
         all
     }
@@ -439,40 +446,40 @@ impl Work<'_> {
     }
 
     /// Maps the decisions onto another spelling of the same command line, matching options by name and occurrence.
-    fn by_name(&self, words: &[String], settings: &[Setting], fates: &[Fate]) -> Result<Vec<Fate>, String> {
-        let there = command_line::settings(words, false, self.knowledge);
-        for (setting, fate) in settings.iter().zip(fates) {
+    fn by_name(&self, words: &[String], settings: &[Setting], decisions: &[Decision]) -> Result<Vec<Decision>, String> {
+        let in_words = command_line::settings(words, false, self.knowledge);
+        for (setting, decision) in settings.iter().zip(decisions) {
             let count = |all: &[Setting]| all.iter().filter(|other| other.name == setting.name).count();
-            if fate.changes() && count(settings) != count(&there) {
+            if decision.is_change() && count(settings) != count(&in_words) {
                 return Err(format!("{} is set by a variable of the unit, or by a script", setting.name));
             }
         }
-        let nth = |place: usize| there[..place].iter().filter(|other| other.name == there[place].name).count();
-        let fate_of = |place: usize| {
-            let written = &there[place];
-            let mut same = settings.iter().zip(fates).filter(|(setting, _)| setting.name == written.name);
-            match same.nth(nth(place)) {
+        let nth = |index: usize| in_words[..index].iter().filter(|other| other.name == in_words[index].name).count();
+        let decision_for = |index: usize| {
+            let written = &in_words[index];
+            let mut same = settings.iter().zip(decisions).filter(|(setting, _)| setting.name == written.name);
+            match same.nth(nth(index)) {
                 // Behind a shell, such a variable may expand to several arguments.
-                Some((live, Fate::Becomes(_))) if written.value.contains('$') && live.value.contains(" -") => {
+                Some((live, Decision::Becomes(_))) if written.value.contains('$') && live.value.contains(" -") => {
                     Err(format!("the variable in the value of {} contains other options", live.name))
                 }
                 // A renamed option keeps the variable or specifier that its value is written with.
-                Some((live, Fate::Becomes(new))) if matches!(&new[..], [(_, value)] if *value == live.value) => {
-                    Ok(Fate::Becomes(vec![(new[0].0.clone(), written.value.clone())]))
+                Some((live, Decision::Becomes(new))) if matches!(&new[..], [(_, value)] if *value == live.value) => {
+                    Ok(Decision::Becomes(vec![(new[0].0.clone(), written.value.clone())]))
                 }
-                other => Ok(other.map_or(Fate::Stays, |(_, fate)| fate.clone())),
+                other => Ok(other.map_or(Decision::Stays, |(_, decision)| decision.clone())),
             }
         };
-        (0..there.len()).map(fate_of).collect()
+        (0..in_words.len()).map(decision_for).collect()
     }
 
     /// Rewrites the config file, if there is one, and returns its new entries.
     fn config_file(&mut self, runs: Option<&Version>) -> Option<Vec<yaml::Entry>> {
-        let place = self.texts.iter().position(|file| file.kind == SettingsKind::ConfigFile)?;
-        let before = yaml::parse(&self.texts[place].text).ok()?;
+        let index = self.texts.iter().position(|file| file.kind == SettingsKind::ConfigFile)?;
+        let before = yaml::parse(&self.texts[index].text).ok()?;
         let settings = config_file::settings(&before, self.to, self.knowledge);
         let (knowledge, declared) = (self.knowledge, self.declared);
-        let question = Question {
+        let context = Context {
             knowledge,
             to: self.to,
             declared: &|name| declared.get(name).map(String::as_str),
@@ -480,24 +487,24 @@ impl Work<'_> {
             // A config file overrides everything else.
             elsewhere: &|_| None,
         };
-        let mut fates = decide(&settings, &question);
-        config_file::fit_to_file(&before, &mut fates, self.to, knowledge);
+        let mut decisions = decide(&settings, &context);
+        config_file::fit_to_file(&before, &mut decisions, self.to, knowledge);
         let source = |at: usize| OptionSource::ConfigFile {
             key: before[at].key.clone(),
             yaml_type: before[at].yaml_type.to_owned(),
         };
-        self.note_unfit(&settings, &fates, &source);
-        if !fates.iter().any(|fate| fate.changes()) {
+        self.record_unrewritable(&settings, &decisions, &source);
+        if !decisions.iter().any(|decision| decision.is_change()) {
             return Some(before);
         }
-        let edited = config_file::edited(&self.texts[place].text, &fates, self.to, knowledge);
-        match edited.and_then(|text| self.commit(place, text)) {
-            Ok(()) => yaml::parse(&self.texts[place].text).ok(),
+        let edited = config_file::edited(&self.texts[index].text, &decisions, self.to, knowledge);
+        match edited.and_then(|text| self.commit(index, text)) {
+            Ok(()) => yaml::parse(&self.texts[index].text).ok(),
             Err(why) => {
                 for (at, setting) in settings.iter().enumerate() {
-                    if fates[at].changes() {
+                    if decisions[at].is_change() {
                         let option = setting.name.clone();
-                        self.unfit.push(Unfit { option, source: source(at), why: why.clone() });
+                        self.unfit.push(UnrewritableOption { option, source: source(at), why: why.clone() });
                     }
                 }
                 Some(before)
@@ -514,16 +521,16 @@ impl Work<'_> {
         let (effective, hidden): (Vec<&OptionFact>, Vec<_>) =
             all.partition(|option| option.effective || self.freed.contains(&option.name));
         // If the value differs from the member's, a file that was not read in full sets the variable again.
-        let is_it = |option: &OptionFact, set: &Variable| set.value == option.value || set.value.contains('%');
-        let place = |option: &&OptionFact| {
-            self.variable(&variable(&option.name)).filter(|(_, variable)| is_it(option, variable))
+        let is_effective = |option: &OptionFact, set: &Variable| set.value == option.value || set.value.contains('%');
+        let assignment = |option: &&OptionFact| {
+            self.variable(&variable(&option.name)).filter(|(_, variable)| is_effective(option, variable))
         };
         let setting =
             |option: &&OptionFact| Setting { name: option.name.clone(), value: option.value.clone(), effective: true };
         let mut settings: Vec<Setting> = effective.iter().map(setting).collect();
         let as_argument = command_line::settings(args, false, self.knowledge);
         let declared = self.declared;
-        let question = Question {
+        let context = Context {
             knowledge: self.knowledge,
             to: self.to,
             declared: &|name| declared.get(name).map(String::as_str),
@@ -533,28 +540,30 @@ impl Work<'_> {
                 set.then(|| "as an argument".to_owned())
             },
         };
-        let mut fates = decide(&settings, &question);
+        let mut decisions = decide(&settings, &context);
         // An argument overrides a variable, but since 3.4 etcd exits if both are set.
-        let is_twice = |option: &&OptionFact| {
+        let is_set_twice = |option: &&OptionFact| {
             self.in_one_place_only() && as_argument.iter().any(|setting| setting.name == option.name)
         };
-        let twice: Vec<&OptionFact> = hidden.into_iter().filter(is_twice).collect();
+        let twice: Vec<&OptionFact> = hidden.into_iter().filter(is_set_twice).collect();
         settings.extend(twice.iter().map(setting));
-        fates.extend(twice.iter().map(|_| Fate::Becomes(Vec::new())));
-        let places: Vec<Option<(usize, Variable)>> = effective.iter().chain(&twice).map(place).collect();
-        for (at, (fate, place)) in fates.iter_mut().zip(&places).enumerate().filter(|(_, (fate, _))| fate.changes()) {
-            let why = match place {
-                Some((_, variable)) => self.is_used(&variable.name, at >= effective.len()),
+        decisions.extend(twice.iter().map(|_| Decision::Becomes(Vec::new())));
+        let assignments: Vec<Option<(usize, Variable)>> = effective.iter().chain(&twice).map(assignment).collect();
+        for (at, (decision, assignment)) in
+            decisions.iter_mut().zip(&assignments).enumerate().filter(|(_, (decision, _))| decision.is_change())
+        {
+            let why = match assignment {
+                Some((_, variable)) => self.why_in_use(&variable.name, at >= effective.len()),
                 None => Some(NOT_READ.to_owned()),
             };
             if let Some(why) = why {
-                *fate = Fate::Unfit(why);
+                *decision = Decision::Unfit(why);
             }
         }
-        self.edit_environment(&settings, &mut fates);
-        self.note_unfit(&settings, &fates, &|_| OptionSource::Environment);
-        for (setting, fate) in settings.iter().zip(fates) {
-            if let Fate::Becomes(new) = fate {
+        self.edit_environment(&settings, &mut decisions);
+        self.record_unrewritable(&settings, &decisions, &|_| OptionSource::Environment);
+        for (setting, decision) in settings.iter().zip(decisions) {
+            if let Decision::Becomes(new) = decision {
                 after.retain(|(name, _)| *name != variable(&setting.name));
                 after.extend(new.into_iter().map(|(name, value)| (variable(&name), value)));
             }
@@ -563,21 +572,33 @@ impl Work<'_> {
     }
 
     /// If the files cannot be edited, marks every variable that would change as not rewritable.
-    fn edit_environment(&mut self, settings: &[Setting], fates: &mut [Fate]) {
-        let replacement = |(setting, fate): (&Setting, &Fate)| {
-            let Fate::Becomes(new) = fate else { return None };
+    fn edit_environment(&mut self, settings: &[Setting], decisions: &mut [Decision]) {
+        let replacement = |(setting, decision): (&Setting, &Decision)| {
+            let Decision::Becomes(new) = decision else { return None };
             Some((variable(&setting.name), new.iter().map(|(name, value)| (variable(name), value.clone())).collect()))
         };
-        let replacements = settings.iter().zip(fates.iter()).filter_map(replacement).collect();
+        let replacements = settings.iter().zip(decisions.iter()).filter_map(replacement).collect();
         if let Err(why) = self.replace_variables(&replacements) {
-            fates.iter_mut().filter(|fate| fate.changes()).for_each(|fate| *fate = Fate::Unfit(why.clone()));
+            decisions
+                .iter_mut()
+                .filter(|decision| decision.is_change())
+                .for_each(|decision| *decision = Decision::Unfit(why.clone()));
         }
     }
 
-    fn note_unfit(&mut self, settings: &[Setting], fates: &[Fate], source: &dyn Fn(usize) -> OptionSource) {
-        for (at, (setting, fate)) in settings.iter().zip(fates).enumerate() {
-            if let Fate::Unfit(why) = fate {
-                self.unfit.push(Unfit { option: setting.name.clone(), source: source(at), why: why.clone() });
+    fn record_unrewritable(
+        &mut self,
+        settings: &[Setting],
+        decisions: &[Decision],
+        source: &dyn Fn(usize) -> OptionSource,
+    ) {
+        for (at, (setting, decision)) in settings.iter().zip(decisions).enumerate() {
+            if let Decision::Unfit(why) = decision {
+                self.unfit.push(UnrewritableOption {
+                    option: setting.name.clone(),
+                    source: source(at),
+                    why: why.clone(),
+                });
             }
         }
     }
@@ -585,8 +606,8 @@ impl Work<'_> {
     /// Whether the version exits if an option is set both as an argument and as a variable. With a config file, neither
     /// has any effect.
     fn in_one_place_only(&self) -> bool {
-        let is_it = |rule: &ConfigRule| matches!(rule.rule, ConfigRuleKind::SetInOnePlace {});
-        self.facts.config_file.is_none() && self.knowledge.config_rules(self.to).any(is_it)
+        let is_match = |rule: &ConfigRule| matches!(rule.rule, ConfigRuleKind::SetInOnePlace {});
+        self.facts.config_file.is_none() && self.knowledge.config_rules(self.to).any(is_match)
     }
 
     fn is_ignored_today(&self, name: &str, runs: Option<&Version>) -> bool {

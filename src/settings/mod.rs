@@ -25,4 +25,8 @@ mod unit_variables;
 pub use config_value::{line_to_write, type_wanted};
 pub(crate) use decide::substitute_value;
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
-pub use member::{Rewrite, Unfit, Wanted, rewrite};
+pub use member::{RequiredOptions, Rewrite, UnrewritableOption, rewrite};
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{RequiredOptions as Wanted, UnrewritableOption as Unfit};

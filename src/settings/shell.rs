@@ -2,11 +2,11 @@
 //! edited like those of any other `ExecStart`.
 
 use crate::observe::systemd::{is_shell_prefix, shell_words, split_variable};
-use crate::settings::unit::Piece;
+use crate::settings::unit::Token;
 
 /// Returns the program and its arguments, with their positions in the unit file. Returns `None` if `line` does not
 /// start a shell, or if the shell does more than set variables and run one program.
-pub fn command(line: &[Piece]) -> Option<Vec<Piece>> {
+pub fn command(line: &[Token]) -> Option<Vec<Token>> {
     let [shell, option, script] = line else { return None };
     if !matches!(shell.program_name().as_str(), "sh" | "bash" | "dash") || option.plain() != "-c" {
         return None;
@@ -15,9 +15,9 @@ pub fn command(line: &[Piece]) -> Option<Vec<Piece>> {
     let offset = script.at.start + 1;
     let words = shell_words(text)?.into_iter().skip_while(|at| is_shell_prefix(&text[at.clone()]));
     let words =
-        words.map(|at| Piece { raw: as_seen_by_shell(&text[at.clone()]), at: offset + at.start..offset + at.end });
-    let words: Vec<Piece> = words.collect();
-    let is_plain = |word: &Piece| !word.raw.contains([';', '|', '&', '<', '>', '(', ')', '`', '\\']);
+        words.map(|at| Token { raw: as_seen_by_shell(&text[at.clone()]), at: offset + at.start..offset + at.end });
+    let words: Vec<Token> = words.collect();
+    let is_plain = |word: &Token| !word.raw.contains([';', '|', '&', '<', '>', '(', ')', '`', '\\']);
     (words.first()?.plain().starts_with('/') && words.iter().all(is_plain)).then_some(words)
 }
 

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use crate::settings::command_line::{Word, renamed};
+use crate::settings::command_line::{WordChange, renamed};
 use crate::settings::{drop_in, shell};
 
 const EXEC_START: &str = "ExecStart";
@@ -11,7 +11,7 @@ const NEEDS_QUOTES: &str = "the new value has characters that would need quotes"
 
 /// A word of a command line in a unit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Piece {
+pub struct Token {
     /// The text with its quotes. Line continuations inside it are blanks. Behind a shell, this is what the shell sees.
     pub raw: String,
     pub at: Range<usize>,
@@ -20,7 +20,7 @@ pub struct Piece {
 /// One assignment to a key in the `Service` section.
 pub struct Directive {
     /// Empty if the directive resets the earlier ones.
-    pub words: Vec<Piece>,
+    pub words: Vec<Token>,
     /// The range of all its lines, without the last line break.
     pub whole: Range<usize>,
 }
@@ -31,14 +31,14 @@ pub struct Command {
     /// The index of the file that contains it.
     pub file: usize,
     /// All words of `ExecStart`.
-    pub line: Vec<Piece>,
+    pub line: Vec<Token>,
     /// The first word or, if that is a shell that runs one simple command, the program of that command.
-    program: Piece,
+    program: Token,
     /// The arguments of the program.
-    pub words: Vec<Piece>,
+    pub words: Vec<Token>,
 }
 
-impl Piece {
+impl Token {
     /// Returns the word without quotes, which may also surround only a part of it: `--name="m1"`.
     pub fn plain(&self) -> String {
         let (mut out, mut quote, mut is_escaped) = (String::with_capacity(self.raw.len()), None, false);
@@ -68,7 +68,7 @@ impl Piece {
 
 impl Command {
     /// Returns `None` for an empty `ExecStart`.
-    fn new(file: usize, line: Vec<Piece>) -> Option<Self> {
+    fn new(file: usize, line: Vec<Token>) -> Option<Self> {
         let mut words = shell::command(&line).unwrap_or_else(|| line.clone()).into_iter();
         Some(Self { file, program: words.next()?, words: words.collect(), line })
     }
@@ -120,14 +120,14 @@ pub fn directives(text: &str, wanted: &str) -> Vec<Directive> {
         }
         let is_comment = content.starts_with(['#', ';']);
         let mut parts = vec![line.clone()];
-        let mut goes_on = !is_comment && text[line.clone()].ends_with('\\');
-        while goes_on {
+        let mut continues = !is_comment && text[line.clone()].ends_with('\\');
+        while continues {
             let Some(next) = lines.next() else { break };
             // Comments between continued lines are skipped.
             if text[next.clone()].trim_start().starts_with(['#', ';']) {
                 continue;
             }
-            goes_on = text[next.clone()].ends_with('\\');
+            continues = text[next.clone()].ends_with('\\');
             parts.push(next);
         }
         if is_comment || !in_service {
@@ -165,10 +165,10 @@ fn joined(text: &str, lines: &[Range<usize>]) -> String {
 }
 
 /// Splits a text that starts at `offset` in its file into words.
-pub fn words(text: &str, offset: usize) -> Vec<Piece> {
-    let piece = |at: Range<usize>| Piece { raw: text[at.clone()].to_owned(), at: offset + at.start..offset + at.end };
+pub fn words(text: &str, offset: usize) -> Vec<Token> {
+    let piece = |at: Range<usize>| Token { raw: text[at.clone()].to_owned(), at: offset + at.start..offset + at.end };
     let mut found = Vec::new();
-    let mut began: Option<usize> = None;
+    let mut start: Option<usize> = None;
     let mut quote: Option<char> = None;
     let mut escaped = false;
     for (at, character) in text.char_indices() {
@@ -176,35 +176,35 @@ pub fn words(text: &str, offset: usize) -> Vec<Piece> {
             _ if escaped => escaped = false,
             (_, '\\') => {
                 escaped = true;
-                began.get_or_insert(at);
+                start.get_or_insert(at);
             }
             (Some(open), _) if open == character => quote = None,
             (None, '"' | '\'') => {
                 quote = Some(character);
-                began.get_or_insert(at);
+                start.get_or_insert(at);
             }
             (None, _) if character.is_whitespace() => {
-                found.extend(began.take().map(|began| piece(began..at)));
+                found.extend(start.take().map(|start| piece(start..at)));
             }
             _ => {
-                began.get_or_insert(at);
+                start.get_or_insert(at);
             }
         }
     }
-    found.extend(began.map(|began| piece(began..text.len())));
+    found.extend(start.map(|start| piece(start..text.len())));
     found
 }
 
 /// Applies the changes to the command, and returns the path and new text of the file that then defines it: the original
 /// file or a drop-in.
-pub fn changed(files: &[(&str, &str)], command: &Command, changes: &[Word]) -> Result<(String, String), String> {
+pub fn changed(files: &[(&str, &str)], command: &Command, changes: &[WordChange]) -> Result<(String, String), String> {
     let (path, text, command) = editable(files, command)?;
     let text = edited(&text, &command, changes)?;
     Ok((path, text))
 }
 
 /// Like [`changed`], but inserts one word after the program.
-pub fn with_another(files: &[(&str, &str)], command: &Command, word: &str) -> Result<(String, String), String> {
+pub fn add_argument(files: &[(&str, &str)], command: &Command, word: &str) -> Result<(String, String), String> {
     if !command.is_etcd() {
         return Err(format!("the unit starts etcd through {}", command.program.program_name()));
     }
@@ -234,21 +234,21 @@ fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, String
 }
 
 /// Returns the file with the changes applied.
-fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, String> {
+fn edited(text: &str, command: &Command, changes: &[WordChange]) -> Result<String, String> {
     let mut out = text.to_owned();
     for (piece, change) in command.words.iter().zip(changes).rev() {
         match change {
-            Word::Stays => {}
-            Word::Renamed { old, new } => {
+            WordChange::Stays => {}
+            WordChange::Renamed { old, new } => {
                 out.replace_range(piece.at.clone(), &renamed(&text[piece.at.clone()], old, new))
             }
-            Word::Becomes(new) if new.is_empty() => remove(&mut out, piece.at.clone()),
+            WordChange::Becomes(new) if new.is_empty() => remove(&mut out, piece.at.clone()),
             // A literal value would replace the different values of all instances of the unit.
-            Word::Becomes(_) if piece.raw.contains('%') => {
+            WordChange::Becomes(_) if piece.raw.contains('%') => {
                 return Err(format!("{} is written with a specifier", piece.raw));
             }
-            Word::Becomes(new) if !new.iter().all(|word| is_safe(word)) => return Err(NEEDS_QUOTES.to_owned()),
-            Word::Becomes(new) => out.replace_range(piece.at.clone(), &new.join(" ")),
+            WordChange::Becomes(new) if !new.iter().all(|word| is_safe(word)) => return Err(NEEDS_QUOTES.to_owned()),
+            WordChange::Becomes(new) => out.replace_range(piece.at.clone(), &new.join(" ")),
         }
     }
     checked(out, &super::command_line::applied(&plain(command), changes))
@@ -258,12 +258,12 @@ fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, Str
 fn checked(text: String, wanted: &[String]) -> Result<String, String> {
     let mut commands =
         directives(&text, EXEC_START).into_iter().filter_map(|directive| Command::new(0, directive.words));
-    let is = commands.any(|command| plain(&command) == wanted);
-    if is { Ok(text) } else { Err("its ExecStart uses a syntax that quorate does not edit".to_owned()) }
+    let is_match = commands.any(|command| plain(&command) == wanted);
+    if is_match { Ok(text) } else { Err("its ExecStart uses a syntax that quorate does not edit".to_owned()) }
 }
 
 pub fn plain(command: &Command) -> Vec<String> {
-    command.words.iter().map(Piece::plain).collect()
+    command.words.iter().map(Token::plain).collect()
 }
 
 /// Whether a word needs no quotes in any version of systemd, or in a shell.
@@ -273,19 +273,19 @@ pub fn is_safe(word: &str) -> bool {
 
 /// Removes a word with the space before it, and its line if nothing else is on it.
 pub fn remove(text: &mut String, word: Range<usize>) {
-    let begin = text[..word.start].rfind('\n').map_or(0, |at| at + 1);
+    let line_start = text[..word.start].rfind('\n').map_or(0, |at| at + 1);
     let end = text[word.end..].find('\n').map_or(text.len(), |at| word.end + at);
-    let before = &text[begin..word.start];
+    let before = &text[line_start..word.start];
     let after = &text[word.end..end];
-    let is_alone = before.trim().is_empty() && begin > 0;
+    let is_alone = before.trim().is_empty() && line_start > 0;
     if !is_alone {
         let space = before.len() - before.trim_end_matches([' ', '\t']).len();
         text.replace_range(word.start - space..word.end, "");
     } else if after.trim() == "\\" {
-        text.replace_range(begin..end + 1, "");
+        text.replace_range(line_start..end + 1, "");
     } else if after.trim().is_empty() {
         // This is the command's last line, so remove the continuation from the previous line.
-        let previous = text[..begin - 1].trim_end_matches(['\\', ' ', '\t']).len();
+        let previous = text[..line_start - 1].trim_end_matches(['\\', ' ', '\t']).len();
         text.replace_range(previous..end, "");
     } else {
         let space = after.len() - after.trim_start_matches([' ', '\t']).len();

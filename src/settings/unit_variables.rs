@@ -4,7 +4,7 @@
 use crate::observe::systemd::unquoted;
 use crate::settings::drop_in;
 use crate::settings::environment::{Changes, Variable, quoted};
-use crate::settings::unit::{Directive, Piece, directives, remove};
+use crate::settings::unit::{Directive, Token, directives, remove};
 
 const KEY: &str = "Environment";
 
@@ -49,14 +49,14 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     let mut out = text.to_owned();
     for (first, directive) in numbered(text).iter().rev() {
         let words = || directive.words.iter().zip(*first..first + directive.words.len());
-        if !directive.words.is_empty() && words().all(|(_, place)| changes.get(&place).is_some_and(Vec::is_empty)) {
+        if !directive.words.is_empty() && words().all(|(_, index)| changes.get(&index).is_some_and(Vec::is_empty)) {
             // Remove the whole line, because an empty directive would reset the earlier ones.
             let line_break = usize::from(out[directive.whole.end..].starts_with('\n'));
             out.replace_range(directive.whole.start..directive.whole.end + line_break, "");
             continue;
         }
-        for (word, place) in words().rev() {
-            match changes.get(&place) {
+        for (word, index) in words().rev() {
+            match changes.get(&index) {
                 Some(new) if new.is_empty() => remove(&mut out, word.at.clone()),
                 Some(new) => out.replace_range(word.at.clone(), &assignments(word, new)?),
                 None => {}
@@ -86,15 +86,15 @@ fn numbered(text: &str) -> Vec<(usize, Directive)> {
 }
 
 fn assigned(first: usize, directive: &Directive) -> impl Iterator<Item = Variable> {
-    directive.words.iter().zip(first..).map(|(word, place)| {
-        let (name, value) = read(word);
-        Variable { name, value, place }
+    directive.words.iter().zip(first..).map(|(word, index)| {
+        let (name, value) = parse_assignment(word);
+        Variable { name, value, place: index }
     })
 }
 
 /// Parses a word into a name and a value. systemd ignores a word that is not an assignment. Here it gets an empty
 /// value, so that an edit that accidentally produces one is detected.
-fn read(word: &Piece) -> (String, String) {
+fn parse_assignment(word: &Token) -> (String, String) {
     let text = unquoted(&word.raw);
     let (name, value) = text.split_once('=').unwrap_or((&text, ""));
     (name.to_owned(), value.to_owned())
@@ -106,13 +106,13 @@ fn all(text: &str) -> Vec<Variable> {
 }
 
 /// Returns the text that replaces a word.
-fn assignments(word: &Piece, new: &[(String, String)]) -> Result<String, String> {
+fn assignments(word: &Token, new: &[(String, String)]) -> Result<String, String> {
     // systemd expands these characters.
     if word.raw.contains(['%', '\\']) {
         return Err(format!("{} is written with specifiers or escapes", word.raw));
     }
-    let (old, value) = read(word);
-    let written = |(name, new_value): &(String, String)| {
+    let (old, value) = parse_assignment(word);
+    let format_assignment = |(name, new_value): &(String, String)| {
         // If the value is unchanged, keep its quoting.
         Ok(if *new_value == value {
             word.raw.replacen(&old, name, 1)
@@ -120,6 +120,6 @@ fn assignments(word: &Piece, new: &[(String, String)]) -> Result<String, String>
             quoted(name, &format!("{name}={new_value}"))?
         })
     };
-    let words: Result<Vec<String>, String> = new.iter().map(written).collect();
+    let words: Result<Vec<String>, String> = new.iter().map(format_assignment).collect();
     Ok(words?.join(" "))
 }

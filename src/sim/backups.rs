@@ -74,7 +74,7 @@ impl ActiveRun<'_> {
         let (is_old, verified) =
             (self.sim.mutated(Mutation::OldBackup), !self.sim.mutated(Mutation::BackupNotVerified));
         let world = &mut self.sim.world;
-        if !world.answers(no) {
+        if !world.responds(no) {
             return Err(failed(&action.member, "the member stopped answering"));
         }
         if is_old {

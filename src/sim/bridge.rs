@@ -24,15 +24,15 @@ use crate::observe::inventory::Inventory;
 use crate::plan::model::{Action, MemberAction, Plan, ReleasePin, Step};
 use crate::runtime::Site;
 use crate::sim::backups::SimBackups;
-use crate::sim::beside::run_id;
 use crate::sim::controller::{Halt, Sim};
+use crate::sim::invariants::CurrentRun;
 use crate::sim::journal::{SimJournal, SimProbe};
 use crate::sim::mutation::Mutation;
-use crate::sim::promises::InHand;
 use crate::sim::render::{ARCH, BINARY, DATA_DIR};
+use crate::sim::replacement_files::run_id;
 use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::truth::Truth;
-use crate::sim::world::{MOST_MEMBERS, MemberNo, TICK, World};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
 use crate::units::Sha256;
 
 /// A run that takes longer than this many virtual milliseconds is stuck.
@@ -43,7 +43,7 @@ pub struct ActiveRun<'a> {
     pub sim: &'a mut Sim,
     pub plan: &'a Plan,
     pub number: u32,
-    pub hand: InHand,
+    pub hand: CurrentRun,
     pub journal: Vec<Entry>,
     /// The effect whose intent is journaled and whose outcome is not.
     pub effect: Option<(&'a Step, Effect)>,
@@ -83,7 +83,7 @@ impl<'a> ActiveRun<'a> {
     }
 
     fn deliver_stop(&self) {
-        if self.sim.world.stop_asked && !self.stops_by_stall() && self.stop.borrow().is_none() {
+        if self.sim.world.stop_requested && !self.stops_by_stall() && self.stop.borrow().is_none() {
             self.stop.send_replace(Some("SIGINT".to_owned()));
         }
     }
@@ -120,10 +120,10 @@ impl<'a> ActiveRun<'a> {
     fn advance(&mut self, deadline: u64) {
         let world = &mut self.sim.world;
         match self.next_timer.take().filter(|at| *at <= deadline) {
-            Some(at) => world.pass(at.saturating_sub(world.now)),
-            None => world.break_promise("run-ends", "the run is stuck".to_owned()),
+            Some(at) => world.advance(at.saturating_sub(world.now)),
+            None => world.violate("run-ends", "the run is stuck".to_owned()),
         }
-        if world.promises.broken.is_some() {
+        if world.invariants.broken.is_some() {
             self.halt = Some(Halt::Broken);
         }
         self.deliver_stop();
@@ -164,8 +164,8 @@ impl<'a> Bridge<'a> {
     }
 
     /// Waits for `span` virtual milliseconds.
-    pub async fn pass(&self, span: u64) {
-        let due = self.world(|world| world.now) + span;
+    pub async fn pass(&self, duration: u64) {
+        let due = self.world(|world| world.now) + duration;
         poll_fn(|_| {
             self.with(|run| {
                 if run.halt.is_none() && run.sim.world.now >= due {
@@ -241,12 +241,12 @@ impl Clock for Bridge<'_> {
 
 impl Sim {
     /// Executes a plan with the production driver. `inventory` is the observation that the run starts from.
-    pub(super) fn execute(&mut self, plan: &Plan, inventory: &Inventory, hand: InHand) -> Result<Ending, Halt> {
-        let number = self.past.begin(plan);
+    pub(super) fn execute(&mut self, plan: &Plan, inventory: &Inventory, hand: CurrentRun) -> Result<Ending, Halt> {
+        let number = self.past.start_run(plan);
         self.held = None;
         self.cut_off = true;
-        self.world.promises.excused = [false; MOST_MEMBERS];
-        self.world.promises.felled = [false; MOST_MEMBERS];
+        self.world.invariants.excused = [false; MAX_MEMBERS];
+        self.world.invariants.killed_by_fault = [false; MAX_MEMBERS];
 
         let (id, cluster, is_supervised) = (run_id(number), self.scenario.cluster.clone(), self.scenario.is_supervised);
         let release_dir = |pin: &ReleasePin| ((pin.version.clone(), pin.arch.clone()), PathBuf::new());
@@ -311,7 +311,7 @@ impl Sim {
         let (mut journal, mut probe) = (SimJournal(&bridge), SimProbe(&bridge));
         let records = RunRecords { id: &id, started, journal: &mut journal, watcher: &mut probe, events: &|_| () };
         bridge.block_on(drive(plan, &environment, records, stop_signal))?.map_err(|error| {
-            bridge.world(|world| world.break_promise("run-ends", format!("the driver gave up: {error}")));
+            bridge.world(|world| world.violate("run-ends", format!("the driver gave up: {error}")));
             Halt::Broken
         })
     }

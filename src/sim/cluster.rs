@@ -1,13 +1,13 @@
 //! Cluster-level behavior: client writes, the cluster version, and leadership transfer.
 
 use crate::sim::member::Member;
-use crate::sim::raft::{Payload, VERSION_LOOK_EVERY};
+use crate::sim::raft::{Payload, VERSION_CHECK_INTERVAL};
 use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::world::{MemberNo, TICK, World};
 use crate::units::Minor;
 
 /// The interval in ticks at which a member compares its storage version with the cluster version.
-const STORAGE_LOOK_EVERY: u64 = 40;
+const STORAGE_CHECK_INTERVAL: u64 = 40;
 
 impl World {
     /// Sends one client write to the leader.
@@ -51,41 +51,43 @@ impl World {
         let Some(leader) = self.leader() else { return };
         let now = self.now;
         let Some(node) = self.members[leader].node_mut() else { return };
-        if node.next_version_look > now {
+        if node.next_version_check > now {
             return;
         }
-        node.next_version_look = now + VERSION_LOOK_EVERY;
+        node.next_version_check = now + VERSION_CHECK_INTERVAL;
         if self.added_voters + self.added_learners > 0 {
             // A member that never started does not respond.
             return;
         }
-        let mut least: Option<Minor> = None;
+        let mut lowest: Option<Minor> = None;
         for no in 0..self.members.len() {
-            let answers = self.members[no].serves() && self.talk(leader, no) && now >= self.version_hidden_until[no];
-            let Some(release) = self.members[no].runs().filter(|_| answers) else { return };
+            let responds =
+                self.members[no].serves() && self.connected(leader, no) && now >= self.version_hidden_until[no];
+            let Some(release) = self.members[no].runs().filter(|_| responds) else { return };
             let minor = self.releases[release].version.minor();
-            least = Some(least.map_or(minor, |least| least.min(minor)));
+            lowest = Some(lowest.map_or(minor, |lowest| lowest.min(minor)));
         }
         if let Some(to) = self.members[leader].data.last().downgrade {
-            self.go_down(leader, to);
+            self.advance_downgrade(leader, to);
             return;
         }
         let data = &mut self.members[leader].data;
-        let live = data.last().cluster_version;
+        let run_upgrade = data.last().cluster_version;
         // Before 3.6, the cluster version also follows a member down, if that member has the compatibility option.
-        let follows_down = |minor: Minor| KNOWLEDGE.rung(minor, live).is_some_and(|rung| rung.borne_by().is_some());
-        if let Some(minor) = least.filter(|minor| *minor > live || follows_down(*minor)) {
+        let follows_down =
+            |minor: Minor| KNOWLEDGE.rung(minor, run_upgrade).is_some_and(|rung| rung.compatibility_option().is_some());
+        if let Some(minor) = lowest.filter(|minor| *minor > run_upgrade || follows_down(*minor)) {
             data.append(data.term, Payload::ClusterVersion(minor));
-            self.tell(|_| format!("the cluster version moves to {minor}"));
+            self.log(|_| format!("the cluster version moves to {minor}"));
         }
     }
 
     /// Moves the cluster version to the target of an enabled downgrade. The leader ends the downgrade when all members
     /// run that minor version. A leader without the downgrade API compares cluster versions instead, and so ends it
     /// early.
-    fn go_down(&mut self, leader: MemberNo, to: Minor) {
-        let knows = self.members[leader].runs().is_some_and(|release| self.releases[release].downgrade_api);
-        let has_arrived = |member: &Member| match knows {
+    fn advance_downgrade(&mut self, leader: MemberNo, to: Minor) {
+        let supports_it = self.members[leader].runs().is_some_and(|release| self.releases[release].downgrade_api);
+        let has_arrived = |member: &Member| match supports_it {
             true => member.runs().is_some_and(|release| self.releases[release].version.minor() == to),
             false => member.data.applied().cluster_version == to,
         };
@@ -93,10 +95,10 @@ impl World {
         let data = &mut self.members[leader].data;
         if data.last().cluster_version != to {
             data.append(data.term, Payload::ClusterVersion(to));
-            self.tell(|_| format!("the cluster version drops to {to}"));
+            self.log(|_| format!("the cluster version drops to {to}"));
         } else if all_have {
             data.append(data.term, Payload::Downgrade(None));
-            self.tell(|_| format!("the leader ends the downgrade to {to}"));
+            self.log(|_| format!("the leader ends the downgrade to {to}"));
         }
     }
 
@@ -104,11 +106,11 @@ impl World {
     pub fn move_storage(&mut self) {
         let (now, releases) = (self.now / TICK, &self.releases);
         for (no, member) in self.members.iter_mut().enumerate().filter(|(_, member)| member.serves()) {
-            let knows = member.runs().is_some_and(|release| releases[release].storage_version);
+            let supports_it = member.runs().is_some_and(|release| releases[release].storage_version);
             let wanted = member.data.applied().cluster_version;
-            if !knows {
+            if !supports_it {
                 member.data.storage = None;
-            } else if member.data.storage.is_none() || (now + no as u64 * 7).is_multiple_of(STORAGE_LOOK_EVERY) {
+            } else if member.data.storage.is_none() || (now + no as u64 * 7).is_multiple_of(STORAGE_CHECK_INTERVAL) {
                 member.data.storage = Some(wanted);
             }
         }
@@ -116,8 +118,8 @@ impl World {
 
     /// Sends `downgrade enable` (with a minor version) or `downgrade cancel` through a member. Returns false if etcd
     /// rejects it.
-    pub fn tell_downgrade(&mut self, through: MemberNo, to: Option<Minor>) -> bool {
-        let Some(leader) = self.leader().filter(|&leader| self.talk(leader, through)) else { return false };
+    pub fn request_downgrade(&mut self, through: MemberNo, to: Option<Minor>) -> bool {
+        let Some(leader) = self.leader().filter(|&leader| self.connected(leader, through)) else { return false };
         let (last, ladder) = (self.members[leader].data.last(), &self.ladder);
         let at = ladder.iter().position(|minor| *minor == last.cluster_version);
         let below = at.and_then(|at| ladder.get(at.checked_sub(1)?)).copied();
@@ -136,8 +138,8 @@ impl World {
     /// behind.
     pub fn transfer_leadership(&mut self, to: MemberNo) -> bool {
         self.handing_over = true;
-        let took = self.members[to].takes_part() && self.campaign(to);
+        let transferred = self.members[to].takes_part() && self.campaign(to);
         self.handing_over = false;
-        took
+        transferred
     }
 }

@@ -6,14 +6,14 @@ use std::path::Path;
 use crate::observe::inventory::Inventory;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::restore::{Begin, RestoreInput};
-use crate::plan::rollback::{Asked, By, Rollback, RollbackInput};
+use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
 use crate::plan::{Creation, Input, plan, restore, rollback};
 use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::scenario::KNOWLEDGE;
 
 /// The planner's decision.
-pub(super) enum Decided {
+pub(super) enum Decision {
     Plan(Box<Plan>),
     Nothing,
     /// The cluster version has changed. `points` is whether all members have their rollback points.
@@ -24,7 +24,7 @@ pub(super) enum Decided {
 }
 
 impl Sim {
-    pub(super) fn decide(&self, command: Command, inventory: &Inventory) -> Decided {
+    pub(super) fn decide(&self, command: Command, inventory: &Inventory) -> Decision {
         let input = Input {
             cluster: &self.scenario.cluster,
             state_dir: Path::new("/srv/.quorate"),
@@ -41,13 +41,13 @@ impl Sim {
         };
         match command {
             Command::Apply => match plan(&input) {
-                Ok(plan) if plan.is_empty() => Decided::Nothing,
-                Ok(plan) => Decided::Plan(Box::new(plan)),
-                Err(refusals) => Decided::Refused(refusals),
+                Ok(plan) if plan.is_empty() => Decision::Nothing,
+                Ok(plan) => Decision::Plan(Box::new(plan)),
+                Err(refusals) => Decision::Refused(refusals),
             },
             Command::Rollback(by) => {
                 let last = self.past.last(&self.scenario.cluster.name);
-                let asked = Asked { to: None, by };
+                let asked = RollbackRequest { to: None, by };
                 let input = Input { releases: &[], held: None, ..input };
                 let from = RollbackInput {
                     input,
@@ -57,32 +57,32 @@ impl Sim {
                     is_unproved: false,
                 };
                 match rollback::plan(&from) {
-                    Ok(Rollback::Plan(plan)) => Decided::Plan(plan),
-                    Ok(Rollback::Nothing(_)) => Decided::Nothing,
-                    Ok(Rollback::Choices(choices)) => Decided::Choices { points: choices.points.is_ok() },
-                    Err(refusals) => Decided::Refused(refusals),
+                    Ok(Rollback::Plan(plan)) => Decision::Plan(plan),
+                    Ok(Rollback::Nothing(_)) => Decision::Nothing,
+                    Ok(Rollback::Choices(choices)) => Decision::Choices { points: choices.points.is_ok() },
+                    Err(refusals) => Decision::Refused(refusals),
                 }
             }
             Command::Restore(begin) => self.decide_restore(input, begin),
         }
     }
 
-    fn decide_restore(&self, input: Input<'_>, begin: Begin) -> Decided {
-        let Some(backup) = self.source() else { return Decided::Nothing };
+    fn decide_restore(&self, input: Input<'_>, begin: Begin) -> Decision {
+        let Some(backup) = self.source() else { return Decision::Nothing };
         let packed = |run: &str| self.packed.contains_key(run);
         let input = Input { held: None, ..input };
         match restore::plan(&RestoreInput { input, backup: &backup, begin, packed: &packed }) {
-            Ok(plan) => Decided::Plan(Box::new(plan)),
-            Err(refusals) => Decided::Refused(refusals),
+            Ok(plan) => Decision::Plan(Box::new(plan)),
+            Err(refusals) => Decision::Refused(refusals),
         }
     }
 
     /// Runs `quorate rollback`, and chooses the rollback points if it reports that writes would be lost.
     pub(super) fn roll_back(&mut self) -> Result<Applied, Halt> {
-        match self.say(Command::Rollback(By::Swap))? {
-            Applied::Choices { points: true } => self.say(Command::Rollback(By::Points)),
+        match self.say(Command::Rollback(RollbackMethod::Swap))? {
+            Applied::Choices { points: true } => self.say(Command::Rollback(RollbackMethod::Points)),
             Applied::Refused(why) if why.iter().any(|refusal| refusal.rule == "served-meanwhile") => {
-                self.say(Command::Rollback(By::Points))
+                self.say(Command::Rollback(RollbackMethod::Points))
             }
             other => Ok(other),
         }

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use crate::journal::Ending;
 use crate::plan::model::{Action, Plan, Refusal};
 use crate::plan::restore::Begin;
-use crate::plan::rollback::By;
+use crate::plan::rollback::RollbackMethod;
 use crate::plan::{Held, basis, replacing};
 use crate::sim::backups::Saved;
-use crate::sim::commands::Decided;
+use crate::sim::commands::Decision;
+use crate::sim::invariants::CurrentRun;
 use crate::sim::mutation::Mutation;
-use crate::sim::past::PastRuns;
-use crate::sim::promises::InHand;
+use crate::sim::past_runs::PastRuns;
 use crate::sim::render::Renderer;
 use crate::sim::scenario::Scenario;
 use crate::sim::world::World;
@@ -31,7 +31,7 @@ pub enum Halt {
 pub enum Command {
     #[default]
     Apply,
-    Rollback(By),
+    Rollback(RollbackMethod),
     Restore(Begin),
 }
 
@@ -123,14 +123,14 @@ impl Sim {
     /// Between any two of these the controller may die, be suspended, or meet another one.
     pub fn instruction(&mut self) -> Result<(), Halt> {
         self.world.instructions += 1;
-        self.world.bring_faults();
-        if self.world.promises.broken.is_some() {
+        self.world.inject_due_faults();
+        if self.world.invariants.broken.is_some() {
             return Err(Halt::Broken);
         }
         if !self.nested {
             if let Some(fuse) = &mut self.fuse {
                 if *fuse == 0 {
-                    self.world.tell(|_| "the controller dies".to_owned());
+                    self.world.log(|_| "the controller dies".to_owned());
                     return Err(Halt::Died);
                 }
                 *fuse -= 1;
@@ -146,8 +146,8 @@ impl Sim {
     pub(super) fn stand_still(&mut self) {
         let span = std::mem::take(&mut self.world.suspended_for);
         if span > 0 {
-            self.world.tell(|_| format!("the controller stands still for {} s", span / 1000));
-            self.world.pass(span);
+            self.world.log(|_| format!("the controller stands still for {} s", span / 1000));
+            self.world.advance(span);
         }
     }
 
@@ -170,20 +170,20 @@ impl Sim {
     /// One command, from the lock to its end.
     pub(super) fn say(&mut self, command: Command) -> Result<Applied, Halt> {
         if self.locked && !self.mutated(Mutation::LockIgnored) {
-            self.world.tell(|_| "another controller is at work: refused".to_owned());
+            self.world.log(|_| "another controller is at work: refused".to_owned());
             return Ok(Applied::Locked);
         }
         // The lock lives in the controller's connections: it goes when the controller goes, however that is.
         let before = std::mem::replace(&mut self.locked, true);
-        self.world.promises.controllers += 1;
-        if self.world.promises.controllers > 1 {
-            self.world.break_promise("one-controller", "two controllers are at work".to_owned());
+        self.world.invariants.controllers += 1;
+        if self.world.invariants.controllers > 1 {
+            self.world.violate("one-controller", "two controllers are at work".to_owned());
         }
         let applied = self.look_plan_execute(command);
-        self.world.promises.controllers -= 1;
+        self.world.invariants.controllers -= 1;
         self.locked = before;
         self.counts.applies += 1;
-        if self.world.promises.broken.is_some() { Err(Halt::Broken) } else { applied }
+        if self.world.invariants.broken.is_some() { Err(Halt::Broken) } else { applied }
     }
 
     /// One rung after the other, as `apply` does it.
@@ -200,46 +200,46 @@ impl Sim {
     fn one_leg(&mut self, command: Command) -> Result<(Applied, bool), Halt> {
         self.instruction()?;
         let span = self.world.rng.between(200, 1500);
-        self.world.pass(span);
+        self.world.advance(span);
         let holds = command == Command::Apply && self.scenario.cluster.rollout.hold_before.is_some();
-        let mut hand = InHand {
+        let mut hand = CurrentRun {
             command,
             revision: self.world.acknowledged.1,
             instruction: self.world.instructions,
-            holds: holds && self.held.is_none(),
+            pauses: holds && self.held.is_none(),
             listed: self.world.listed(),
-            ..InHand::default()
+            ..CurrentRun::default()
         };
-        self.world.promises.replaced_since_plan = Default::default();
+        self.world.invariants.replaced_since_plan = Default::default();
         let mut inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
         if let Some(mutation) = self.mutation {
             mutation.change_inventory(&mut inventory, command, &self.world.releases);
         }
         let mut plan = match self.decide(command, &inventory) {
-            Decided::Plan(plan) => *plan,
-            Decided::Nothing => {
+            Decision::Plan(plan) => *plan,
+            Decision::Nothing => {
                 self.check_nothing_to_do(command);
                 return Ok((Applied::NothingToDo, false));
             }
-            Decided::Choices { points } => {
-                self.world.tell(|_| "the cluster version has moved: a person has to choose".to_owned());
+            Decision::Choices { points } => {
+                self.world.log(|_| "the cluster version has moved: a person has to choose".to_owned());
                 return Ok((Applied::Choices { points }, false));
             }
-            Decided::Refused(refusals) => {
+            Decision::Refused(refusals) => {
                 let rules: Vec<_> = refusals.iter().map(|refusal| refusal.rule.clone()).collect();
-                self.world.tell(|_| format!("no plan: {}", rules.join(", ")));
+                self.world.log(|_| format!("no plan: {}", rules.join(", ")));
                 self.check_refusals(&refusals);
                 return Ok((Applied::Refused(refusals), false));
             }
         };
         if command != Command::Restore(Begin::Anew) {
-            self.check_only_its_own(&plan);
+            self.check_replacement_exclusive(&plan);
         }
         if let Some(mutation) = self.mutation {
             mutation.change(&mut plan);
             self.step_over(mutation, &mut plan);
         }
-        self.world.tell(|_| format!("a plan of {} steps", plan.steps().count()));
+        self.world.log(|_| format!("a plan of {} steps", plan.steps().count()));
         // Only the plan of an upgrade can be saved; any may wait until a person says yes.
         let waits = if self.scenario.saves_plans {
             self.let_time_pass(600);
@@ -254,8 +254,8 @@ impl Sim {
         if waits {
             inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
             let differs = replacing::differs(&plan, &inventory).is_some();
-            if differs || !basis::differences(&plan.basis, &basis::of(&inventory)).is_empty() {
-                self.world.tell(|_| "the plan no longer holds".to_owned());
+            if differs || !basis::differences(&plan.basis, &basis::from_inventory(&inventory)).is_empty() {
+                self.world.log(|_| "the plan no longer holds".to_owned());
                 return Ok((Applied::Stale, false));
             }
         }
@@ -284,6 +284,6 @@ impl Sim {
 
     pub(super) fn let_time_pass(&mut self, most_ticks: u64) {
         let span = self.world.rng.between(0, most_ticks) * 100;
-        self.world.pass(span);
+        self.world.advance(span);
     }
 }

@@ -10,9 +10,9 @@ use crate::etcd::{
 };
 use crate::execute::ExecuteError;
 use crate::execute::environment::Observer;
-use crate::execute::gates::Look;
+use crate::execute::gates::GateObservation;
 use crate::observe::QuickOptions;
-use crate::observe::inventory::{EtcdFacts, Seen};
+use crate::observe::inventory::{EtcdFacts, Observed};
 use crate::sim::bridge::{ActiveRun, Bridge, SimMember};
 use crate::sim::host::CONNECT_TIMEOUT;
 use crate::sim::mutation::Mutation;
@@ -47,7 +47,7 @@ pub fn v2_tree(release: &Release, revision: u64, digest: u64) -> V2Tree {
 
 #[async_trait]
 impl Observer for Bridge<'_> {
-    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Seen<EtcdFacts>)> {
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)> {
         let in_vain = self.world(|world| (0..world.members.len()).any(|no| !world.reachable(no)));
         self.pass(if in_vain { LOOK_IN_VAIN_TAKES } else { LOOK_TAKES }).await;
         self.with(|run| {
@@ -56,7 +56,7 @@ impl Observer for Bridge<'_> {
             let mut answers = Vec::with_capacity(sim.world.members.len());
             for (no, member) in sim.world.members.iter().enumerate() {
                 let mut seen = sim.renderer.answer(&sim.world, no);
-                if let Seen::Known(facts) = &mut seen {
+                if let Observed::Known(facts) = &mut seen {
                     if options.health == Toggle::Off {
                         facts.unhealthy = None;
                     }
@@ -68,7 +68,7 @@ impl Observer for Bridge<'_> {
             }
             run.observed = sim.world.truth();
             if run.is_rolling_back() {
-                let look = Look { members: answers.iter().cloned().collect(), ..Look::default() };
+                let look = GateObservation { members: answers.iter().cloned().collect(), ..GateObservation::default() };
                 run.notes.saw_no_leader = look.leader().is_none();
             }
             // The answers are on their way, and age while the controller is suspended.
@@ -95,7 +95,7 @@ impl Observer for Bridge<'_> {
 impl Bridge<'_> {
     /// Fails the seed, because a plan needs something that the model cannot do.
     fn unmodeled_request(&self, endpoint: &str, request: &str) -> EtcdError {
-        self.world(|world| world.break_promise("modeled", format!("the model lacks the request `{request}`")));
+        self.world(|world| world.violate("modeled", format!("the model lacks the request `{request}`")));
         EtcdError::Unsupported { endpoint: endpoint.to_owned(), request: request.to_owned() }
     }
 
@@ -107,9 +107,9 @@ impl Bridge<'_> {
             Some(applied(world, leader).max(world.acknowledged.1))
         });
         let has_caught_up = |world: &World| wanted.is_some_and(|wanted| applied(world, no) >= wanted);
-        self.wait_until(READ_TIMEOUT, |world| !world.answers(no) || has_caught_up(world)).await;
+        self.wait_until(READ_TIMEOUT, |world| !world.responds(no) || has_caught_up(world)).await;
         self.world(|world| {
-            if world.answers(no) && has_caught_up(world) {
+            if world.responds(no) && has_caught_up(world) {
                 return Ok(());
             }
             let (endpoint, deadline) = (world.members[no].name.to_string(), Duration::from_millis(READ_TIMEOUT));
@@ -129,7 +129,7 @@ impl<'a> SimMember<'a> {
         self.bridge.pass(if is_reachable { LOOK_TAKES } else { CONNECT_TIMEOUT }).await;
         let endpoint = || self.label.to_owned();
         self.bridge.with(|run| {
-            if !run.sim.world.answers(self.no) {
+            if !run.sim.world.responds(self.no) {
                 return Err(EtcdError::Dial { endpoint: endpoint(), reason: "connection refused".to_owned() });
             }
             answer(run).ok_or_else(|| EtcdError::Refused {
@@ -156,8 +156,8 @@ impl<'a> SimMember<'a> {
     async fn facts(&self, request: &str) -> Result<EtcdFacts, EtcdError> {
         let no = self.no;
         self.request(request, |run| match run.sim.renderer.answer(&run.sim.world, no) {
-            Seen::Known(facts) => Some(facts),
-            Seen::Unknown { .. } => None,
+            Observed::Known(facts) => Some(facts),
+            Observed::Unknown { .. } => None,
         })
         .await
     }
@@ -244,7 +244,7 @@ impl EtcdAdmin for SimMember<'_> {
 
     async fn downgrade_enable(&self, target: Minor) -> Result<(), EtcdError> {
         let no = self.no;
-        self.propose("Downgrade", |run| run.sim.world.tell_downgrade(no, Some(target))).await
+        self.propose("Downgrade", |run| run.sim.world.request_downgrade(no, Some(target))).await
     }
 
     async fn downgrade_cancel(&self) -> Result<(), EtcdError> {
@@ -253,7 +253,7 @@ impl EtcdAdmin for SimMember<'_> {
             if run.sim.mutated(Mutation::CancelBelieved) {
                 run.notes.cancel_was_dropped = true;
             } else {
-                run.sim.world.tell_downgrade(no, None);
+                run.sim.world.request_downgrade(no, None);
             }
             // etcd reports success whether or not the cancellation took effect.
             true

@@ -1,15 +1,15 @@
 //! Fault injection. Each fault occurs once, at or some time after a controller instruction that the seed chooses, so
 //! that every phase of a run is covered. `heal` ends all faults.
 
-use crate::sim::member::Fate;
+use crate::sim::member::Behavior;
 use crate::sim::rng::Rng;
-use crate::sim::world::{MOST_MEMBERS, MemberNo, ReleaseNo, TICK, World};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, ReleaseNo, TICK, World};
 
 /// The possible upper limits for a fault's instruction, so that some faults come early and some late.
 const LAST_INSTRUCTION: [u64; 3] = [60, 130, 260];
 
 /// The maximum duration of a temporary fault.
-const LONGEST: u64 = 90_000;
+const MAX_DURATION: u64 = 90_000;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Kind {
@@ -17,22 +17,22 @@ pub enum Kind {
         takes: u64,
     },
     HostCut {
-        span: u64,
+        duration: u64,
     },
     PortClosed {
-        span: u64,
+        duration: u64,
     },
     /// The next command on the host runs, but its result is lost.
     ResultLost {
-        span: u64,
+        duration: u64,
     },
     Killed,
     LeaderMoves,
     BadBinary {
-        fate: Fate,
+        behavior: Behavior,
     },
     DiskFull {
-        span: u64,
+        duration: u64,
     },
     VoterAdded,
     LearnerAdded,
@@ -41,23 +41,23 @@ pub enum Kind {
         kind: &'static str,
     },
     VersionHidden {
-        span: u64,
+        duration: u64,
     },
     SlowFollower {
-        span: u64,
+        duration: u64,
     },
     /// The member is partitioned from its peers. `Mute` and `Deaf` cut one direction each.
     Mute {
-        span: u64,
+        duration: u64,
     },
     Deaf {
-        span: u64,
+        duration: u64,
     },
-    CutOff {
-        span: u64,
+    Partitioned {
+        duration: u64,
     },
     StopHangs {
-        span: u64,
+        duration: u64,
     },
     BackupFails,
     PreflightRejects,
@@ -66,13 +66,13 @@ pub enum Kind {
         by: ReleaseNo,
     },
     /// The directory of saved binaries is emptied externally.
-    KeptGone,
+    SavedBinariesRemoved,
     /// The controller is suspended, like a closed laptop.
     Suspended {
-        span: u64,
+        duration: u64,
     },
     /// Ctrl-C.
-    StopAsked,
+    StopRequested,
     SecondController,
 }
 
@@ -87,35 +87,35 @@ pub struct Fault {
 
 /// Draws a random fault.
 pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
-    let span = if rng.percent(50) { rng.between(1, 50) * TICK } else { rng.between(1, LONGEST / TICK) * TICK };
-    let fate = match rng.below(3) {
-        0 => Fate::Exits,
-        1 => Fate::NeverServes,
-        _ => Fate::DiesAfter(rng.between(1, 80) * TICK),
+    let duration = if rng.percent(50) { rng.between(1, 50) * TICK } else { rng.between(1, MAX_DURATION / TICK) * TICK };
+    let behavior = match rng.below(3) {
+        0 => Behavior::Exits,
+        1 => Behavior::NeverServes,
+        _ => Behavior::DiesAfter(rng.between(1, 80) * TICK),
     };
     let kind = match rng.below(29) {
-        0 | 1 => Kind::HostReboots { takes: span },
-        2 | 3 => Kind::HostCut { span },
-        4 => Kind::PortClosed { span },
-        5 | 6 => Kind::ResultLost { span },
+        0 | 1 => Kind::HostReboots { takes: duration },
+        2 | 3 => Kind::HostCut { duration },
+        4 => Kind::PortClosed { duration },
+        5 | 6 => Kind::ResultLost { duration },
         7 | 8 => Kind::Killed,
         9 => Kind::LeaderMoves,
-        10 | 11 => Kind::BadBinary { fate },
-        12 => Kind::DiskFull { span },
+        10 | 11 => Kind::BadBinary { behavior },
+        12 => Kind::DiskFull { duration },
         13 => Kind::VoterAdded,
         14 => Kind::LearnerAdded,
         15 => Kind::PeerUrlChanged,
         16 => Kind::Alarm { kind: rng.pick(&["NOSPACE", "CORRUPT"]) },
-        17 => Kind::VersionHidden { span },
-        18 | 19 => Kind::SlowFollower { span },
-        20 => Kind::Mute { span },
-        21 => Kind::Deaf { span },
-        22 => Kind::CutOff { span },
-        23 => Kind::StopHangs { span },
+        17 => Kind::VersionHidden { duration },
+        18 | 19 => Kind::SlowFollower { duration },
+        20 => Kind::Mute { duration },
+        21 => Kind::Deaf { duration },
+        22 => Kind::Partitioned { duration },
+        23 => Kind::StopHangs { duration },
         24 => rng.pick(&[Kind::BackupFails, Kind::PreflightRejects]),
-        25 => rng.pick(&[Kind::FileReplaced { by: new }, Kind::KeptGone]),
-        26 => Kind::Suspended { span: rng.between(1, 600) * 1000 },
-        27 => Kind::StopAsked,
+        25 => rng.pick(&[Kind::FileReplaced { by: new }, Kind::SavedBinariesRemoved]),
+        26 => Kind::Suspended { duration: rng.between(1, 600) * 1000 },
+        27 => Kind::StopRequested,
         _ => Kind::SecondController,
     };
     let delay = if rng.percent(60) { 0 } else { rng.between(1, 100) * TICK };
@@ -133,7 +133,7 @@ impl Fault {
 
 impl World {
     /// Injects the faults that are due.
-    pub fn bring_faults(&mut self) {
+    pub fn inject_due_faults(&mut self) {
         let mut at = 0;
         while at < self.faults.len() {
             let now = self.now;
@@ -143,29 +143,29 @@ impl World {
             }
             if fault.due.is_some_and(|due| due <= now) {
                 let fault = self.faults.swap_remove(at);
-                self.bring(&fault);
+                self.inject(&fault);
             } else {
                 at += 1;
             }
         }
     }
 
-    fn bring(&mut self, fault: &Fault) {
+    fn inject(&mut self, fault: &Fault) {
         let (no, now) = (fault.member, self.now);
         self.injected += 1;
-        self.tell(|world| format!("FAULT {:?} at {}", fault.kind, world.members[no].name));
+        self.log(|world| format!("FAULT {:?} at {}", fault.kind, world.members[no].name));
         match fault.kind {
             Kind::HostReboots { takes } => {
                 self.members[no].process = None;
-                self.members[no].forget_restart();
+                self.members[no].cancel_restart();
                 self.members[no].boots_at = Some(now + takes.max(TICK));
-                self.promises.felled[no] = true;
+                self.invariants.killed_by_fault[no] = true;
             }
-            Kind::HostCut { span } => self.cut_until[no] = now + span,
-            Kind::PortClosed { span } => self.port_closed_until[no] = now + span,
-            Kind::ResultLost { span } => self.loses_next[no] = Some(span),
+            Kind::HostCut { duration } => self.cut_until[no] = now + duration,
+            Kind::PortClosed { duration } => self.port_closed_until[no] = now + duration,
+            Kind::ResultLost { duration } => self.loses_next[no] = Some(duration),
             Kind::Killed => {
-                self.promises.felled[no] = true;
+                self.invariants.killed_by_fault[no] = true;
                 if self.members[no].process.is_some() {
                     self.die(no);
                 }
@@ -175,36 +175,36 @@ impl World {
                     self.transfer_leadership(no);
                 }
             }
-            Kind::BadBinary { fate } => self.members[no].bad = Some((self.brought, fate)),
-            Kind::DiskFull { span } => self.members[no].disk_full_until = now + span,
+            Kind::BadBinary { behavior } => self.members[no].bad = Some((self.installing, behavior)),
+            Kind::DiskFull { duration } => self.members[no].disk_full_until = now + duration,
             Kind::VoterAdded => self.added_voters += 1,
             Kind::LearnerAdded => self.added_learners += 1,
             Kind::PeerUrlChanged => self.moved[no] = true,
             Kind::Alarm { kind } => self.alarm = Some((no, kind)),
-            Kind::VersionHidden { span } => self.version_hidden_until[no] = now + span,
-            Kind::SlowFollower { span } => self.slow_until[no] = now + span,
-            Kind::Mute { span } => self.mute_until[no] = now + span,
-            Kind::Deaf { span } => self.deaf_until[no] = now + span,
-            Kind::CutOff { span } => {
-                self.mute_until[no] = now + span;
-                self.deaf_until[no] = now + span;
+            Kind::VersionHidden { duration } => self.version_hidden_until[no] = now + duration,
+            Kind::SlowFollower { duration } => self.slow_until[no] = now + duration,
+            Kind::Mute { duration } => self.mute_until[no] = now + duration,
+            Kind::Deaf { duration } => self.deaf_until[no] = now + duration,
+            Kind::Partitioned { duration } => {
+                self.mute_until[no] = now + duration;
+                self.deaf_until[no] = now + duration;
             }
-            Kind::StopHangs { span } => self.members[no].stop_hangs_until = now + span,
+            Kind::StopHangs { duration } => self.members[no].stop_hangs_until = now + duration,
             Kind::BackupFails => self.next_backup_fails = true,
             Kind::PreflightRejects => self.preflight_rejects = true,
             Kind::FileReplaced { by } => {
                 if self.members[no].process.is_some() {
                     self.members[no].binary = Some(by);
-                    self.promises.by_hand[no] = true;
-                    self.promises.replaced_since_plan[no] = true;
+                    self.invariants.changed_externally[no] = true;
+                    self.invariants.replaced_since_plan[no] = true;
                 }
             }
-            Kind::KeptGone => {
+            Kind::SavedBinariesRemoved => {
                 self.members[no].empty_store();
-                self.promises.kept_gone[no] = true;
+                self.invariants.saved_binary_removed[no] = true;
             }
-            Kind::Suspended { span } => self.suspended_for = span,
-            Kind::StopAsked => self.stop_asked = true,
+            Kind::Suspended { duration } => self.suspended_for = duration,
+            Kind::StopRequested => self.stop_requested = true,
             Kind::SecondController => self.second_controller = true,
         }
     }
@@ -212,8 +212,8 @@ impl World {
     /// Ends every fault, as the cluster's operators would. Members that are down stay down.
     pub fn heal(&mut self) {
         self.faults.clear();
-        self.tell(|_| "all faults are over".to_owned());
-        for no in 0..MOST_MEMBERS {
+        self.log(|_| "all faults are over".to_owned());
+        for no in 0..MAX_MEMBERS {
             for until in [
                 &mut self.mute_until,
                 &mut self.deaf_until,
@@ -225,15 +225,15 @@ impl World {
                 until[no] = 0;
             }
         }
-        self.loses_next = [None; MOST_MEMBERS];
-        self.moved = [false; MOST_MEMBERS];
+        self.loses_next = [None; MAX_MEMBERS];
+        self.moved = [false; MAX_MEMBERS];
         self.added_voters = 0;
         self.added_learners = 0;
         self.alarm = None;
         self.next_backup_fails = false;
         self.preflight_rejects = false;
         self.suspended_for = 0;
-        self.stop_asked = false;
+        self.stop_requested = false;
         self.second_controller = false;
         for member in &mut self.members {
             member.disk_full_until = 0;
@@ -241,7 +241,7 @@ impl World {
             member.bad = None;
         }
         for no in 0..self.members.len() {
-            self.end_what_hangs(no);
+            self.kill_hung_process(no);
         }
     }
 }

@@ -11,14 +11,14 @@ use crate::observe::settings::FileEdit;
 use crate::observe::wal::WalTail;
 use crate::plan::model::Action;
 use crate::runtime::{
-    CopyProgress, CopyRequest, DataPaths, InPlace, KeepSettings, Laid, LaidReady, MemberHost, RaftSnapshot, Refusal,
-    Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site,
+    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, MemberHost, RaftSnapshot, Refusal, Replaced,
+    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
 };
-use crate::sim::beside::{point_path, run_number};
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::{Data, UNDECIDED};
+use crate::sim::replacement_files::{point_path, run_number};
 use crate::sim::scenario::DATA_SIZE;
 use crate::sim::world::{MemberNo, World};
 use crate::units::{Bytes, RaftIndex};
@@ -115,8 +115,7 @@ impl<'a> SimMember<'a> {
 
     /// Fails the seed, because a plan needs something that the model cannot do.
     pub fn not_modeled(&self, operation: &'static str) -> RuntimeError {
-        self.bridge
-            .world(|world| world.break_promise("modeled", format!("the model lacks the operation `{operation}`")));
+        self.bridge.world(|world| world.violate("modeled", format!("the model lacks the operation `{operation}`")));
         self.refused(operation, Refusal::Failed)
     }
 }
@@ -133,7 +132,7 @@ impl MemberHost for SimMember<'_> {
 
     fn be_ready(&self) {}
 
-    async fn ready_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+    async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
         let no = self.no;
         self.change("prepare the settings", |world| {
             Ok(world.edited_settings(no, edit, Some(keep))?.map_or(SettingsState::Already, |_| SettingsState::Ready))
@@ -146,7 +145,7 @@ impl MemberHost for SimMember<'_> {
         self.change("change the settings", |world| world.place_settings(no, edit, Some(keep))).await
     }
 
-    async fn put_settings_back(&self, back: &FileEdit, _kept: &str) -> Result<SettingsState, RuntimeError> {
+    async fn restore_settings(&self, back: &FileEdit, _kept: &str) -> Result<SettingsState, RuntimeError> {
         let no = self.no;
         self.command("revert the settings", |run| {
             if run.sim.mutated(Mutation::SettingsStay) {
@@ -179,7 +178,7 @@ impl MemberHost for SimMember<'_> {
                 taken_at: world.now,
                 raft_index: request.raft_index,
                 data: world.members[no].data.clone(),
-                given_up: false,
+                abandoned: false,
             };
             let path = point_path(&world.releases, &point);
             world.members[no].points.push(point);
@@ -197,29 +196,29 @@ impl MemberHost for SimMember<'_> {
         Box::pin(async { Ok(()) })
     }
 
-    async fn give_up_points(&self, _run: &str, points: &[String]) -> Result<(), RuntimeError> {
+    async fn abandon_points(&self, _run: &str, points: &[String]) -> Result<(), RuntimeError> {
         if points.is_empty() {
             return Ok(());
         }
         let no = self.no;
         self.change("abandon rollback points", |world| {
-            world.give_up_points(no, points);
+            world.abandon_points(no, points);
             Ok(())
         })
         .await
     }
 
-    async fn lay_ready(
+    async fn stage_rollback_point(
         &self,
         _to: DataPaths<'_>,
         id: &str,
         point: DataPaths<'_>,
         _deadline: Duration,
         _progress: CopyProgress<'_>,
-    ) -> Result<Laid, RuntimeError> {
+    ) -> Result<StagedCopy, RuntimeError> {
         let no = self.no;
-        self.change("stage a copy", |world| world.lay_ready(no, id, point.data)).await?;
-        Ok(Laid { size: DATA_SIZE, copied: true })
+        self.change("stage a copy", |world| world.stage_point(no, id, point.data)).await?;
+        Ok(StagedCopy { size: DATA_SIZE, copied: true })
     }
 
     async fn restore_beside(
@@ -227,7 +226,7 @@ impl MemberHost for SimMember<'_> {
         site: &Site,
         request: &RestoreRequest<'_>,
         _progress: CopyProgress<'_>,
-    ) -> Result<LaidReady, RuntimeError> {
+    ) -> Result<StagedRestore, RuntimeError> {
         let (no, id) = (self.no, request.id);
         self.command("restore", |run| {
             let Some(Action::LayRestored(action)) = run.effect.as_ref().map(|(step, _)| &step.action) else {
@@ -246,10 +245,10 @@ impl MemberHost for SimMember<'_> {
             if no == 0 && sim.mutated(Mutation::RestoresAnother) {
                 data.log[0].digest ^= 1;
             }
-            sim.world.lay_restored(no, id, data)
+            sim.world.stage_restored(no, id, data)
         })
         .await?;
-        Ok(LaidReady {
+        Ok(StagedRestore {
             path: format!("{}.quorate-in-{id}", site.data_dir),
             size: DATA_SIZE,
             left: Vec::new(),
@@ -279,7 +278,7 @@ impl MemberHost for SimMember<'_> {
             world.check_not_joined(no, id);
             let moved = world.move_aside(no, id)?;
             if is_deleted {
-                world.members[no].beside.aside.iter_mut().for_each(|(_, data)| data.log.truncate(1));
+                world.members[no].replacement.aside.iter_mut().for_each(|(_, data)| data.log.truncate(1));
             }
             Ok(moved)
         });
@@ -299,7 +298,7 @@ impl MemberHost for SimMember<'_> {
         .await
     }
 
-    async fn look_at_data(&self, _at: DataPaths<'_>, _id: &str) -> Result<InPlace, RuntimeError> {
+    async fn inspect_data(&self, _at: DataPaths<'_>, _id: &str) -> Result<DataState, RuntimeError> {
         Err(self.not_modeled("inspect the data of a re-added member"))
     }
 

@@ -14,12 +14,12 @@ use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
 use crate::journal::{Effect, EffectResult, Ending, Entry, JOURNAL_FORMAT, Line};
 use crate::plan::Held;
 use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
-use crate::sim::beside::run_number;
 use crate::sim::bridge::{ActiveRun, Bridge, EffectNotes};
 use crate::sim::controller::Command;
+use crate::sim::invariants::Others;
 use crate::sim::mutation::Mutation;
-use crate::sim::promises::Others;
 use crate::sim::render::number_of;
+use crate::sim::replacement_files::run_number;
 use crate::sim::truth::Truth;
 use crate::state::StateError;
 
@@ -55,13 +55,13 @@ impl<'a> ActiveRun<'a> {
         self.instruction().then_some(())?;
         self.maybe_suspend();
         let plan = self.plan;
-        self.sim.world.tell(|_| told(plan, &entry));
+        self.sim.world.log(|_| told(plan, &entry));
         self.sim.past.write(&entry);
         self.sim.counts.entries += 1;
         let entry = self.mutate(entry);
         self.journal.push(entry.clone());
         if self.journal.len() > MAX_ENTRIES {
-            self.sim.world.break_promise("run-ends", format!("a run is not over after {MAX_ENTRIES} journal entries"));
+            self.sim.world.violate("run-ends", format!("a run is not over after {MAX_ENTRIES} journal entries"));
         }
         self.instruction().then_some(entry)
     }
@@ -73,7 +73,7 @@ impl<'a> ActiveRun<'a> {
                 plan.step(*step).into_iter().for_each(|step| self.gates_passed_before(step))
             }
             Entry::StepDone { step, .. } => plan.step(*step).into_iter().for_each(|step| self.gates_passed_after(step)),
-            Entry::GateFailed { .. } => self.hand.seen = Some(self.observed.clone()),
+            Entry::GateFailed { .. } => self.hand.observed = Some(self.observed.clone()),
             Entry::Intent { step, effect } => {
                 plan.step(*step).into_iter().for_each(|step| self.effect_begins(step, effect))
             }
@@ -93,9 +93,9 @@ impl<'a> ActiveRun<'a> {
         let Some(no) = number_of(&self.sim.world, &action.member) else { return };
         let all_well = step.before.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
         let is_way_back = self.hand.command != Command::Apply;
-        let others = if is_way_back && !all_well { Others::HoldQuorum } else { Others::Well };
+        let others = if is_way_back && !all_well { Others::HaveQuorum } else { Others::Healthy };
         let truth = self.judged_on(&step.before);
-        self.sim.world.note_ready(no, &truth, &self.hand, others);
+        self.sim.world.record_ready(no, &truth, &self.hand, others);
     }
 
     fn gates_passed_after(&mut self, step: &Step) {
@@ -122,7 +122,7 @@ impl<'a> ActiveRun<'a> {
         self.check_fold(step, effect);
         self.effect = Some((step, effect.clone()));
         self.notes = EffectNotes::default();
-        self.hand.seen = None;
+        self.hand.observed = None;
         let sim = &mut *self.sim;
         sim.counts.effects += 1;
         match (effect, &step.action) {
@@ -133,18 +133,18 @@ impl<'a> ActiveRun<'a> {
                 sim.counts.swapped_back += 1;
                 let new = sim.world.release_of(action.binary.new_sha256);
                 if let Some(no) = number_of(&sim.world, &action.member) {
-                    sim.world.check_way_back(no, new, action.settings.as_ref());
+                    sim.world.check_binary_rollback(no, new, action.settings.as_ref());
                 }
             }
             (Effect::Operate { operation: Operation::Start { .. }, member }, _) => {
                 if let Some(replacement) = self.plan.replacement().filter(|one| one.then.contains(member)) {
                     // All hosts were told that the first quorum has served.
-                    sim.world.promises.replacing.joined =
+                    sim.world.invariants.replacing.joined =
                         Some(replacement.id.as_deref().map_or(self.number, run_number));
                 }
             }
             (_, Action::MarkReplacement(note)) if note.phase == ReplacementPhase::Replacing => {
-                sim.world.promises.replacing.goal = sim.goal(note);
+                sim.world.invariants.replacing.goal = sim.goal(note);
             }
             _ => {}
         }
@@ -156,7 +156,7 @@ impl<'a> ActiveRun<'a> {
         match effect {
             Effect::Operate { member, operation: Operation::HandOver { how: HandOver::MoveLeader } } if succeeded => {
                 let world = &mut self.sim.world;
-                world.promises.handed_over = number_of(world, member).map(|no| (no, self.observed.term));
+                world.invariants.handed_over = number_of(world, member).map(|no| (no, self.observed.term));
             }
             Effect::StopAll if succeeded => self.hand.all_stopped = true,
             Effect::StopAll => self.sim.check_started_again(&self.notes.stopped),
@@ -166,9 +166,9 @@ impl<'a> ActiveRun<'a> {
     }
 
     fn run_ends(&mut self, ending: &Ending) {
-        self.sim.world.stop_asked = false;
+        self.sim.world.stop_requested = false;
         if let Ending::Held { before } = ending {
-            self.sim.held = Held::of("held", self.plan, *before);
+            self.sim.held = Held::from_run("held", self.plan, *before);
         }
         self.sim.check_end(self.plan, &self.hand, ending);
         if *ending == Ending::Succeeded {
@@ -193,7 +193,7 @@ impl<'a> ActiveRun<'a> {
         let forgotten = usize::from(self.sim.mutated(Mutation::LastEntryForgotten));
         let engine = self.replay(&self.journal[..self.journal.len() - forgotten]);
         if engine.directive() != (Directive::Perform { step, effect: effect.clone() }) {
-            self.sim.world.break_promise("fold", "the engine rebuilt from its journal is another one".to_owned());
+            self.sim.world.violate("fold", "the engine rebuilt from its journal is another one".to_owned());
         }
     }
 
@@ -201,7 +201,7 @@ impl<'a> ActiveRun<'a> {
     fn mutate(&self, entry: Entry) -> Entry {
         let Some(mutation) = self.sim.mutation else { return entry };
         if matches!(mutation, Mutation::StopAtOnce | Mutation::StopWhileDown)
-            && self.sim.world.stop_asked
+            && self.sim.world.stop_requested
             && self.effect.is_none()
         {
             let mut engine = self.replay(&self.journal);
@@ -228,15 +228,15 @@ impl AvailabilityProbe for SimProbe<'_> {
     fn stalled(&self) -> Option<(Stalled, Duration, Duration)> {
         let stall =
             (Stalled { step: None, began: Duration::ZERO }, Duration::from_millis(2100), Duration::from_secs(2));
-        self.0.with(|run| run.sim.world.stop_asked && run.stops_by_stall()).then_some(stall)
+        self.0.with(|run| run.sim.world.stop_requested && run.stops_by_stall()).then_some(stall)
     }
 
     fn report<'e>(&self, _events: Events<'e>) -> LocalBoxFuture<'e, Infallible> {
         Box::pin(std::future::pending())
     }
 
-    async fn end(&mut self, _events: Events<'_>) -> probe::Seen {
-        probe::Seen::default()
+    async fn end(&mut self, _events: Events<'_>) -> probe::FinalStats {
+        probe::FinalStats::default()
     }
 }
 

@@ -1,15 +1,15 @@
 //! A member and its host: its files, its process, and how its binaries will behave.
 
-use crate::sim::beside::Beside;
 use crate::sim::raft::{Data, Node};
+use crate::sim::replacement_files::ReplacementFiles;
 use crate::sim::settings::Settings;
 use crate::sim::world::ReleaseNo;
 use crate::units::{MemberId, MemberName, RaftIndex};
 
 /// What a binary does when it is started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
-    Well,
+pub enum Behavior {
+    Healthy,
     /// Logs an error and exits.
     Exits,
     /// Runs but never responds.
@@ -53,7 +53,7 @@ pub struct Point {
     pub raft_index: Option<RaftIndex>,
     pub data: Data,
     /// Whether a rollback to an earlier point abandoned this one.
-    pub given_up: bool,
+    pub abandoned: bool,
 }
 
 /// A member and its host.
@@ -66,7 +66,7 @@ pub struct Member {
     pub has_data: bool,
     /// Whether a process was started on the data since it was installed.
     pub has_run: bool,
-    pub beside: Beside,
+    pub replacement: ReplacementFiles,
     pub process: Option<Process>,
     /// `None` while the host is up.
     pub boots_at: Option<u64>,
@@ -83,7 +83,7 @@ pub struct Member {
     store: u32,
     pub points: Vec<Point>,
     /// The release that misbehaves on this host, and how. All others run normally.
-    pub bad: Option<(ReleaseNo, Fate)>,
+    pub bad: Option<(ReleaseNo, Behavior)>,
     pub disk_full_until: u64,
     pub stop_hangs_until: u64,
     pub next_pid: u32,
@@ -98,7 +98,7 @@ impl Member {
             data,
             has_data: true,
             has_run: true,
-            beside: Beside::default(),
+            replacement: ReplacementFiles::default(),
             process: None,
             boots_at: None,
             unit_enabled: true,
@@ -152,8 +152,8 @@ impl Member {
         self.store = 0;
     }
 
-    pub fn fate_of(&self, release: ReleaseNo) -> Fate {
-        self.bad.filter(|(bad, _)| *bad == release).map_or(Fate::Well, |(_, fate)| fate)
+    pub fn behavior_of(&self, release: ReleaseNo) -> Behavior {
+        self.bad.filter(|(bad, _)| *bad == release).map_or(Behavior::Healthy, |(_, behavior)| behavior)
     }
 
     /// Empties the member's data directory.
@@ -164,7 +164,7 @@ impl Member {
     }
 
     /// Cancels a pending restart, as an explicit stop does.
-    pub fn forget_restart(&mut self) {
+    pub fn cancel_restart(&mut self) {
         self.restart_at = None;
         self.restarted = 0;
     }

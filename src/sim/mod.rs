@@ -8,53 +8,53 @@
 //! It never touches a file, a clock or a network, and prints nothing.
 
 mod backups;
-mod beside;
 mod bridge;
 mod cluster;
 mod commands;
 mod controller;
-mod descents;
-mod endings;
+mod downgrades;
 mod etcd;
 mod faults;
 mod history;
 mod host;
+mod invariants;
 mod journal;
 mod member;
 mod mutation;
-mod past;
+mod outcome_invariants;
+mod past_runs;
 mod points;
-mod promises;
 mod raft;
 mod render;
-mod replace_promises;
+mod replace_invariants;
+mod replacement_files;
 mod restores;
 mod rng;
+mod rollbacks;
 mod runtime;
 mod scenario;
 mod settings;
 mod truth;
-mod way_back;
 mod world;
 
 #[cfg(test)]
 mod tests;
 
 pub use controller::{Applied, Counts};
+pub use invariants::Violation;
 pub use mutation::Mutation;
-pub use promises::Violation;
 pub use scenario::Weather;
 
 use crate::journal::Ending;
 use crate::plan::model::Refusal;
 use crate::plan::restore::Begin;
 use crate::sim::controller::{Command, Halt, Sim};
-use crate::sim::past::PastRuns;
+use crate::sim::past_runs::PastRuns;
 use crate::sim::world::{ReleaseNo, TICK};
 use crate::units::Version;
 
 /// The maximum number of `apply` attempts per rung after all faults are over.
-const MOST_TRIES: usize = 8;
+const MAX_ATTEMPTS: usize = 8;
 
 /// The operation that a trial simulates. The same seed gives a different history for each.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -104,31 +104,31 @@ impl Trial {
         let (scenario, world) = scenario::draw(self.seed, self.weather, self.history, self.work);
         let mut scenario = scenario;
         if self.dies_at.is_some() {
-            scenario.fuses = vec![self.dies_at];
+            scenario.crash_points = vec![self.dies_at];
         }
         let mut sim = Sim::new(scenario, world, self.mutation);
         let versions: Vec<&Version> = sim.world.releases.iter().map(|release| &release.version).collect();
-        let story = format!(
+        let header = format!(
             "seed {}: {} members, {versions:?}, {:?}, rollback points {:?}",
             self.seed,
             sim.world.members.len(),
             sim.scenario.cluster.rollout,
             sim.scenario.cluster.rollback_points.enabled
         );
-        sim.world.tell(|_| story);
+        sim.world.log(|_| header);
         let refused = match self.work {
-            Work::Upgrade | Work::Climb => sim.live(),
+            Work::Upgrade | Work::Climb => sim.run_upgrade(),
             Work::Rollback => {
                 sim.past = PastRuns::kept();
-                sim.live_through_a_rollback()
+                sim.run_rollback()
             }
-            Work::Restore => sim.live_through_a_restore(),
-            Work::Descent => sim.live_through_a_descent(),
+            Work::Restore => sim.run_restore(),
+            Work::Descent => sim.run_downgrade(),
         };
         sim.counts.faults = sim.world.injected;
         Report {
             counts: sim.counts,
-            broken: sim.world.promises.broken.clone(),
+            broken: sim.world.invariants.broken.clone(),
             history: sim.world.history.lines().to_vec(),
             refused,
         }
@@ -137,13 +137,13 @@ impl Trial {
 
 impl Sim {
     /// Runs a whole upgrade trial. Returns the rules that refused the upgrade path, if any.
-    fn live(&mut self) -> Vec<String> {
+    fn run_upgrade(&mut self) -> Vec<String> {
         for target in self.scenario.targets.clone() {
             self.declare(target);
-            self.in_rough_weather();
+            self.run_with_faults();
             self.world.heal();
             self.fuse = None;
-            match self.until_done() {
+            match self.apply_until_done() {
                 Ok(true) => self.counts.completed += 1,
                 Ok(false) | Err(Halt::Died) => {}
                 Err(Halt::Broken) => return Vec::new(),
@@ -154,68 +154,70 @@ impl Sim {
             }
         }
         if self.world.rng.percent(30) {
-            self.put_points_back();
+            self.restore_points();
         }
         Vec::new()
     }
 
     fn declare(&mut self, target: ReleaseNo) {
         self.world.declared = target;
-        self.world.brought = target;
+        self.world.installing = target;
         self.scenario.cluster.version = self.world.releases[target].version.clone();
     }
 
     /// Runs controllers while faults are injected. Each one dies at its chosen instruction or ends normally.
-    fn in_rough_weather(&mut self) {
-        for fuse in std::mem::take(&mut self.scenario.fuses) {
+    fn run_with_faults(&mut self) {
+        for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
             match self.apply() {
                 Err(Halt::Died) => self.counts.deaths += 1,
                 Err(Halt::Broken) => return,
                 Ok(_) => {}
             }
-            let span = self.world.rng.between(1, 200) * TICK;
-            self.world.pass(span);
+            let pause = self.world.rng.between(1, 200) * TICK;
+            self.world.advance(pause);
         }
     }
 
     /// Repeats `apply` after the faults are over, until it finishes. Returns false if the upgrade path itself is
     /// refused.
-    fn until_done(&mut self) -> Result<bool, Halt> {
+    fn apply_until_done(&mut self) -> Result<bool, Halt> {
         self.last = None;
         let rungs = (self.world.releases.len() - 1) / self.scenario.targets.len();
-        let tries = MOST_TRIES * rungs;
+        let tries = MAX_ATTEMPTS * rungs;
         for attempt in 0..tries {
             // A member that was down for a long time needs time to catch up.
-            self.world.pass(if attempt < 3 { 100 } else { 900 } * TICK);
+            self.world.advance(if attempt < 3 { 100 } else { 900 } * TICK);
             let applied = self.apply()?;
             match &applied {
                 Applied::NothingToDo => return Ok(true),
-                Applied::Refused(refusals) if refusals.iter().any(|refusal| self.is_of_the_way(&refusal.rule)) => {
+                Applied::Refused(refusals)
+                    if refusals.iter().any(|refusal| self.is_permanent_refusal(&refusal.rule)) =>
+                {
                     self.last = Some(applied);
                     return Ok(false);
                 }
                 Applied::Refused(refusals) => {
                     let refusals = refusals.clone();
-                    self.follow(&refusals);
+                    self.follow_hints(&refusals);
                 }
                 Applied::Ended(Ending::Failed { todo, .. }) => {
                     // The user acts only on a hint that names a stopped member.
                     let mut stopped = self.world.members.iter().filter(|member| member.process.is_none());
                     if stopped.any(|member| todo.iter().any(|hint| hint.contains(member.name.as_str()))) {
-                        self.put_others_in_place();
+                        self.install_compatible_binaries();
                     }
                 }
                 Applied::Stale | Applied::Locked | Applied::Ended(_) | Applied::Choices { .. } => {}
             }
         }
-        self.world.break_promise("finishes", format!("the work is not done after {tries} applies"));
+        self.world.violate("finishes", format!("the work is not done after {tries} applies"));
         Err(Halt::Broken)
     }
 
     /// Follows a failed run's hint for a member whose binary cannot read its data. Installs the older binary if the
     /// cluster version allows that, or the newer one during a downgrade.
-    fn put_others_in_place(&mut self) {
+    fn install_compatible_binaries(&mut self) {
         for no in 0..self.world.members.len() {
             let member = &self.world.members[no];
             let Some(release) = member.binary.filter(|_| member.process.is_none()) else { continue };
@@ -235,7 +237,7 @@ impl Sim {
     }
 
     /// Follows the hints of a refusal, as an operator would.
-    fn follow(&mut self, refusals: &[Refusal]) {
+    fn follow_hints(&mut self, refusals: &[Refusal]) {
         for refusal in refusals {
             match refusal.rule.as_str() {
                 "one-leader" | "cluster-answers" | "members-healthy" => {
@@ -246,7 +248,7 @@ impl Sim {
                 "old-binary-kept" => self.world.members.iter_mut().for_each(|member| member.put_in_store(0)),
                 "replacement-under-way" => {
                     // The next attempt observes the result.
-                    let _said = match self.saved {
+                    let _result = match self.saved {
                         Some(_) => self.say(Command::Restore(Begin::GoOn)),
                         None => self.roll_back(),
                     };
@@ -257,8 +259,8 @@ impl Sim {
                         let minor = member.data.applied().cluster_version;
                         let of_minor = releases.iter().rposition(|release| release.version.minor() == minor);
                         let would_start = |no: &usize| releases[*no].version.minor() >= minor;
-                        let is_on_the_way = |no: &usize| *no <= of_minor.unwrap_or(*no) + 1 && would_start(no);
-                        member.binary = member.runs().or(member.binary.filter(is_on_the_way)).or(of_minor);
+                        let is_on_path = |no: &usize| *no <= of_minor.unwrap_or(*no) + 1 && would_start(no);
+                        member.binary = member.runs().or(member.binary.filter(is_on_path)).or(of_minor);
                     }
                 }
                 _ => {}

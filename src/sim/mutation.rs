@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::execute::engine::Directive;
 use crate::journal::{Ending, Entry};
-use crate::observe::inventory::{DataDirFacts, Inventory, Seen};
+use crate::observe::inventory::{DataDirFacts, Inventory, Observed};
 use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
 use crate::sim::Work;
 use crate::sim::controller::Command;
@@ -150,10 +150,10 @@ mutations! {
 }
 
 /// Removes the matching gates from every step.
-fn without(plan: &mut Plan, gone: impl Fn(&Gate) -> bool) {
+fn remove_gates(plan: &mut Plan, is_removed: impl Fn(&Gate) -> bool) {
     for step in steps(plan) {
-        step.before.retain(|gate| !gone(gate));
-        step.after.retain(|gate| !gone(gate));
+        step.before.retain(|gate| !is_removed(gate));
+        step.after.retain(|gate| !is_removed(gate));
     }
 }
 
@@ -168,14 +168,14 @@ fn operations(plan: &mut Plan) -> impl Iterator<Item = &mut Vec<Operation>> {
     })
 }
 
-fn leave_out(plan: &mut Plan, gone: impl Fn(&Step) -> bool) {
+fn remove_steps(plan: &mut Plan, is_removed: impl Fn(&Step) -> bool) {
     for rung in &mut plan.rungs {
-        rung.steps.retain(|step| !gone(step));
+        rung.steps.retain(|step| !is_removed(step));
     }
 }
 
 /// Repeats the first member's step just before the end of each rung.
-fn done_again(plan: &mut Plan) {
+fn repeat_first_member(plan: &mut Plan) {
     for rung in &mut plan.rungs {
         let first = rung.steps.iter().find(|step| matches!(step.action, Action::Member(_)) && !only_starts(step));
         let end = rung.steps.iter().position(|step| matches!(step.action, Action::Finish { .. }));
@@ -188,21 +188,21 @@ fn done_again(plan: &mut Plan) {
 
 fn data_dirs(inventory: &mut Inventory) -> impl Iterator<Item = &mut DataDirFacts> {
     inventory.members.iter_mut().filter_map(|view| match &mut view.host {
-        Seen::Known(host) => Some(&mut host.member.as_mut()?.data_dir),
-        Seen::Unknown { .. } => None,
+        Observed::Known(host) => Some(&mut host.member.as_mut()?.data_dir),
+        Observed::Unknown { .. } => None,
     })
 }
 
 fn has_moved(inventory: &Inventory, releases: &[Release]) -> bool {
     let first = releases.first().map(|release| release.version.minor());
-    let told = inventory.members.iter().filter_map(|view| view.etcd.known()?.cluster_version.as_ref());
-    told.map(Version::minor).max() > first
+    let reported = inventory.members.iter().filter_map(|view| view.etcd.known()?.cluster_version.as_ref());
+    reported.map(Version::minor).max() > first
 }
 
-fn forge_version(inventory: &mut Inventory, of: &Version) {
-    let minor = of.minor();
+fn forge_version(inventory: &mut Inventory, version: &Version) {
+    let minor = version.minor();
     for view in &mut inventory.members {
-        if let Seen::Known(etcd) = &mut view.etcd {
+        if let Observed::Known(etcd) = &mut view.etcd {
             etcd.cluster_version = Some(Version::new(minor.major(), minor.number(), 0));
         }
     }
@@ -216,9 +216,8 @@ fn start_all_at_once(plan: &mut Plan) {
             *members = replacement.members.keys().cloned().collect();
         }
     }
-    let joins =
-        |step: &Step| matches!(&step.action, Action::MarkReplacement(note) if note.phase == ReplacementPhase::Joining);
-    leave_out(plan, |step| joins(step) || matches!(step.action, Action::Member(_)));
+    let joins = |step: &Step| matches!(&step.action, Action::MarkReplacement(marker) if marker.phase == ReplacementPhase::Joining);
+    remove_steps(plan, |step| joins(step) || matches!(step.action, Action::Member(_)));
 }
 
 fn only_starts(step: &Step) -> bool {
@@ -229,21 +228,21 @@ impl Mutation {
     /// Applies the mutation to the planner's output.
     pub fn change(self, plan: &mut Plan) {
         match self {
-            Self::NoQuorumGate => without(plan, |gate| matches!(gate, Gate::QuorumWithout { .. })),
+            Self::NoQuorumGate => remove_gates(plan, |gate| matches!(gate, Gate::QuorumWithout { .. })),
             Self::NoHealthGate => {
-                without(plan, |gate| matches!(gate, Gate::AllHealthy { .. } | Gate::QuorumWithout { .. }));
+                remove_gates(plan, |gate| matches!(gate, Gate::AllHealthy { .. } | Gate::QuorumWithout { .. }));
             }
-            Self::NoListGate => without(plan, |gate| matches!(gate, Gate::MemberList { .. })),
+            Self::NoListGate => remove_gates(plan, |gate| matches!(gate, Gate::MemberList { .. })),
             Self::NoGatesAfter => {
                 steps(plan).filter(|step| matches!(step.action, Action::Member(_))).for_each(|step| step.after.clear())
             }
             Self::NoGatesBefore => steps(plan).for_each(|step| step.before.clear()),
-            Self::NoVersionGate => without(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
-            Self::NoBackup => leave_out(plan, |step| matches!(step.action, Action::Backup(_))),
-            Self::NoRaftSnapshots => leave_out(plan, |step| matches!(step.action, Action::TakeRaftSnapshots(_))),
-            Self::NoPrepare => leave_out(plan, |step| matches!(step.action, Action::Prepare { .. })),
-            Self::DownIsForgotten => leave_out(plan, only_starts),
-            Self::DoneAgain => done_again(plan),
+            Self::NoVersionGate => remove_gates(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
+            Self::NoBackup => remove_steps(plan, |step| matches!(step.action, Action::Backup(_))),
+            Self::NoRaftSnapshots => remove_steps(plan, |step| matches!(step.action, Action::TakeRaftSnapshots(_))),
+            Self::NoPrepare => remove_steps(plan, |step| matches!(step.action, Action::Prepare { .. })),
+            Self::DownIsForgotten => remove_steps(plan, only_starts),
+            Self::DoneAgain => repeat_first_member(plan),
             Self::LeaderFirst => {
                 // Hide the leader from the engine too, which would otherwise postpone it.
                 plan.summary.leader = None;
@@ -290,21 +289,21 @@ impl Mutation {
                     step.before.clear();
                 });
             }
-            Self::NoStorageGate => without(plan, |gate| matches!(gate, Gate::StorageReadable { .. })),
+            Self::NoStorageGate => remove_gates(plan, |gate| matches!(gate, Gate::StorageReadable { .. })),
             Self::NotToldToGoDown => {
-                leave_out(plan, |step| matches!(step.action, Action::EnableDowngrade(_)));
-                without(plan, |gate| matches!(gate, Gate::StorageReadable { .. } | Gate::ClusterVersion { .. }));
+                remove_steps(plan, |step| matches!(step.action, Action::EnableDowngrade(_)));
+                remove_gates(plan, |gate| matches!(gate, Gate::StorageReadable { .. } | Gate::ClusterVersion { .. }));
             }
-            Self::SwapBackTooLate => without(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
+            Self::SwapBackTooLate => remove_gates(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
             Self::WholeAllAtOnce => start_all_at_once(plan),
             Self::OneKeepsItsData => {
                 let replaced = |step: &Step| matches!(step.action, Action::ReplaceData(_));
                 let last = plan.steps().filter(|step| replaced(step)).last().map(|step| step.id);
-                leave_out(plan, |step| Some(step.id) == last);
+                remove_steps(plan, |step| Some(step.id) == last);
             }
-            Self::NoJoiningNote => leave_out(
+            Self::NoJoiningNote => remove_steps(
                 plan,
-                |step| matches!(&step.action, Action::MarkReplacement(note) if note.phase == ReplacementPhase::Joining),
+                |step| matches!(&step.action, Action::MarkReplacement(marker) if marker.phase == ReplacementPhase::Joining),
             ),
             _ => {}
         }
@@ -314,15 +313,15 @@ impl Mutation {
     pub fn change_inventory(self, inventory: &mut Inventory, command: Command, releases: &[Release]) {
         match (self, command) {
             (Self::VersionForged, _) => {
-                let seen = inventory.members.iter().filter_map(|view| view.etcd.known());
-                let newest = seen.map(|etcd| etcd.server_version.clone()).max();
+                let observed = inventory.members.iter().filter_map(|view| view.etcd.known());
+                let newest = observed.map(|etcd| etcd.server_version.clone()).max();
                 newest.iter().for_each(|newest| forge_version(inventory, newest));
             }
             // Also make one member look old. If all were new, the planner would expect the cluster version to change.
             (Self::SwapBackTooLate, Command::Rollback(_)) if has_moved(inventory, releases) => {
                 releases.iter().take(1).for_each(|first| forge_version(inventory, &first.version));
                 if let (Some(first), Some(view)) = (releases.first(), inventory.members.first_mut())
-                    && let Seen::Known(etcd) = &mut view.etcd
+                    && let Observed::Known(etcd) = &mut view.etcd
                 {
                     etcd.server_version = first.version.clone();
                 }
@@ -353,14 +352,16 @@ impl Mutation {
     }
 
     /// Applies the mutation to the engine's directive.
-    pub fn change_directive<'p>(self, directive: Directive<'p>, stop_asked: bool) -> Directive<'p> {
+    pub fn change_directive<'p>(self, directive: Directive<'p>, stop_requested: bool) -> Directive<'p> {
         match (self, directive) {
             (Self::StopWhileDown, Directive::Perform { step, .. })
-                if stop_asked && matches!(step.action, Action::ReplaceData(_)) =>
+                if stop_requested && matches!(step.action, Action::ReplaceData(_)) =>
             {
                 Directive::End(Ending::Interrupted { signal: "SIGINT".to_owned() })
             }
-            (Self::StopAtOnce, _) if stop_asked => Directive::End(Ending::Interrupted { signal: "SIGINT".to_owned() }),
+            (Self::StopAtOnce, _) if stop_requested => {
+                Directive::End(Ending::Interrupted { signal: "SIGINT".to_owned() })
+            }
             (_, directive) => directive,
         }
     }

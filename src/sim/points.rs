@@ -9,22 +9,22 @@ use crate::sim::mutation::Mutation;
 use crate::sim::world::{MemberNo, TICK};
 
 /// The timeout for a quorum to start and elect the newest copy, and for a member to catch up.
-const BOUND: u64 = 900_000;
+const WAIT_TIMEOUT: u64 = 900_000;
 
 /// How long writes continue afterward, so that any divergence shows.
-const SETTLES: u64 = 30_000;
+const SETTLE_TIME: u64 = 30_000;
 
 impl Sim {
     /// Restores the rollback points of the last completed rung, if every member has one.
-    pub fn put_points_back(&mut self) {
+    pub fn restore_points(&mut self) {
         let Some(points) = self.points_of_last_rung() else { return };
         let rank = |point: &Point| (point.data.last().term, point.data.log.len());
         let Some(newest) = (0..points.len()).max_by_key(|&no| rank(&points[no])) else { return };
-        self.world.tell(|world| format!("restoring rollback points; {} has the newest", world.members[newest].name));
+        self.world.log(|world| format!("restoring rollback points; {} has the newest", world.members[newest].name));
         for (no, point) in points.iter().enumerate() {
             let member = &mut self.world.members[no];
             member.process = None;
-            member.forget_restart();
+            member.cancel_restart();
             member.binary = Some(point.version);
             member.data = point.data.clone();
         }
@@ -42,7 +42,7 @@ impl Sim {
             // A wait timed out, so nothing more is started.
             return;
         }
-        self.world.pass(SETTLES);
+        self.world.advance(SETTLE_TIME);
         self.check_points();
     }
 
@@ -57,7 +57,7 @@ impl Sim {
             })?;
             points.push(last.clone());
         }
-        (points.len() >= 3 && world.promises.by_hand.iter().all(|by_hand| !by_hand)).then_some(points)
+        (points.len() >= 3 && world.invariants.changed_externally.iter().all(|changed| !changed)).then_some(points)
     }
 
     /// Starts the members in the safe order. Returns false if a wait timed out.
@@ -67,14 +67,15 @@ impl Sim {
             others.enumerate().partition(|(position, _)| position + 2 <= self.world.quorum());
         self.world.start(newest);
         with_newest.iter().for_each(|(_, no)| self.world.start(*no));
-        let far = self.world.acknowledged.0;
-        let patient = !self.mutated(Mutation::PointsWithoutCatchUp);
-        let well = |sim: &Self, no: MemberNo| {
-            sim.world.is_healthy(no) && (!patient || sim.world.members[no].data.commit >= far)
+        let target_index = self.world.acknowledged.0;
+        let waits_for_catch_up = !self.mutated(Mutation::PointsWithoutCatchUp);
+        let is_ready = |sim: &Self, no: MemberNo| {
+            sim.world.is_healthy(no) && (!waits_for_catch_up || sim.world.members[no].data.commit >= target_index)
         };
         // The whole quorum must catch up with the newest copy before another member can vote. Otherwise the others
         // could form a majority without its entries.
-        let leads = |sim: &Self| sim.world.leader() == Some(newest) && with_newest.iter().all(|(_, no)| well(sim, *no));
+        let leads =
+            |sim: &Self| sim.world.leader() == Some(newest) && with_newest.iter().all(|(_, no)| is_ready(sim, *no));
         if !self.wait_until(leads) {
             return false;
         }
@@ -82,24 +83,24 @@ impl Sim {
             self.world.start(no);
             if dies && turn == 0 {
                 // The host of the newest copy fails. By now a quorum has its entries.
-                self.world.pass(5 * TICK);
+                self.world.advance(5 * TICK);
                 self.world.die(newest);
-                self.world.pass(30 * TICK);
+                self.world.advance(30 * TICK);
                 self.world.start(newest);
             }
-            if !self.wait_until(|sim| well(sim, no)) {
+            if !self.wait_until(|sim| is_ready(sim, no)) {
                 return false;
             }
         }
         true
     }
 
-    fn wait_until(&mut self, holds: impl Fn(&Self) -> bool) -> bool {
-        let end = self.world.now + BOUND;
-        while !holds(self) && self.world.now < end && self.world.promises.broken.is_none() {
-            self.world.pass(TICK);
+    fn wait_until(&mut self, condition: impl Fn(&Self) -> bool) -> bool {
+        let end = self.world.now + WAIT_TIMEOUT;
+        while !condition(self) && self.world.now < end && self.world.invariants.broken.is_none() {
+            self.world.advance(TICK);
         }
-        holds(self)
+        condition(self)
     }
 
     /// Checks that all members are healthy.
@@ -108,7 +109,7 @@ impl Sim {
         if let Some(no) = down {
             let what =
                 format!("{} is not serving after the rollback points were restored", self.world.members[no].name);
-            self.world.break_promise("points-put-back", what);
+            self.world.violate("points-put-back", what);
         }
     }
 }

@@ -3,14 +3,14 @@
 
 use crate::sim::backups::Saved;
 use crate::sim::member::Member;
-use crate::sim::world::{MOST_MEMBERS, MemberNo, TICK, World};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
 use crate::units::Minor;
 
 /// A follower campaigns after this long without a leader, and a leader steps down after this long without a quorum.
 const ELECTION_TIMEOUT: u64 = 1000;
 
 /// The interval at which the leader checks all members' versions.
-pub const VERSION_LOOK_EVERY: u64 = 4000;
+pub const VERSION_CHECK_INTERVAL: u64 = 4000;
 
 /// The cluster version of a cluster that has none yet.
 pub const UNDECIDED: Minor = Minor::new(0, 0);
@@ -50,9 +50,9 @@ pub struct Data {
     /// The number of entries that are known to be committed.
     pub commit: usize,
     /// The newest minor version that has written to this data.
-    pub seen: Option<Minor>,
+    pub newest_writer: Option<Minor>,
     /// The oldest minor version whose entry format is in the log since the last raft snapshot.
-    pub oldest_form: Option<Minor>,
+    pub oldest_format: Option<Minor>,
     /// The commit index at its newest raft snapshot. `None` once a member has written its attributes, which the log does not model.
     pub snapshot: Option<usize>,
     /// The storage version, if the running release has one.
@@ -75,8 +75,8 @@ impl Data {
             term: 1,
             vote: None,
             commit: 1,
-            seen: Some(minor),
-            oldest_form: None,
+            newest_writer: Some(minor),
+            oldest_format: None,
             snapshot: None,
             storage: None,
             origin: 0,
@@ -86,12 +86,12 @@ impl Data {
 
     /// Returns the data of a member that starts empty, in a cluster that has no version yet.
     pub fn fresh() -> Self {
-        Self { seen: None, origin: FRESH, ..Self::new(UNDECIDED) }
+        Self { newest_writer: None, origin: FRESH, ..Self::new(UNDECIDED) }
     }
 
     /// Returns data restored from a backup: its state as a single entry, in a new cluster.
     pub fn restored(saved: &Saved, cluster: u32, cluster_version: Minor) -> Self {
-        let mut data = Self { seen: None, origin: cluster, cluster, ..Self::new(cluster_version) };
+        let mut data = Self { newest_writer: None, origin: cluster, cluster, ..Self::new(cluster_version) };
         data.log[0].revision = saved.revision;
         data.log[0].digest = saved.digest;
         data
@@ -155,31 +155,31 @@ pub struct Node {
     pub heard: u64,
     election_due: u64,
     /// On a leader, the index that each member has acknowledged.
-    matched: [usize; MOST_MEMBERS],
-    pub next_version_look: u64,
+    matched: [usize; MAX_MEMBERS],
+    pub next_version_check: u64,
 }
 
 impl Node {
-    pub fn started(now: u64, patience: u64) -> Self {
+    pub fn started(now: u64, timeout: u64) -> Self {
         Self {
             role: Role::Follower,
             leader: None,
             heard: now,
-            election_due: now + patience,
-            matched: [0; MOST_MEMBERS],
-            next_version_look: 0,
+            election_due: now + timeout,
+            matched: [0; MAX_MEMBERS],
+            next_version_check: 0,
         }
     }
 }
 
 /// Sends a follower up to `max_entries` missing entries, and returns the index that the follower acknowledges.
-fn replicate(from: &Data, to: &mut Data, most: usize) -> usize {
+fn replicate(from: &Data, to: &mut Data, max_entries: usize) -> usize {
     let kept = to.commit;
     let agrees_on_committed = from.log.len() >= kept && from.log[kept - 1].term == to.log[kept - 1].term;
     if !agrees_on_committed {
         // etcd never discards an entry that it considers committed. It acknowledges the entries, and the leader
         // believes it. From then on the two logs differ silently. A restored copy causes this.
-        for index in to.log.len()..from.log.len().min(to.log.len() + most) {
+        for index in to.log.len()..from.log.len().min(to.log.len() + max_entries) {
             let entry = from.log[index];
             to.append(entry.term, entry.payload);
         }
@@ -190,7 +190,7 @@ fn replicate(from: &Data, to: &mut Data, most: usize) -> usize {
         same -= 1;
     }
     to.log.truncate(same);
-    let end = from.log.len().min(same + most);
+    let end = from.log.len().min(same + max_entries);
     if to.last().digest == from.log[same - 1].digest {
         to.log.extend_from_slice(&from.log[same..end]);
     } else {
@@ -224,7 +224,7 @@ impl World {
         from == to || (one_cluster && self.now >= self.mute_until[from] && self.now >= self.deaf_until[to])
     }
 
-    pub fn talk(&self, one: MemberNo, other: MemberNo) -> bool {
+    pub fn connected(&self, one: MemberNo, other: MemberNo) -> bool {
         self.heard_by(one, other) && self.heard_by(other, one)
     }
 
@@ -260,13 +260,13 @@ impl World {
             if !self.members[to].takes_part() || !self.heard_by(leader, to) {
                 continue;
             }
-            let answers = self.heard_by(to, leader);
+            let responds = self.heard_by(to, leader);
             let (now, slow) = (self.now, self.now < self.slow_until[to]);
-            let most = if slow { self.slow_rate } else { self.rate };
+            let max_entries = if slow { self.slow_rate } else { self.rate };
             let follower = &mut self.members[to];
             if follower.data.term > data.term {
                 // The follower's response carries a newer term.
-                if answers {
+                if responds {
                     deposed = true;
                     newest_term = newest_term.max(follower.data.term);
                 }
@@ -276,15 +276,15 @@ impl World {
                 follower.data.term = data.term;
                 follower.data.vote = None;
             }
-            let far = replicate(&data, &mut follower.data, most);
+            let match_index = replicate(&data, &mut follower.data, max_entries);
             follower.data.commit = follower.data.commit.max(data.commit.min(follower.data.log.len()));
             if let Some(node) = follower.node_mut() {
                 node.role = Role::Follower;
                 node.leader = Some(leader);
                 node.heard = now;
             }
-            if answers {
-                matched[to] = far;
+            if responds {
+                matched[to] = match_index;
                 reached += 1;
             }
         }
@@ -310,10 +310,10 @@ impl World {
     }
 
     /// Commits the entries of the leader's term that a quorum has.
-    fn commit(&self, data: &mut Data, matched: &[usize; MOST_MEMBERS]) {
-        let mut far = *matched;
-        far.sort_unstable_by(|a, b| b.cmp(a));
-        let Some(&common) = far.get(self.quorum() - 1) else { return };
+    fn commit(&self, data: &mut Data, matched: &[usize; MAX_MEMBERS]) {
+        let mut indexes = *matched;
+        indexes.sort_unstable_by(|a, b| b.cmp(a));
+        let Some(&common) = indexes.get(self.quorum() - 1) else { return };
         let common = common.min(data.log.len());
         if common > data.commit && data.log[common - 1].term == data.term {
             data.commit = common;
@@ -322,21 +322,21 @@ impl World {
 
     /// Has a candidate request votes from every member that it can reach. Returns whether it wins.
     pub fn campaign(&mut self, candidate: MemberNo) -> bool {
-        let patience = self.rng.between(2, 10) * TICK;
+        let timeout = self.rng.between(2, 10) * TICK;
         let now = self.now;
         let pre_votes = self.members[candidate].runs().is_some_and(|release| self.releases[release].pre_vote);
         self.learn_term(candidate);
         let term = self.members[candidate].data.term + 1;
-        let (mut votes, mut count) = ([false; MOST_MEMBERS], 0);
+        let (mut votes, mut count) = ([false; MAX_MEMBERS], 0);
         for (voter, vote) in votes.iter_mut().enumerate().take(self.members.len()) {
             let member = &self.members[voter];
             // A member that has a live leader does not vote (etcd's check-quorum).
-            let content = member.node().is_some_and(|node| {
+            let has_leader = member.node().is_some_and(|node| {
                 node.leader.is_some() && node.leader != Some(candidate) && node.heard + ELECTION_TIMEOUT > now
             });
             let grants = member.takes_part()
-                && self.talk(candidate, voter)
-                && (voter == candidate || !content || self.handing_over)
+                && self.connected(candidate, voter)
+                && (voter == candidate || !has_leader || self.handing_over)
                 && (member.data.term < term || (member.data.term == term && member.data.vote.is_none()))
                 && member.data.is_not_ahead_of(&self.members[candidate].data);
             if grants {
@@ -346,7 +346,7 @@ impl World {
         }
         let wins = count >= self.quorum();
         if let Some(node) = self.members[candidate].node_mut() {
-            node.election_due = now + patience;
+            node.election_due = now + timeout;
             node.leader = None;
         }
         if !wins && pre_votes {
@@ -357,14 +357,14 @@ impl World {
             self.members[voter].data.vote = Some(candidate);
         }
         if wins {
-            self.take_over(candidate, term);
+            self.become_leader(candidate, term);
         }
         wins
     }
 
     /// Updates a candidate's term from the members that would reject it for being stale.
     fn learn_term(&mut self, candidate: MemberNo) {
-        let reached = |no: &MemberNo| self.members[*no].takes_part() && self.talk(candidate, *no);
+        let reached = |no: &MemberNo| self.members[*no].takes_part() && self.connected(candidate, *no);
         let terms = (0..self.members.len()).filter(reached).map(|no| self.members[no].data.term);
         let newest = terms.max().unwrap_or(0);
         let data = &mut self.members[candidate].data;
@@ -374,7 +374,7 @@ impl World {
         }
     }
 
-    fn take_over(&mut self, leader: MemberNo, term: u32) {
+    fn become_leader(&mut self, leader: MemberNo, term: u32) {
         for no in (0..self.members.len()).filter(|&no| no != leader) {
             // The previous leader steps down immediately if it is reachable, and otherwise when it loses its quorum.
             let hears = self.heard_by(leader, no);
@@ -383,17 +383,17 @@ impl World {
                 node.leader = None;
             }
         }
-        let (now, phase) = (self.now, self.rng.below(VERSION_LOOK_EVERY));
+        let (now, phase) = (self.now, self.rng.below(VERSION_CHECK_INTERVAL));
         let member = &mut self.members[leader];
         member.data.append(term, Payload::Nothing);
         if let Some(node) = member.node_mut() {
             node.role = Role::Leader;
             node.leader = Some(leader);
             node.heard = now;
-            node.matched = [0; MOST_MEMBERS];
-            node.next_version_look = now + phase;
+            node.matched = [0; MAX_MEMBERS];
+            node.next_version_check = now + phase;
         }
-        self.tell(|world| format!("{} is the leader in term {term}", world.members[leader].name));
+        self.log(|world| format!("{} is the leader in term {term}", world.members[leader].name));
     }
 }
 

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{
     Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
-    ListedMember, ListedMembers, MemberFacts, MemberView, RollbackPointFacts, Seen, SnapFile, UnitFacts,
+    ListedMember, ListedMembers, MemberFacts, MemberView, Observed, RollbackPointFacts, SnapFile, UnitFacts,
 };
-use crate::sim::beside::{point_path, run_id};
 use crate::sim::member::{Member, Point};
 use crate::sim::raft::UNDECIDED;
+use crate::sim::replacement_files::{point_path, run_id};
 use crate::sim::scenario::DATA_SIZE;
 use crate::sim::world::{MemberNo, World};
 use crate::spec::model::{Cluster, Runtime};
@@ -25,10 +25,10 @@ pub const DATA_DIR: &str = "/var/lib/etcd";
 /// Caches what does not change between observations.
 #[derive(Default)]
 pub struct Renderer {
-    listed: Option<(crate::sim::promises::Listed, ListedMembers)>,
+    listed: Option<(crate::sim::invariants::Listed, ListedMembers)>,
 }
 
-fn silence(world: &World, no: MemberNo) -> String {
+fn unreachable_reason(world: &World, no: MemberNo) -> String {
     if world.reachable(no) { "nothing listens on its client port".to_owned() } else { "no route to host".to_owned() }
 }
 
@@ -56,7 +56,7 @@ fn listed(world: &World) -> ListedMembers {
 /// its members is still catching up.
 fn gets_writes_through(world: &World) -> bool {
     let data = world.leader().map(|leader| &world.members[leader].data);
-    !world.promises.replacing.is_open || data.is_some_and(|data| data.applied().term == data.term)
+    !world.invariants.replacing.is_open || data.is_some_and(|data| data.applied().term == data.term)
 }
 
 fn unhealthy(world: &World, no: MemberNo) -> Option<String> {
@@ -152,11 +152,11 @@ impl Renderer {
     }
 
     /// What a member reports about itself.
-    pub fn answer(&mut self, world: &World, no: MemberNo) -> Seen<EtcdFacts> {
-        if world.answers(no) {
-            Seen::Known(etcd(world, no, &self.members(world)))
+    pub fn answer(&mut self, world: &World, no: MemberNo) -> Observed<EtcdFacts> {
+        if world.responds(no) {
+            Observed::Known(etcd(world, no, &self.members(world)))
         } else {
-            Seen::Unknown { why: silence(world, no) }
+            Observed::Unknown { why: unreachable_reason(world, no) }
         }
     }
 
@@ -166,17 +166,17 @@ impl Renderer {
         let hashes = hashes(world, cluster);
         let view = |no: MemberNo| {
             let member = &world.members[no];
-            let etcd = if world.answers(no) {
+            let etcd = if world.responds(no) {
                 let mut facts = etcd(world, no, &members);
                 facts.hash_kv = hashes.get(no).copied().flatten();
-                Seen::Known(facts)
+                Observed::Known(facts)
             } else {
-                Seen::Unknown { why: silence(world, no) }
+                Observed::Unknown { why: unreachable_reason(world, no) }
             };
             let host = if world.reachable(no) {
-                Seen::Known(host(world, no, &cluster.runtime))
+                Observed::Known(host(world, no, &cluster.runtime))
             } else {
-                Seen::Unknown { why: "no route to host".to_owned() }
+                Observed::Unknown { why: "no route to host".to_owned() }
             };
             MemberView {
                 name: member.name.clone(),
@@ -201,14 +201,14 @@ pub fn number_of(world: &World, name: &MemberName) -> Option<MemberNo> {
 
 /// Returns every member's `HashKV` at a common revision, if the spec enables the comparison.
 fn hashes(world: &World, cluster: &Cluster) -> Vec<Option<HashKv>> {
-    let all: Vec<MemberNo> = (0..world.members.len()).filter(|&no| world.answers(no)).collect();
+    let all: Vec<MemberNo> = (0..world.members.len()).filter(|&no| world.responds(no)).collect();
     let able = |no: &MemberNo| world.members[*no].runs().is_some_and(|release| world.releases[release].hash_kv);
     if cluster.rollout.compare_hashes == crate::spec::model::Toggle::Off || !all.iter().all(able) {
         return Vec::new();
     }
     let lowest = all.iter().map(|&no| world.members[no].data.applied().revision).min().unwrap_or(1);
     let hash = |no: MemberNo| {
-        let digest = world.members[no].data.digest_at(lowest).filter(|_| world.answers(no))?;
+        let digest = world.members[no].data.digest_at(lowest).filter(|_| world.responds(no))?;
         Some(HashKv { revision: Revision(lowest), hash: fold(digest), compact_revision: Revision(0) })
     };
     (0..world.members.len()).map(hash).collect()
@@ -313,7 +313,7 @@ fn point_facts(world: &World, member: &Member, point: &Point) -> RollbackPointFa
         member_id: None,
         listed: BTreeSet::new(),
         peer_urls: Vec::new(),
-        given_up: point.given_up.then(|| "a rollback".to_owned()),
+        given_up: point.abandoned.then(|| "a rollback".to_owned()),
         changed_since: false,
         files: 3,
         files_then: Some(3),
@@ -372,12 +372,12 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             file_system: "ext4".to_owned(),
             rollback_points: member.points.iter().map(|point| point_facts(world, member, point)).collect(),
             // A marker contains only strings, numbers, lists and maps with string keys, so it always serializes.
-            replacing: member.beside.note.as_ref().and_then(|note| serde_json::to_string(note).ok()),
-            ran_since: member.beside.ran_since,
+            replacing: member.replacement.marker.as_ref().and_then(|marker| serde_json::to_string(marker).ok()),
+            ran_since: member.replacement.ran_since,
             not_put_in_place: false,
             is_mount_point: false,
-            set_aside: member.beside.aside.iter().map(|(id, _)| id.clone()).collect(),
-            laid_ready: member.beside.ready.iter().map(|(id, _)| id.clone()).collect(),
+            set_aside: member.replacement.aside.iter().map(|(id, _)| id.clone()).collect(),
+            laid_ready: member.replacement.staged.iter().map(|(id, _)| id.clone()).collect(),
             unmounted: None,
             member_id: None,
             cluster_id: None,

@@ -14,15 +14,15 @@ const BACKUP: &str = "backup-1";
 
 impl Sim {
     /// Runs a whole restore trial. Returns the rules that refused the restore, if any.
-    pub(super) fn live_through_a_restore(&mut self) -> Vec<String> {
+    pub(super) fn run_restore(&mut self) -> Vec<String> {
         self.declare(0);
-        if self.until_done().is_err() {
+        if self.apply_until_done().is_err() {
             return Vec::new();
         }
         self.take_backup();
         if self.world.rng.percent(40) {
             self.declare(1);
-            match self.until_done() {
+            match self.apply_until_done() {
                 Ok(true) => {}
                 Ok(false) => self.counts.refused += 1,
                 Err(_) => return Vec::new(),
@@ -31,11 +31,11 @@ impl Sim {
             let into = self.world.rng.pick(&[0, 0, 1]);
             self.declare(into);
         }
-        let span = self.world.rng.between(1, 300) * TICK;
-        self.world.pass(span);
+        let pause = self.world.rng.between(1, 300) * TICK;
+        self.world.advance(pause);
         self.disaster();
-        self.let_faults_loose();
-        for fuse in std::mem::take(&mut self.scenario.fuses) {
+        self.activate_faults();
+        for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
             if self.world.rng.percent(15) {
                 // Simulate a different controller machine, which has no packed data.
@@ -51,12 +51,12 @@ impl Sim {
                 Err(Halt::Broken) => return Vec::new(),
                 Ok(_) => {}
             }
-            let span = self.world.rng.between(1, 200) * TICK;
-            self.world.pass(span);
+            let pause = self.world.rng.between(1, 200) * TICK;
+            self.world.advance(pause);
         }
         self.world.heal();
         self.fuse = None;
-        match self.until_restored() {
+        match self.restore_until_done() {
             Ok(true) => self.counts.completed += 1,
             Ok(false) | Err(Halt::Died) => {}
             Err(Halt::Broken) => return Vec::new(),
@@ -67,7 +67,7 @@ impl Sim {
         }
         if self.world.rng.percent(30) {
             // A restored cluster must work like any other.
-            let _done = self.until_done();
+            let _done = self.apply_until_done();
         }
         Vec::new()
     }
@@ -94,14 +94,14 @@ impl Sim {
             }
             let member = &mut self.world.members[no];
             member.process = None;
-            member.forget_restart();
+            member.cancel_restart();
             if kind == 1 {
                 member.lose_data();
                 lost += 1;
             }
         }
-        self.world.promises.data_gone = lost >= self.world.quorum();
-        self.world.tell(|_| format!("disaster {kind}"));
+        self.world.invariants.data_gone = lost >= self.world.quorum();
+        self.world.log(|_| format!("disaster {kind}"));
     }
 
     /// Returns the backup as the controller's inspection would describe it.
@@ -134,11 +134,11 @@ impl Sim {
     }
 
     /// Restores the declared binary where another was installed externally, as the failure's hint says.
-    fn put_binaries_right(&mut self) {
+    fn fix_binaries(&mut self) {
         let declared = Some(self.world.declared);
         for no in 0..self.world.members.len() {
             let member = &mut self.world.members[no];
-            if self.world.promises.by_hand[no] && member.binary != declared {
+            if self.world.invariants.changed_externally[no] && member.binary != declared {
                 member.process = None;
                 member.binary = declared;
                 self.world.start(no);
@@ -147,30 +147,32 @@ impl Sim {
     }
 
     /// Repeats `restore` after the faults are over, until it finishes. Returns false if it is permanently refused.
-    fn until_restored(&mut self) -> Result<bool, Halt> {
+    fn restore_until_done(&mut self) -> Result<bool, Halt> {
         self.last = None;
         let mut begin = Begin::GoOn;
-        for attempt in 0..super::MOST_TRIES {
-            self.world.pass(if attempt < 3 { 100 } else { 900 } * TICK);
+        for attempt in 0..super::MAX_ATTEMPTS {
+            self.world.advance(if attempt < 3 { 100 } else { 900 } * TICK);
             if attempt > 1 {
-                self.put_binaries_right();
+                self.fix_binaries();
             }
-            let said = self.say(Command::Restore(begin))?;
+            let result = self.say(Command::Restore(begin))?;
             begin = Begin::GoOn;
-            match &said {
+            match &result {
                 Applied::Ended(crate::journal::Ending::Succeeded) => return Ok(true),
-                Applied::Refused(refusals) if refusals.iter().any(|refusal| self.is_of_the_way(&refusal.rule)) => {
-                    self.last = Some(said);
+                Applied::Refused(refusals)
+                    if refusals.iter().any(|refusal| self.is_permanent_refusal(&refusal.rule)) =>
+                {
+                    self.last = Some(result);
                     return Ok(false);
                 }
                 Applied::Refused(refusals) => {
                     // A restore from scratch was interrupted while writing the marker files, so the hosts name
                     // different restores.
-                    if refusals.iter().any(|refusal| refusal.fix.contains("-anew")) {
+                    if refusals.iter().any(|refusal| refusal.fix.contains("-from-scratch")) {
                         begin = Begin::Anew;
                     }
                     let refusals = refusals.clone();
-                    self.follow(&refusals);
+                    self.follow_hints(&refusals);
                 }
                 Applied::NothingToDo
                 | Applied::Choices { .. }
@@ -179,7 +181,7 @@ impl Sim {
                 | Applied::Ended(_) => {}
             }
         }
-        self.world.break_promise("finishes", format!("the work is not done after {} restores", super::MOST_TRIES));
+        self.world.violate("finishes", format!("the work is not done after {} restores", super::MAX_ATTEMPTS));
         Err(Halt::Broken)
     }
 }

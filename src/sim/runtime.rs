@@ -50,7 +50,7 @@ impl ActiveRun<'_> {
         let Some(to) = world.release(&action.to).filter(|_| world.members[no].process.is_some()) else { return };
         world.check_stop(no, to, &self.hand, &self.observed);
         if self.hand.command == Command::Apply {
-            world.check_step_down(no, to, action.settings.as_ref());
+            world.check_downgrade_order(no, to, action.settings.as_ref());
         }
     }
 
@@ -68,8 +68,8 @@ impl ActiveRun<'_> {
             }
             world.terminate(no);
         }
-        world.members[no].forget_restart();
-        world.promises.down_by_us[no] = true;
+        world.members[no].cancel_restart();
+        world.invariants.down_by_us[no] = true;
         if is_member_step {
             self.hand.touched[no] = true;
             self.hand.finished[no] = false;
@@ -275,8 +275,8 @@ impl Installer for SimMember<'_> {
             package: None,
             kept: keep.filter(|_| !already).map(|keep| staged_path(keep.store, keep.version, "etcd")),
             already,
-            old_print: String::new(),
-            new_print: String::new(),
+            old_fingerprint: String::new(),
+            new_fingerprint: String::new(),
         })
     }
 
@@ -325,7 +325,7 @@ impl Installer for SimMember<'_> {
             if member.binary != new || !old.is_some_and(|old| member.has_in_store(old)) {
                 return Err(Refusal::Digest);
             }
-            world.check_way_back(no, old, None);
+            world.check_binary_rollback(no, old, None);
             world.need_space(no).inspect_err(|_| world.excuse(no))?;
             world.members[no].binary = old;
             Ok(SwapState::Swapped)

@@ -9,12 +9,12 @@ use crate::plan::model::{PinnedBinary, ReleasePin};
 use crate::sim::Work;
 use crate::sim::faults::{self, Fault};
 use crate::sim::history::History;
+use crate::sim::invariants::Invariants;
 use crate::sim::member::Member as ModelMember;
-use crate::sim::promises::Promises;
 use crate::sim::raft::Data;
 use crate::sim::rng::Rng;
 use crate::sim::settings;
-use crate::sim::world::{MOST_MEMBERS, Release, ReleaseNo, TICK, World};
+use crate::sim::world::{MAX_MEMBERS, Release, ReleaseNo, TICK, World};
 use crate::spec::model::{
     Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, HoldPoint, Member, OnFailure, Ownership,
     PreReleases, Process, ReleaseSource, RollbackPoints, Rollout, Runtime, SettingsPolicy, Systemd, Toggle, Verify,
@@ -32,7 +32,7 @@ pub static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| match Knowledge::em
 });
 
 /// An older patch release and the latest one, for each minor version that has more than one.
-static LINES: LazyLock<Vec<[Release; 2]>> = LazyLock::new(|| {
+static MINOR_RELEASES: LazyLock<Vec<[Release; 2]>> = LazyLock::new(|| {
     let line = |minor: &Minor| {
         let latest = KNOWLEDGE.latest(*minor)?.clone();
         let older = Version::new(minor.major(), minor.number(), latest.patch().checked_sub(1)?);
@@ -79,7 +79,7 @@ pub struct Scenario {
     /// Faults that start only with the rollback or restore.
     pub later_faults: Vec<Fault>,
     /// For each attempt while faults are active, the instruction at which the controller dies.
-    pub fuses: Vec<Option<u32>>,
+    pub crash_points: Vec<Option<u32>>,
     /// Whether plans are saved and applied later.
     pub saves_plans: bool,
     /// Whether the backup has v2 keys as well as v3 keys.
@@ -91,19 +91,19 @@ pub struct Scenario {
 /// Draws a scenario and its initial world.
 pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario, World) {
     let mut rng = Rng::new(seed);
-    let climbs = work == Work::Climb;
+    let is_multi_version = work == Work::Climb;
     let members = match work {
         Work::Upgrade | Work::Climb => rng.pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7]),
         Work::Rollback | Work::Restore | Work::Descent => rng.pick(&[3, 3, 3, 4, 5, 7]),
     };
     let (releases, targets) = match work {
-        Work::Upgrade | Work::Climb => ladder(&mut rng, climbs),
+        Work::Upgrade | Work::Climb => ladder(&mut rng, is_multi_version),
         Work::Rollback | Work::Restore => one_rung(&mut rng),
-        Work::Descent => ladder_down(&mut rng),
+        Work::Descent => downgrade_path(&mut rng),
     };
     let runs = if work == Work::Descent { releases.len() - 1 } else { 0 };
     let mut cluster = cluster(&mut rng, members, &releases[targets[0]].version);
-    if climbs || work == Work::Descent {
+    if is_multi_version || work == Work::Descent {
         cluster.via = releases.iter().map(|release| (release.version.minor(), release.version.clone())).collect();
     }
     let pins = releases.iter().map(pin).collect();
@@ -116,20 +116,20 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         cluster.rollback_points.enabled = toggle(rng.percent(97));
         upgrade_dies_at = rng.percent(50).then(|| u32::try_from(rng.between(20, 220)).unwrap_or(0));
     }
-    let (mut fuses, mut faults) = (Vec::new(), Vec::new());
+    let (mut crash_points, mut faults) = (Vec::new(), Vec::new());
     if weather == Weather::Rough {
         for _ in 0..rng.below(5) {
             let fuse = rng.percent(75).then(|| u32::try_from(rng.below(160)).unwrap_or(0));
-            fuses.push(fuse);
+            crash_points.push(fuse);
         }
-        let most = if rng.percent(20) { 0 } else { 8 };
-        for _ in 0..rng.below(most + 1) {
+        let max_faults = if rng.percent(20) { 0 } else { 8 };
+        for _ in 0..rng.below(max_faults + 1) {
             faults.push(faults::draw(&mut rng, members, targets[0]));
         }
     }
     let saves_plans = rng.percent(20);
     let settings = if work == Work::Descent {
-        settings::draw_for_descent(seed, &releases)
+        settings::draw_for_downgrade(seed, &releases)
     } else {
         settings::draw(seed, &releases)
     };
@@ -138,8 +138,8 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     }
     let mut world = world(rng, (members, runs), releases, &cluster, (History::new(history), settings));
     world.declared = targets[0];
-    world.brought = targets[0];
-    world.may_turn = matches!(work, Work::Rollback | Work::Descent);
+    world.installing = targets[0];
+    world.may_reverse = matches!(work, Work::Rollback | Work::Descent);
     let mut later_faults = Vec::new();
     match work {
         Work::Upgrade | Work::Climb | Work::Descent => world.faults = faults,
@@ -147,44 +147,54 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     }
     let is_supervised = matches!(cluster.runtime, Runtime::Systemd(_));
     (
-        Scenario { is_supervised, cluster, targets, pins, upgrade_dies_at, fuses, later_faults, saves_plans, saves_v2 },
+        Scenario {
+            is_supervised,
+            cluster,
+            targets,
+            pins,
+            upgrade_dies_at,
+            crash_points,
+            later_faults,
+            saves_plans,
+            saves_v2,
+        },
         world,
     )
 }
 
 /// Returns whether a binary swap can roll back the rung from this minor version. The model has a fixed member list, so
 /// rungs that roll back by leaving and rejoining the cluster are not drawn.
-fn leads_back(at: usize) -> bool {
-    let minor = |at: usize| Some(LINES.get(at)?[1].version.minor());
+fn allows_binary_rollback(at: usize) -> bool {
+    let minor = |at: usize| Some(MINOR_RELEASES.get(at)?[1].version.minor());
     let rung = minor(at).zip(minor(at + 1)).and_then(|(from, to)| KNOWLEDGE.rung(from, to));
     rung.is_some_and(|rung| rung.rollback.mixed == MixedRollback::SwapBinary)
 }
 
 /// Draws two adjacent minor versions between which members can be rolled back.
 fn one_rung(rng: &mut Rng) -> (Vec<Release>, Vec<ReleaseNo>) {
-    let starts: Vec<usize> = (0..LINES.len() - 1).filter(|at| leads_back(*at)).collect();
+    let starts: Vec<usize> = (0..MINOR_RELEASES.len() - 1).filter(|at| allows_binary_rollback(*at)).collect();
     let start = starts[rng.index(starts.len())];
-    (vec![LINES[start][1].clone(), LINES[start + 1][1].clone()], vec![1])
+    (vec![MINOR_RELEASES[start][1].clone(), MINOR_RELEASES[start + 1][1].clone()], vec![1])
 }
 
 /// Draws the releases of a downgrade, lowest first. The members run the last one, and the first is declared.
-fn ladder_down(rng: &mut Rng) -> (Vec<Release>, Vec<ReleaseNo>) {
-    let minor = |at: &usize| LINES[*at][1].version.minor();
-    let leads_down = |at: &usize| KNOWLEDGE.rung_down_from(minor(at)).is_some();
-    let starts: Vec<usize> = (0..LINES.len()).filter(leads_down).collect();
+fn downgrade_path(rng: &mut Rng) -> (Vec<Release>, Vec<ReleaseNo>) {
+    let minor = |at: &usize| MINOR_RELEASES[*at][1].version.minor();
+    let has_downgrade = |at: &usize| KNOWLEDGE.rung_down_from(minor(at)).is_some();
+    let starts: Vec<usize> = (0..MINOR_RELEASES.len()).filter(has_downgrade).collect();
     let start = starts[rng.index(starts.len())];
     let mut lowest = start;
-    while leads_down(&lowest) && (lowest == start || rng.percent(40)) {
+    while has_downgrade(&lowest) && (lowest == start || rng.percent(40)) {
         lowest -= 1;
     }
-    (LINES[lowest..=start].iter().map(|[_, latest]| latest.clone()).collect(), vec![0])
+    (MINOR_RELEASES[lowest..=start].iter().map(|[_, latest]| latest.clone()).collect(), vec![0])
 }
 
 /// Draws the releases of an upgrade path, starting with the running one, and the versions to declare in order.
-fn ladder(rng: &mut Rng, climbs: bool) -> (Vec<Release>, Vec<ReleaseNo>) {
-    let start = rng.index(LINES.len());
-    let [older, latest] = &LINES[start];
-    let rungs = if climbs { rng.pick(&[2, 3, 4, 5]) } else { rng.pick(&[0, 1, 1, 1, 1, 1, 2]) };
+fn ladder(rng: &mut Rng, is_multi_version: bool) -> (Vec<Release>, Vec<ReleaseNo>) {
+    let start = rng.index(MINOR_RELEASES.len());
+    let [older, latest] = &MINOR_RELEASES[start];
+    let rungs = if is_multi_version { rng.pick(&[2, 3, 4, 5]) } else { rng.pick(&[0, 1, 1, 1, 1, 1, 2]) };
     let mut releases = Vec::new();
     if rungs == 0 || rng.percent(20) {
         releases.push(older.clone());
@@ -192,19 +202,19 @@ fn ladder(rng: &mut Rng, climbs: bool) -> (Vec<Release>, Vec<ReleaseNo>) {
     if releases.is_empty() || rungs == 0 {
         releases.push(latest.clone());
     }
-    for up in (1..=rungs).take_while(|up| leads_back(start + up - 1)) {
-        if let Some([_, latest]) = LINES.get(start + up) {
+    for up in (1..=rungs).take_while(|up| allows_binary_rollback(start + up - 1)) {
+        if let Some([_, latest]) = MINOR_RELEASES.get(start + up) {
             releases.push(latest.clone());
         }
     }
     if releases.len() == 1 {
         releases = vec![older.clone(), latest.clone()];
     }
-    let targets = if climbs { vec![releases.len() - 1] } else { (1..releases.len()).collect() };
+    let targets = if is_multi_version { vec![releases.len() - 1] } else { (1..releases.len()).collect() };
     (releases, targets)
 }
 
-fn span(rng: &mut Rng, seconds: &[u64]) -> Span {
+fn pick_duration(rng: &mut Rng, seconds: &[u64]) -> Span {
     Span::from_secs(rng.pick(seconds))
 }
 
@@ -243,16 +253,16 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         client: ClientAccess::default(),
         settings: BTreeMap::new(),
         rollout: Rollout {
-            soak: span(rng, &[0, 1, 3, 10]),
+            soak: pick_duration(rng, &[0, 1, 3, 10]),
             rung_soak: Span::default(),
             hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),
             on_failure: if rng.percent(85) { OnFailure::RollbackMember } else { OnFailure::Halt },
-            ready_timeout: span(rng, &[6, 12, 30]),
-            stop_timeout: span(rng, &[5, 10, 30]),
-            version_timeout: span(rng, &[10, 20, 40]),
-            catch_up_timeout: span(rng, &[5, 15, 40]),
-            gate_timeout: span(rng, &[4, 10, 30]),
-            v2_settle: span(rng, &[5]),
+            ready_timeout: pick_duration(rng, &[6, 12, 30]),
+            stop_timeout: pick_duration(rng, &[5, 10, 30]),
+            version_timeout: pick_duration(rng, &[10, 20, 40]),
+            catch_up_timeout: pick_duration(rng, &[5, 15, 40]),
+            gate_timeout: pick_duration(rng, &[4, 10, 30]),
+            v2_settle: pick_duration(rng, &[5]),
             compare_hashes: toggle(rng.percent(70)),
             settings: SettingsPolicy::Keep,
             v2_content: crate::spec::model::V2Content::Keep,
@@ -296,7 +306,7 @@ fn world(
     let points = &cluster.rollback_points;
     let mut data = Data::new(minor);
     // There has been no raft snapshot since the upgrade from the previous minor version.
-    data.oldest_form = KNOWLEDGE.previous_minor(minor).or(Some(minor));
+    data.oldest_format = KNOWLEDGE.previous_minor(minor).or(Some(minor));
     for id in 1..=rng.between(2, 30) {
         data.put(u32::try_from(id).unwrap_or(0));
     }
@@ -315,14 +325,14 @@ fn world(
         ladder: KNOWLEDGE.minors().to_vec(),
         added_voters: 0,
         added_learners: 0,
-        moved: [false; MOST_MEMBERS],
-        mute_until: [0; MOST_MEMBERS],
-        deaf_until: [0; MOST_MEMBERS],
-        cut_until: [0; MOST_MEMBERS],
-        port_closed_until: [0; MOST_MEMBERS],
-        loses_next: [None; MOST_MEMBERS],
-        version_hidden_until: [0; MOST_MEMBERS],
-        slow_until: [0; MOST_MEMBERS],
+        moved: [false; MAX_MEMBERS],
+        mute_until: [0; MAX_MEMBERS],
+        deaf_until: [0; MAX_MEMBERS],
+        cut_until: [0; MAX_MEMBERS],
+        port_closed_until: [0; MAX_MEMBERS],
+        loses_next: [None; MAX_MEMBERS],
+        version_hidden_until: [0; MAX_MEMBERS],
+        slow_until: [0; MAX_MEMBERS],
         rate: rng.pick(&[4, 20, 100]),
         slow_rate: rng.pick(&[0, 0, 1]),
         scale: rng.pick(&[1, 50, 300]),
@@ -335,19 +345,19 @@ fn world(
         acknowledged,
         backups: Vec::new(),
         next_backup_fails: false,
-        may_turn: false,
+        may_reverse: false,
         preflight_rejects: false,
         declared: 0,
-        brought: 0,
+        installing: 0,
         suspended_for: 0,
-        stop_asked: false,
+        stop_requested: false,
         second_controller: false,
         injected: 0,
         faults: Vec::new(),
         instructions: 0,
-        promises: Promises {
+        invariants: Invariants {
             points_expected: points.enabled == Toggle::On && points.max_size >= DATA_SIZE,
-            ..Promises::default()
+            ..Invariants::default()
         },
         history,
         rng,
@@ -356,6 +366,6 @@ fn world(
         world.start(no);
     }
     // Enough time for a start, an election and one version check.
-    world.pass(80 * TICK);
+    world.advance(80 * TICK);
     world
 }

@@ -48,14 +48,18 @@ impl Settings {
 
 /// Returns whether a binary of `minor` accepts a cluster at `cluster_version` with these arguments. That requires the
 /// compatibility option, and a cluster at the next minor version.
-pub fn bears<'a>(mut args: impl Iterator<Item = &'a str>, minor: Minor, cluster_version: Minor) -> bool {
-    let option = KNOWLEDGE.rung(minor, cluster_version).and_then(Rung::borne_by);
+pub fn accepts_cluster_version<'a>(
+    mut args: impl Iterator<Item = &'a str>,
+    minor: Minor,
+    cluster_version: Minor,
+) -> bool {
+    let option = KNOWLEDGE.rung(minor, cluster_version).and_then(Rung::compatibility_option);
     option.is_some_and(|option| args.any(|arg| arg == format!("--{option}=true")))
 }
 
-/// Like [`bears`], for the arguments after a step's settings change.
-pub fn will_bear(change: Option<&SettingsChange>, minor: Minor, cluster_version: Minor) -> bool {
-    change.is_some_and(|change| bears(change.args.iter().map(String::as_str), minor, cluster_version))
+/// Like [`accepts_cluster_version`], for the arguments after a step's settings change.
+pub fn will_accept_cluster_version(change: Option<&SettingsChange>, minor: Minor, cluster_version: Minor) -> bool {
+    change.is_some_and(|change| accepts_cluster_version(change.args.iter().map(String::as_str), minor, cluster_version))
 }
 
 /// Draws some options that the first release knows and a later one does not. Often draws none.
@@ -64,7 +68,7 @@ pub fn draw(seed: u64, releases: &[Release]) -> String {
     let Some(first) = releases.first().filter(|_| rng.percent(60)) else { return String::new() };
     let is_known =
         |name: &str, version: &Version| !matches!(KNOWLEDGE.flag_state(name, version), FlagState::Absent { .. });
-    let gone: Vec<String> = KNOWLEDGE
+    let removed: Vec<String> = KNOWLEDGE
         .flags()
         .iter()
         .filter(|flag| matches!(flag.replacement, Some(Replacement::Renamed { .. } | Replacement::FeatureGate { .. })))
@@ -78,8 +82,8 @@ pub fn draw(seed: u64, releases: &[Release]) -> String {
         .collect();
     let mut text = String::new();
     for _ in 0..rng.between(1, 3) {
-        if !gone.is_empty() {
-            let line = &gone[rng.index(gone.len())];
+        if !removed.is_empty() {
+            let line = &removed[rng.index(removed.len())];
             if !text.contains(line.as_str()) {
                 text.push_str(line);
             }
@@ -89,7 +93,7 @@ pub fn draw(seed: u64, releases: &[Release]) -> String {
 }
 
 /// Draws an option that the highest release knows, and the lowest knows only by an older name. Often draws none.
-pub fn draw_for_descent(seed: u64, releases: &[Release]) -> String {
+pub fn draw_for_downgrade(seed: u64, releases: &[Release]) -> String {
     let mut rng = Rng::new(seed ^ SALT);
     let [lowest, .., highest] = releases else { return String::new() };
     let newer = KNOWLEDGE.flags().iter().filter(|flag| flag.versions.contains(&lowest.version)).filter_map(|flag| {
@@ -142,18 +146,18 @@ impl World {
     }
 
     /// Checks that a member's binary knows every option in its files when a controller starts it.
-    pub(super) fn check_settings_belong(&mut self, no: MemberNo) {
+    pub(super) fn check_settings_match_binary(&mut self, no: MemberNo) {
         let member = &self.members[no];
-        let Some(release) = member.binary.filter(|_| !self.promises.by_hand[no]) else { return };
+        let Some(release) = member.binary.filter(|_| !self.invariants.changed_externally[no]) else { return };
         let version = &self.releases[release].version;
         if let Some(option) = member.settings.unknown_to(version) {
             let what = format!("{} is started on {version}, which does not know {option}", member.name);
-            self.break_promise("settings-belong", what);
+            self.violate("settings-belong", what);
         }
     }
 
     /// Returns whether the server exits on an unknown option.
-    pub(super) fn ends_on_its_options(&self, no: MemberNo, release: ReleaseNo) -> bool {
+    pub(super) fn exits_on_unknown_option(&self, no: MemberNo, release: ReleaseNo) -> bool {
         self.members[no].settings.unknown_to(&self.releases[release].version).is_some()
     }
 }

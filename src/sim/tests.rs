@@ -8,11 +8,11 @@ use crate::sim::{Counts, Mutation, Trial, Weather, Work};
 use crate::units::Minor;
 
 /// The number of seeds that always run.
-const FIXED: u64 = 250;
+const FIXED_SEEDS: u64 = 250;
 
 /// Regression seeds, each of which once found a bug in an upgrade.
 #[rustfmt::skip]
-const REMEMBERED: [u64; 51] = [
+const REGRESSION_SEEDS: [u64; 51] = [
     548, 933, 968, 1564, 2459, 2854, 3404, 4155, 4322, 5962, 8045, 8068, 8743, 10_133, 10_557, 18_071, 19_539,
     58_877, 74_273, 79_559, 86_555, 87_804, 108_004, 163_012, 164_725, 169_320, 196_930, 205_753, 215_876,
     231_538, 242_423, 244_219, 270_812, 302_284, 317_929, 419_094, 460_598, 499_666, 508_995, 530_278, 565_976,
@@ -21,37 +21,37 @@ const REMEMBERED: [u64; 51] = [
 ];
 
 /// Regression seeds for multi-version upgrades.
-const REMEMBERED_CLIMBS: [u64; 3] = [43_514, 44_709, 58_261];
+const MULTI_VERSION_REGRESSIONS: [u64; 3] = [43_514, 44_709, 58_261];
 
 /// The number of seeds that always run for rollbacks, restores and downgrades.
-const FIXED_BACK: u64 = 120;
+const FIXED_RECOVERY_SEEDS: u64 = 120;
 
 /// Regression seeds for rollbacks and restores.
 #[rustfmt::skip]
-const REMEMBERED_ROLLBACKS: [u64; 16] = [
+const ROLLBACK_REGRESSIONS: [u64; 16] = [
     0, 65, 177, 2378, 2718, 3634, 7069, 11_106, 12_140, 20_055, 21_375, 5_000_526, 5_053_380, 5_059_797, 7_018_012,
     1_796_064_113_000_196,
 ];
 #[rustfmt::skip]
-const REMEMBERED_RESTORES: [u64; 10] = [
+const RESTORE_REGRESSIONS: [u64; 10] = [
     22, 60, 5_008_745, 5_013_893, 5_014_202, 5_024_572, 5_027_750, 7_019_881, 7_021_126, 7_023_519,
 ];
 
 /// Regression seeds for downgrades.
 #[rustfmt::skip]
-const REMEMBERED_DESCENTS: [u64; 13] = [
+const DOWNGRADE_REGRESSIONS: [u64; 13] = [
     283, 546, 17_199, 5_000_631, 5_001_363, 5_001_837, 5_003_850, 6_011_945, 6_040_245, 7_020_496, 91_002_093,
     1_796_064_101_000_060, 1_796_064_103_000_216,
 ];
 
 /// The number of seeds that are run once for each instruction of their first controller.
-const CRASHED: usize = 3;
+const CRASH_SEEDS: usize = 3;
 
 /// How long fresh seeds run, unless `QUORATE_SIM_SECONDS` is set.
-const FRESH: Duration = Duration::from_secs(5);
+const FRESH_SEED_TIME: Duration = Duration::from_secs(5);
 
 /// A mutation counts as undetected after this many seeds.
-const MOST_SEEDS: u64 = 4_000;
+const MAX_SEEDS: u64 = 4_000;
 
 /// A seed that detects each mutation that early seeds miss. If it stops working, all seeds are tried.
 const FOUND_LATE: [(&str, u64); 10] = [
@@ -69,10 +69,10 @@ const FOUND_LATE: [(&str, u64); 10] = [
 
 /// Also checks that the seeds exercise completed rungs, rolled-back members, controller deaths and refusals.
 #[test]
-fn fixed_seeds_keep_every_promise() {
+fn fixed_seeds_keep_every_invariant() {
     let mut total = [0; 5];
-    for seed in (0..FIXED).chain(REMEMBERED) {
-        let counts = keeps_promises_of(Work::Upgrade, seed);
+    for seed in (0..FIXED_SEEDS).chain(REGRESSION_SEEDS) {
+        let counts = run_seed(Work::Upgrade, seed);
         let each = [counts.completed, counts.deaths, counts.put_back, counts.refused, counts.points_put_back];
         total.iter_mut().zip(each).for_each(|(sum, one)| *sum += one);
     }
@@ -81,70 +81,73 @@ fn fixed_seeds_keep_every_promise() {
 
 /// The same invariants hold for every rung of a multi-version upgrade.
 #[test]
-fn climbs_keep_every_promise() {
+fn multi_version_upgrades_keep_every_invariant() {
     let mut rungs = 0;
-    for seed in (0..FIXED).chain(REMEMBERED_CLIMBS) {
-        rungs += keeps_promises_of(Work::Climb, seed).rungs;
+    for seed in (0..FIXED_SEEDS).chain(MULTI_VERSION_REGRESSIONS) {
+        rungs += run_seed(Work::Climb, seed).rungs;
     }
-    assert!(u64::from(rungs) > FIXED / 2, "only {rungs} rungs in {FIXED} multi-version upgrades");
+    assert!(u64::from(rungs) > FIXED_SEEDS / 2, "only {rungs} rungs in {FIXED_SEEDS} multi-version upgrades");
 }
 
 /// Rolls back interrupted and completed upgrades, member by member or to the rollback points.
 #[test]
-fn rollbacks_keep_every_promise() {
-    let seeds = (0..FIXED_BACK).chain(REMEMBERED_ROLLBACKS);
-    let replaced: u32 = seeds.map(|seed| keeps_promises_of(Work::Rollback, seed).replaced).sum();
-    assert!(u64::from(replaced) > FIXED_BACK / 10, "only {replaced} rollbacks to rollback points");
+fn rollbacks_keep_every_invariant() {
+    let seeds = (0..FIXED_RECOVERY_SEEDS).chain(ROLLBACK_REGRESSIONS);
+    let replaced: u32 = seeds.map(|seed| run_seed(Work::Rollback, seed).replaced).sum();
+    assert!(u64::from(replaced) > FIXED_RECOVERY_SEEDS / 10, "only {replaced} rollbacks to rollback points");
 }
 
 /// Restores whole clusters from a backup.
 #[test]
-fn restores_keep_every_promise() {
-    let seeds = (0..FIXED_BACK).chain(REMEMBERED_RESTORES);
-    let replaced: u32 = seeds.map(|seed| keeps_promises_of(Work::Restore, seed).replaced).sum();
-    assert!(u64::from(replaced) > FIXED_BACK / 2, "only {replaced} restores");
+fn restores_keep_every_invariant() {
+    let seeds = (0..FIXED_RECOVERY_SEEDS).chain(RESTORE_REGRESSIONS);
+    let replaced: u32 = seeds.map(|seed| run_seed(Work::Restore, seed).replaced).sum();
+    assert!(u64::from(replaced) > FIXED_RECOVERY_SEEDS / 2, "only {replaced} restores");
 }
 
 /// Downgrades by one or two minor versions, including resumed and reversed downgrades.
 #[test]
-fn descents_keep_every_promise() {
-    let seeds = (0..FIXED_BACK).chain(REMEMBERED_DESCENTS);
+fn downgrades_keep_every_invariant() {
+    let seeds = (0..FIXED_RECOVERY_SEEDS).chain(DOWNGRADE_REGRESSIONS);
     let mut total = [0; 3];
     for seed in seeds {
-        let counts = keeps_promises_of(Work::Descent, seed);
+        let counts = run_seed(Work::Descent, seed);
         let each = [counts.completed, counts.swapped_back, counts.deaths];
         total.iter_mut().zip(each).for_each(|(sum, one)| *sum += one);
     }
-    assert!(total.iter().all(|sum| u64::from(*sum) > FIXED_BACK / 3), "completed, downgraded, deaths: {total:?}");
+    assert!(
+        total.iter().all(|sum| u64::from(*sum) > FIXED_RECOVERY_SEEDS / 3),
+        "completed, downgraded, deaths: {total:?}"
+    );
 }
 
 /// Runs a seed and returns its counts. Panics with the history if an invariant is violated.
 #[track_caller]
-fn keeps_promises_of(work: Work, seed: u64) -> Counts {
+fn run_seed(work: Work, seed: u64) -> Counts {
     let trial = Trial { work, ..Trial::new(seed) };
     let report = trial.run();
     if let Some(broken) = report.broken {
-        let story = Trial { history: true, ..trial }.run().history.join("\n");
+        let history = Trial { history: true, ..trial }.run().history.join("\n");
         let broken = format!("{work:?}, seed {seed}, violates {}: {}", broken.promise, broken.what);
-        panic!("{broken}\n\n{story}\n\n{broken}");
+        panic!("{broken}\n\n{history}\n\n{broken}");
     }
     report.counts
 }
 
 /// A failure prints its seed, which reproduces it with `--seed`.
 #[test]
-fn fresh_seeds_keep_every_promise() {
-    let asked = std::env::var("QUORATE_SIM_SECONDS").ok().and_then(|text| text.parse().ok());
-    let span = asked.map_or(FRESH, Duration::from_secs);
-    let begun = Instant::now();
+fn fresh_seeds_keep_every_invariant() {
+    let requested = std::env::var("QUORATE_SIM_SECONDS").ok().and_then(|text| text.parse().ok());
+    let budget = requested.map_or(FRESH_SEED_TIME, Duration::from_secs);
+    let started = Instant::now();
     let first = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()) * 1_000_000;
     let mut tried = 0;
-    while begun.elapsed() < span {
-        keeps_promises_of(Work::Upgrade, first + tried);
+    while started.elapsed() < budget {
+        run_seed(Work::Upgrade, first + tried);
         if tried.is_multiple_of(4) {
-            keeps_promises_of(Work::Rollback, first + tried);
-            keeps_promises_of(Work::Restore, first + tried);
-            keeps_promises_of(Work::Descent, first + tried);
+            run_seed(Work::Rollback, first + tried);
+            run_seed(Work::Restore, first + tried);
+            run_seed(Work::Descent, first + tried);
         }
         tried += 1;
     }
@@ -154,7 +157,7 @@ fn fresh_seeds_keep_every_promise() {
 /// Kills the controller once at each of its instructions, with no other faults. The next `apply` must finish.
 #[test]
 fn a_controller_may_die_at_every_instruction() {
-    dies_at_every_instruction(Work::Upgrade, CRASHED, |counts| counts.completed > 0);
+    dies_at_every_instruction(Work::Upgrade, CRASH_SEEDS, |counts| counts.completed > 0);
 }
 
 /// The same for both kinds of rollback, member by member and to the rollback points. The next `rollback` must finish.
@@ -170,22 +173,22 @@ fn a_controller_may_die_at_every_instruction_of_a_restore() {
 }
 
 #[test]
-fn a_controller_may_die_at_every_instruction_of_a_way_down() {
+fn a_controller_may_die_at_every_instruction_of_a_downgrade() {
     dies_at_every_instruction(Work::Descent, 1, |counts| counts.swapped_back > 2);
 }
 
 fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Counts) -> bool) {
     let calm = |seed| Trial { weather: Weather::Calm, work, ..Trial::new(seed) };
-    let wanted = (0..FIXED).filter(|&seed| is_wanted(&calm(seed).run().counts));
+    let wanted = (0..FIXED_SEEDS).filter(|&seed| is_wanted(&calm(seed).run().counts));
     for seed in wanted.take(seeds) {
         let at = |instruction| Trial { dies_at: Some(instruction), ..calm(seed) };
         let mut instruction = 0;
         loop {
             let report = at(instruction).run();
             if let Some(broken) = report.broken {
-                let story = Trial { history: true, ..at(instruction) }.run().history.join("\n");
+                let history = Trial { history: true, ..at(instruction) }.run().history.join("\n");
                 let broken = format!("{work:?}, seed {seed}, death at instruction {instruction}: {}", broken.what);
-                panic!("{broken}\n\n{story}\n\n{broken}");
+                panic!("{broken}\n\n{history}\n\n{broken}");
             }
             if report.counts.deaths == 0 {
                 break;
@@ -197,10 +200,10 @@ fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Count
 }
 
 #[test]
-fn a_seed_tells_the_same_story_each_time() {
+fn a_seed_gives_the_same_history_each_time() {
     for seed in 0..20 {
-        let story = || Trial { history: true, ..Trial::new(seed) }.run().history;
-        assert_eq!(story(), story());
+        let history = || Trial { history: true, ..Trial::new(seed) }.run().history;
+        assert_eq!(history(), history());
     }
 }
 
@@ -214,12 +217,12 @@ fn every_mutation_is_found() {
             trial.run().broken.is_some_and(|broken| mutation.found_by().contains(&broken.promise))
         };
         let found_before = FOUND_LATE.iter().filter(|(name, _)| *name == mutation.name()).map(|(_, seed)| *seed);
-        let found = found_before.chain(0..MOST_SEEDS).find(is_found);
+        let found = found_before.chain(0..MAX_SEEDS).find(is_found);
         // Run with --nocapture to regenerate [`FOUND_LATE`] when the meaning of the seeds has changed.
-        println!("(\"{}\", {}),", mutation.name(), found.unwrap_or(MOST_SEEDS));
+        println!("(\"{}\", {}),", mutation.name(), found.unwrap_or(MAX_SEEDS));
         assert!(
             found.is_some(),
-            "not detected in {MOST_SEEDS} seeds: {}, which should violate {:?}",
+            "not detected in {MAX_SEEDS} seeds: {}, which should violate {:?}",
             mutation.what(),
             mutation.found_by()
         );
@@ -240,26 +243,5 @@ fn an_older_binary_starts_in_the_model_where_a_real_one_does() {
             rung.from,
             rung.to
         );
-    }
-}
-
-#[test]
-#[ignore]
-fn zz_explore() {
-    let var = |n: &str| std::env::var(n).unwrap_or_default();
-    let works =
-        [("u", Work::Upgrade), ("c", Work::Climb), ("b", Work::Rollback), ("r", Work::Restore), ("d", Work::Descent)];
-    let mutation = Mutation::ALL.iter().copied().find(|m| m.name() == var("M"));
-    let (from, n): (u64, u64) = (var("F").parse().unwrap_or(0), var("N").parse().unwrap_or(1));
-    for (l, work) in works.into_iter().filter(|(l, _)| var("W").contains(l)) {
-        let begun = Instant::now();
-        for seed in from..from + n {
-            let report = Trial { work, mutation, history: n == 1, ..Trial::new(seed) }.run();
-            report.history.iter().for_each(|line| println!("{line}"));
-            if let Some(b) = report.broken {
-                println!("{l} {seed} {}: {:.260}", b.promise, b.what);
-            }
-        }
-        println!("{l}: {:.0}/s", n as f64 / begun.elapsed().as_secs_f64());
     }
 }

@@ -1,7 +1,7 @@
 //! The state of the model at one moment. The driver decides on an observation and acts later, so its decisions are checked against
 //! the state at the time of that observation.
 
-use crate::sim::promises::Listed;
+use crate::sim::invariants::Listed;
 use crate::sim::world::{MemberNo, ReleaseNo, World};
 use crate::units::Minor;
 
@@ -41,7 +41,7 @@ impl World {
         let members = self.members.iter().enumerate().map(|(no, member)| MemberTruth {
             may_be_up: self.is_up(no) || !self.reachable(no),
             serves: member.serves(),
-            answers: self.answers(no),
+            answers: self.responds(no),
             is_healthy: self.is_healthy(no),
             follows: member.node().and_then(|node| node.leader),
             commit: member.data.commit,

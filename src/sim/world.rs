@@ -5,21 +5,21 @@ use std::collections::VecDeque;
 
 use crate::sim::faults::Fault;
 use crate::sim::history::History;
-use crate::sim::member::{Fate, Member, Process, State};
-use crate::sim::promises::Promises;
+use crate::sim::invariants::Invariants;
+use crate::sim::member::{Behavior, Member, Process, State};
 use crate::sim::raft::{Data, Node};
 use crate::sim::rng::Rng;
-use crate::sim::settings::bears;
+use crate::sim::settings::accepts_cluster_version;
 use crate::units::{Bytes, Minor, Sha256, Version};
 
 /// The length of a tick in milliseconds.
 pub const TICK: u64 = 100;
 
 /// The size of the per-member arrays.
-pub const MOST_MEMBERS: usize = 7;
+pub const MAX_MEMBERS: usize = 7;
 
 /// The number of times that systemd restarts a unit before it gives up.
-const MOST_RESTARTS: u32 = 5;
+const MAX_RESTARTS: u32 = 5;
 
 /// An index into the declared members.
 pub type MemberNo = usize;
@@ -63,17 +63,17 @@ pub struct World {
     pub added_voters: usize,
     pub added_learners: usize,
     /// The members whose peer URL was changed externally.
-    pub moved: [bool; MOST_MEMBERS],
+    pub moved: [bool; MAX_MEMBERS],
     /// The time until which a member's outgoing (mute) or incoming (deaf) peer messages are dropped.
-    pub mute_until: [u64; MOST_MEMBERS],
-    pub deaf_until: [u64; MOST_MEMBERS],
+    pub mute_until: [u64; MAX_MEMBERS],
+    pub deaf_until: [u64; MAX_MEMBERS],
     /// The time until which the controller cannot reach a host at all, or only its client port.
-    pub cut_until: [u64; MOST_MEMBERS],
-    pub port_closed_until: [u64; MOST_MEMBERS],
+    pub cut_until: [u64; MAX_MEMBERS],
+    pub port_closed_until: [u64; MAX_MEMBERS],
     /// If set, the result of the next command on the host is lost, and the connection stays down for this long.
-    pub loses_next: [Option<u64>; MOST_MEMBERS],
-    pub version_hidden_until: [u64; MOST_MEMBERS],
-    pub slow_until: [u64; MOST_MEMBERS],
+    pub loses_next: [Option<u64>; MAX_MEMBERS],
+    pub version_hidden_until: [u64; MAX_MEMBERS],
+    pub slow_until: [u64; MAX_MEMBERS],
     /// The number of entries that a follower receives per tick.
     pub rate: usize,
     pub slow_rate: usize,
@@ -93,14 +93,14 @@ pub struct World {
     pub next_backup_fails: bool,
     pub preflight_rejects: bool,
     /// Whether the operator may reverse an operation before it is done.
-    pub may_turn: bool,
+    pub may_reverse: bool,
     /// The currently declared release.
     pub declared: ReleaseNo,
     /// The release that is being installed, which a bad-binary fault affects.
-    pub brought: ReleaseNo,
+    pub installing: ReleaseNo,
     /// Pending controller faults: a suspension of this length, a stop request, and a second controller.
     pub suspended_for: u64,
-    pub stop_asked: bool,
+    pub stop_requested: bool,
     pub second_controller: bool,
     /// The number of faults injected so far.
     pub injected: u32,
@@ -108,14 +108,14 @@ pub struct World {
     pub faults: Vec<Fault>,
     /// The number of instructions that controllers have executed.
     pub instructions: u32,
-    pub promises: Promises,
+    pub invariants: Invariants,
     pub history: History,
 }
 
 impl World {
     /// Advances virtual time.
-    pub fn pass(&mut self, span: u64) {
-        let end = self.now + span;
+    pub fn advance(&mut self, duration: u64) {
+        let end = self.now + duration;
         let mut next = (self.now / TICK + 1) * TICK;
         while next <= end {
             self.now = next;
@@ -126,10 +126,10 @@ impl World {
     }
 
     fn tick(&mut self) {
-        self.bring_faults();
+        self.inject_due_faults();
         for no in 0..self.members.len() {
             self.boot(no);
-            self.go_on(no);
+            self.advance_process(no);
         }
         self.raft_tick();
         let chance = self.writes;
@@ -155,7 +155,7 @@ impl World {
     }
 
     /// Returns whether the member responds to the controller.
-    pub fn answers(&self, no: MemberNo) -> bool {
+    pub fn responds(&self, no: MemberNo) -> bool {
         self.reachable(no) && self.now >= self.port_closed_until[no] && self.members[no].serves()
     }
 
@@ -173,7 +173,7 @@ impl World {
     fn boot(&mut self, no: MemberNo) {
         if self.members[no].boots_at.is_some_and(|at| at <= self.now) {
             self.members[no].boots_at = None;
-            self.tell(|world| format!("the host of {} is up again", world.members[no].name));
+            self.log(|world| format!("the host of {} is up again", world.members[no].name));
             if self.members[no].unit_enabled {
                 self.start(no);
             }
@@ -181,12 +181,12 @@ impl World {
     }
 
     /// Advances a member's process by one tick.
-    fn go_on(&mut self, no: MemberNo) {
+    fn advance_process(&mut self, no: MemberNo) {
         let now = self.now;
         let Some(process) = &self.members[no].process else {
             if self.members[no].restart_at.is_some_and(|at| at <= now) && self.members[no].boots_at.is_none() {
                 self.members[no].restart_at = None;
-                self.tell(|world| format!("systemd restarts {}", world.members[no].name));
+                self.log(|world| format!("systemd restarts {}", world.members[no].name));
                 self.start(no);
             }
             return;
@@ -194,16 +194,16 @@ impl World {
         match process.state {
             State::Stopping { gone_at } if gone_at <= now => {
                 self.members[no].process = None;
-                self.tell(|world| format!("{} has stopped", world.members[no].name));
+                self.log(|world| format!("{} has stopped", world.members[no].name));
             }
-            State::Starting { ready_at } if ready_at <= now => self.come_up(no),
+            State::Starting { ready_at } if ready_at <= now => self.finish_startup(no),
             State::Serving if self.refuses_to_start(no, self.releases[process.release].version.minor()) => {
                 // etcd checks this whenever it learns a cluster version, not only at startup.
-                self.tell(|world| format!("{} learns of a newer cluster version and exits", world.members[no].name));
+                self.log(|world| format!("{} learns of a newer cluster version and exits", world.members[no].name));
                 self.die(no);
             }
             _ if process.dies_at.is_some_and(|at| at <= now) => {
-                self.tell(|world| format!("{} dies", world.members[no].name));
+                self.log(|world| format!("{} dies", world.members[no].name));
                 self.die(no);
             }
             _ => {}
@@ -215,10 +215,10 @@ impl World {
         let again = self.now + self.rng.between(5, 30) * TICK;
         let member = &mut self.members[no];
         // systemd does not restart a unit that is being stopped, however its process exits.
-        let told_to_stop =
+        let is_stopping =
             member.process.as_ref().is_some_and(|process| matches!(process.state, State::Stopping { .. }));
         member.process = None;
-        if !told_to_stop && member.restarts && member.restarted < MOST_RESTARTS {
+        if !is_stopping && member.restarts && member.restarted < MAX_RESTARTS {
             member.restarted += 1;
             member.restart_at = Some(again);
         }
@@ -230,67 +230,68 @@ impl World {
             return;
         }
         let ready_at = self.now + self.rng.between(2, 25) * TICK;
-        let patience = self.rng.between(2, 12) * TICK;
+        let election_timeout = self.rng.between(2, 12) * TICK;
         let now = self.now;
-        self.promises.down_by_us[no] = false;
+        self.invariants.down_by_us[no] = false;
         let member = &mut self.members[no];
         member.restart_at = None;
         let Some(release) = member.binary else { return };
         member.next_pid += 1;
         member.has_run = true;
-        member.beside.ran_since = member.beside.note.is_some();
+        member.replacement.ran_since = member.replacement.marker.is_some();
         member.process = Some(Process {
             release,
             state: State::Starting { ready_at },
             pid: member.next_pid,
             dies_at: None,
-            node: Node::started(now, patience),
+            node: Node::started(now, election_timeout),
         });
-        self.tell(|world| format!("{} starts {}", world.members[no].name, world.releases[release].version));
+        self.log(|world| format!("{} starts {}", world.members[no].name, world.releases[release].version));
     }
 
     /// Runs a binary's startup checks on its data. The process then serves, or misbehaves if it is a bad binary.
-    fn come_up(&mut self, no: MemberNo) {
+    fn finish_startup(&mut self, no: MemberNo) {
         let now = self.now;
         let Some(release) = self.members[no].runs() else { return };
         let minor = self.releases[release].version.minor();
-        self.begin_without_data(no);
-        let fate = self.members[no].fate_of(release);
+        self.bootstrap_if_empty(no);
+        let behavior = self.members[no].behavior_of(release);
         if self.cannot_read_log(no, minor) {
             self.check_log_readable(no, release);
-            self.tell(|world| format!("{} exits because it cannot read entries in its log", world.members[no].name));
+            self.log(|world| format!("{} exits because it cannot read entries in its log", world.members[no].name));
             self.die(no);
             return;
         }
-        if self.refuses_to_start(no, minor) || self.ends_on_its_options(no, release) || fate == Fate::Exits {
-            self.tell(|world| format!("{} exits at startup", world.members[no].name));
+        if self.refuses_to_start(no, minor) || self.exits_on_unknown_option(no, release) || behavior == Behavior::Exits
+        {
+            self.log(|world| format!("{} exits at startup", world.members[no].name));
             self.die(no);
             return;
         }
-        let patience = self.rng.between(2, 12) * TICK;
+        let election_timeout = self.rng.between(2, 12) * TICK;
         let member = &mut self.members[no];
         let Some(process) = &mut member.process else { return };
-        process.node = Node::started(now, patience);
-        process.state = if fate == Fate::NeverServes { State::Stuck } else { State::Serving };
-        if let Fate::DiesAfter(span) = fate {
-            process.dies_at = Some(now + span);
+        process.node = Node::started(now, election_timeout);
+        process.state = if behavior == Behavior::NeverServes { State::Stuck } else { State::Serving };
+        if let Behavior::DiesAfter(duration) = behavior {
+            process.dies_at = Some(now + duration);
         } else {
             member.restarted = 0;
         }
         self.write_attributes(minor);
         let member = &mut self.members[no];
-        let seen = member.data.seen;
-        if seen.is_none_or(|seen| seen < minor) {
-            member.data.seen = Some(minor);
+        let newest_writer = member.data.newest_writer;
+        if newest_writer.is_none_or(|newest_writer| newest_writer < minor) {
+            member.data.newest_writer = Some(minor);
         }
-        if seen.is_some_and(|seen| seen < minor) {
+        if newest_writer.is_some_and(|newest_writer| newest_writer < minor) {
             self.check_first_start(no, release);
         }
-        self.tell(|world| format!("{} is serving", world.members[no].name));
+        self.log(|world| format!("{} is serving", world.members[no].name));
     }
 
     /// A member without data bootstraps a new cluster with its configured peers.
-    fn begin_without_data(&mut self, no: MemberNo) {
+    fn bootstrap_if_empty(&mut self, no: MemberNo) {
         if !self.members[no].has_data {
             self.members[no].data = Data::fresh();
             self.members[no].has_data = true;
@@ -300,7 +301,7 @@ impl World {
     /// Returns whether the log has v2 entries that `minor` cannot read. 3.4 and older write them for health requests,
     /// and 3.5 for member attributes. 3.6 reads only those from 3.5, and 3.7 reads none.
     pub fn cannot_read_log(&self, no: MemberNo, minor: Minor) -> bool {
-        let unreadable = |last: Minor| self.members[no].data.oldest_form.is_some_and(|oldest| oldest <= last);
+        let unreadable = |last: Minor| self.members[no].data.oldest_format.is_some_and(|oldest| oldest <= last);
         (minor >= Minor::new(3, 6) && unreadable(Minor::new(3, 4)))
             || (minor >= Minor::new(3, 7) && unreadable(Minor::new(3, 5)))
     }
@@ -310,15 +311,15 @@ impl World {
         let running = self.members.iter().filter_map(Member::runs);
         let oldest = running.map(|release| self.releases[release].version.minor()).min();
         let data = &mut self.members[no].data;
-        data.oldest_form = oldest;
+        data.oldest_format = oldest;
         data.snapshot = Some(data.commit);
     }
 
     /// Records that a starting member writes its attributes to every member's log.
     fn write_attributes(&mut self, minor: Minor) {
         for member in &mut self.members {
-            let oldest = member.data.oldest_form.map_or(minor, |oldest| oldest.min(minor));
-            member.data.oldest_form = Some(oldest);
+            let oldest = member.data.oldest_format.map_or(minor, |oldest| oldest.min(minor));
+            member.data.oldest_format = Some(oldest);
             member.data.snapshot = None;
         }
     }
@@ -329,8 +330,12 @@ impl World {
         let member = &self.members[no];
         let cluster_version = member.data.applied().cluster_version;
         // With the compatibility option, a binary treats the cluster version as its own.
-        let borne = if bears(member.settings.text.lines(), minor, cluster_version) { minor } else { cluster_version };
-        refuses_data(minor, borne, member.data.seen, member.data.storage)
+        let effective_version = if accepts_cluster_version(member.settings.text.lines(), minor, cluster_version) {
+            minor
+        } else {
+            cluster_version
+        };
+        refuses_data(minor, effective_version, member.data.newest_writer, member.data.storage)
     }
 
     /// Sends SIGTERM. A leader transfers leadership first if its version can.
@@ -339,9 +344,11 @@ impl World {
         let takes = if hangs { 600_000 } else { self.rng.between(1, 20) * TICK };
         let Some(release) = self.members[no].runs() else { return };
         if self.members[no].leads() && self.releases[release].hands_over_at_stop {
-            let heir = (0..self.members.len()).filter(|&heir| heir != no).find(|&heir| self.transfer_leadership(heir));
-            if heir.is_some() {
-                self.tell(|world| format!("{} transfers leadership as it stops", world.members[no].name));
+            let transferee = (0..self.members.len())
+                .filter(|&transferee| transferee != no)
+                .find(|&transferee| self.transfer_leadership(transferee));
+            if transferee.is_some() {
+                self.log(|world| format!("{} transfers leadership as it stops", world.members[no].name));
             }
         }
         let gone_at = self.now + takes;
@@ -349,11 +356,11 @@ impl World {
             process.state = State::Stopping { gone_at };
             process.dies_at = None;
         }
-        self.members[no].forget_restart();
+        self.members[no].cancel_restart();
     }
 
     /// Kills a process that hangs while starting or stopping, as an operator would.
-    pub fn end_what_hangs(&mut self, no: MemberNo) {
+    pub fn kill_hung_process(&mut self, no: MemberNo) {
         let soon = self.now + 60_000;
         let hangs = self.members[no].process.as_ref().is_some_and(|process| match process.state {
             State::Stuck => true,
@@ -371,7 +378,7 @@ impl World {
         }
     }
 
-    pub fn tell(&mut self, line: impl FnOnce(&Self) -> String) {
+    pub fn log(&mut self, line: impl FnOnce(&Self) -> String) {
         if self.history.is_on() {
             let line = line(self);
             self.history.add(self.now, line);
@@ -381,9 +388,15 @@ impl World {
 
 /// Returns whether a binary rejects data with this cluster version, newest writer and storage version. The tests
 /// compare this with the knowledge of each rung, which is itself tested against real binaries.
-pub fn refuses_data(minor: Minor, cluster_version: Minor, seen: Option<Minor>, storage: Option<Minor>) -> bool {
+pub fn refuses_data(
+    minor: Minor,
+    cluster_version: Minor,
+    newest_writer: Option<Minor>,
+    storage: Option<Minor>,
+) -> bool {
     let guarded = minor >= Minor::new(2, 2) && minor < cluster_version;
-    let unreadable = minor < Minor::new(3, 0) && seen.is_some_and(|seen| seen >= Minor::new(3, 0));
+    let unreadable =
+        minor < Minor::new(3, 0) && newest_writer.is_some_and(|newest_writer| newest_writer >= Minor::new(3, 0));
     let storage_is_newer = storage.is_some_and(|storage| storage > minor);
     guarded || unreadable || storage_is_newer
 }

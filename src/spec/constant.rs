@@ -24,7 +24,7 @@ pub fn evaluate(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) 
     if is_constant(expression) {
         let outcome = cx.eval(site.file, expression);
         // `3.4.23` also parses as a constant, but it is an unquoted string.
-        if outcome.is_ok() || !(secret || text::is_unquoted(cx.sources.written(site))) {
+        if outcome.is_ok() || !(secret || text::is_unquoted(cx.sources.text_at(site))) {
             return outcome;
         }
         cx.reports.forget_after(before);
@@ -54,7 +54,7 @@ fn report_parts(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) 
     if cx.reports.count() > before {
         return;
     }
-    let written = cx.sources.written(site);
+    let written = cx.sources.text_at(site);
     let detail = if secret {
         cx.secrets.push(written.to_owned());
         HIDDEN_REASON.to_owned()

@@ -16,7 +16,7 @@ const MAX_SHOWN: usize = 100;
 /// The placeholder for a secret.
 pub const REDACTED: &str = "(sensitive value)";
 /// Shorter secrets are not redacted from messages, because they would match too many ordinary words.
-const SHORTEST_SECRET: usize = 4;
+const MIN_SECRET_LEN: usize = 4;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -190,15 +190,15 @@ impl Reports {
         &mut self,
         rule: SpecRule,
         site: Site,
-        words: &[&str],
+        keywords: &[&str],
         (summary, detail): (impl Into<String>, impl Into<String>),
     ) -> Failed {
-        if self.may_be_unread(words) { Failed } else { self.error(rule, site, summary, detail) }
+        if self.may_be_unread(keywords) { Failed } else { self.error(rule, site, summary, detail) }
     }
 
     /// Returns whether one of `keywords` may occur in source that could not be parsed.
-    pub fn may_be_unread(&self, words: &[&str]) -> bool {
-        self.incomplete || words.iter().any(|word| self.unread.contains(*word))
+    pub fn may_be_unread(&self, keywords: &[&str]) -> bool {
+        self.incomplete || keywords.iter().any(|word| self.unread.contains(*word))
     }
 
     pub fn warning(
@@ -224,8 +224,8 @@ impl Reports {
 
     /// Records a part of a file that was skipped.
     pub fn mark_unread(&mut self, text: &str) {
-        let words = text.split(|c: char| !(c.is_alphanumeric() || "_-".contains(c))).filter(|word| !word.is_empty());
-        self.unread.extend(words.map(str::to_owned));
+        let keywords = text.split(|c: char| !(c.is_alphanumeric() || "_-".contains(c))).filter(|word| !word.is_empty());
+        self.unread.extend(keywords.map(str::to_owned));
     }
 
     pub fn mark_incomplete(&mut self) {
@@ -275,17 +275,18 @@ impl Reports {
 
     /// Adds the reports for the elements of a `for_each`. A report common to all elements appears once, and the others
     /// are prefixed with the element's key.
-    pub fn add_of_each(&mut self, said: Vec<(&str, Vec<Report>)>) {
-        let is_of_all = |report: &Report| said.len() > 1 && said.iter().all(|(_, others)| others.contains(report));
+    pub fn add_per_element(&mut self, per_element: Vec<(&str, Vec<Report>)>) {
+        let is_common =
+            |report: &Report| per_element.len() > 1 && per_element.iter().all(|(_, others)| others.contains(report));
         let with_key = |key: &str, report: &Report| {
-            let detail = if is_of_all(report) {
+            let detail = if is_common(report) {
                 report.detail.clone()
             } else {
                 format!("For {}: {}", text::quoted(key), report.detail)
             };
             Report { detail, ..report.clone() }
         };
-        let all = said.iter().flat_map(|(key, reports)| reports.iter().map(|report| with_key(key, report)));
+        let all = per_element.iter().flat_map(|(key, reports)| reports.iter().map(|report| with_key(key, report)));
         self.reports.extend(all.collect::<Vec<_>>());
     }
 
@@ -338,7 +339,7 @@ impl Reports {
 
 fn redact(text: String, secrets: &[String]) -> String {
     let mut text = text;
-    for secret in secrets.iter().filter(|secret| secret.chars().count() >= SHORTEST_SECRET) {
+    for secret in secrets.iter().filter(|secret| secret.chars().count() >= MIN_SECRET_LEN) {
         // A message may quote only the start of a long value, or escape its control characters.
         for form in [secret.clone(), text::plain(secret), text::quoted(secret).trim_matches(['"', '…']).to_owned()] {
             if text.contains(form.as_str()) {
@@ -352,12 +353,12 @@ fn redact(text: String, secrets: &[String]) -> String {
 /// Hides the entire snippet if it contains a secret, because the label would reveal the secret's length.
 fn redact_place(mut place: Place, secrets: &[String]) -> Place {
     let lines_of = |secret: &String| secret.lines().map(str::to_owned).collect::<Vec<_>>();
-    let holds_one = secrets
+    let contains_secret = secrets
         .iter()
         .flat_map(lines_of)
-        .filter(|line| line.chars().count() >= SHORTEST_SECRET)
+        .filter(|line| line.chars().count() >= MIN_SECRET_LEN)
         .any(|line| place.snippet.contains(line.trim()));
-    if holds_one {
+    if contains_secret {
         place.hide();
     }
     place

@@ -21,16 +21,16 @@ pub fn text_of(bytes: Vec<u8>) -> Result<String, Vec<Diagnostic>> {
 
 /// Formats `text`, or returns all of its syntax errors. Error locations have no file name.
 pub fn format(text: &str) -> Result<String, Vec<Diagnostic>> {
-    parse::with_stack(|| format_here(text)).map_err(|wrong| vec![wrong])?
+    parse::with_stack(|| format_on_current_stack(text)).map_err(|diagnostic| vec![diagnostic])?
 }
 
-fn format_here(text: &str) -> Result<String, Vec<Diagnostic>> {
+fn format_on_current_stack(text: &str) -> Result<String, Vec<Diagnostic>> {
     let unmarked = text.strip_prefix('\u{feff}').unwrap_or(text);
     let plain = unmarked.replace("\r\n", "\n");
-    let before = parsed(&plain)?;
-    let laid_out = lay_out(&plain);
-    let after = parsed(&laid_out)?;
-    if before != after || words(&plain) != words(&laid_out) {
+    let before = parse_body(&plain)?;
+    let formatted = format_tokens(&plain);
+    let after = parse_body(&formatted)?;
+    if before != after || significant_tokens(&plain) != significant_tokens(&formatted) {
         return Err(vec![Diagnostic {
             severity: Severity::Error,
             rule: SpecRule::Internal,
@@ -41,20 +41,20 @@ fn format_here(text: &str) -> Result<String, Vec<Diagnostic>> {
             place: None,
         }]);
     }
-    Ok(if unmarked.contains("\r\n") { laid_out.replace('\n', "\r\n") } else { laid_out })
+    Ok(if unmarked.contains("\r\n") { formatted.replace('\n', "\r\n") } else { formatted })
 }
 
-fn parsed(text: &str) -> Result<hcl::Body, Vec<Diagnostic>> {
+fn parse_body(text: &str) -> Result<hcl::Body, Vec<Diagnostic>> {
     let mut sources = Sources::default();
     let file = sources.add("", text, Shown::Yes);
     let mut reports = Reports::default();
     let body = parse::parse(file, &sources, &mut reports);
-    let wrong = reports.finish(&sources, &[]);
-    if wrong.is_empty() { Ok(hcl::Body::from(body)) } else { Err(wrong) }
+    let diagnostics = reports.finish(&sources, &[]);
+    if diagnostics.is_empty() { Ok(hcl::Body::from(body)) } else { Err(diagnostics) }
 }
 
 /// Returns all tokens except newlines. Formatting must not change them.
-fn words(text: &str) -> Vec<(Kind, &str)> {
+fn significant_tokens(text: &str) -> Vec<(Kind, &str)> {
     let tokens = scan::scan(text).tokens.into_iter().filter(|token| token.kind != Kind::Newline);
     tokens.map(|token| (token.kind, text[token.range].trim_end())).collect()
 }
@@ -86,7 +86,7 @@ fn width(text: &str) -> usize {
     graphemes(text).count()
 }
 
-fn lay_out(text: &str) -> String {
+fn format_tokens(text: &str) -> String {
     let tokens = scan::scan(text).tokens;
     let mut levels = Vec::new();
     let mut lines: Vec<Line> = tokens
@@ -166,7 +166,7 @@ fn line(text: &str, tokens: &[Token], indent: usize) -> Line {
 fn join(text: &str, tokens: &[Token]) -> String {
     let mut out = String::new();
     for (index, token) in tokens.iter().enumerate() {
-        if index > 0 && wants_space(text, tokens, index) {
+        if index > 0 && needs_space(text, tokens, index) {
             out.push(' ');
         }
         out.push_str(text[token.range.clone()].trim_end());
@@ -175,18 +175,18 @@ fn join(text: &str, tokens: &[Token]) -> String {
 }
 
 /// Returns whether a space belongs before the token at `index`, which must not be 0.
-fn wants_space(text: &str, tokens: &[Token], index: usize) -> bool {
+fn needs_space(text: &str, tokens: &[Token], index: usize) -> bool {
     let word = |index: usize| &text[tokens[index].range.clone()];
-    let (before, here) = (&tokens[index - 1], &tokens[index]);
-    let (before_word, here_word) = (word(index - 1), word(index));
+    let (before, current) = (&tokens[index - 1], &tokens[index]);
+    let (before_word, current_word) = (word(index - 1), word(index));
     let is_number = |index: usize| tokens.get(index).is_some_and(|token| token.kind == Kind::Number);
     let earlier = index.checked_sub(2).map(|index| &tokens[index]);
-    match (before.kind, here.kind) {
+    match (before.kind, current.kind) {
         // Keep the space around the dot of a numeric index. Without it, the tokens would merge into a different number.
-        (Kind::Number, Kind::Operator) if here_word == "." && is_number(index + 1) => true,
+        (Kind::Number, Kind::Operator) if current_word == "." && is_number(index + 1) => true,
         (Kind::Operator, Kind::Number) if before_word == "." && index >= 2 && is_number(index - 2) => true,
         (Kind::Ident, Kind::Open(b'(')) => false,
-        _ if matches!(here_word, "," | "." | "..." | "::") || matches!(before_word, "." | "::" | "!") => false,
+        _ if matches!(current_word, "," | "." | "..." | "::") || matches!(before_word, "." | "::" | "!") => false,
         _ if before_word == "," => true,
         _ if before_word == "in" && earlier.is_some_and(|token| token.kind == Kind::Ident) => true,
         (Kind::Ident | Kind::Number | Kind::Close(_), Kind::Open(b'[')) => false,

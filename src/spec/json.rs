@@ -60,7 +60,7 @@ fn encode_string(text: &str) -> String {
 }
 
 /// Returns the byte range of one element of an object or array. For a duplicate key, the last one wins.
-pub fn place_of(text: &str, step: &Step) -> Option<Range<usize>> {
+pub fn range_of(text: &str, step: &Step) -> Option<Range<usize>> {
     parts(text).into_iter().rfind(|(found, _)| found == step).map(|(_, place)| place)
 }
 
@@ -69,12 +69,12 @@ pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
     let mut found = Vec::new();
     let bytes = text.as_bytes();
     let (mut at, mut depth) = (0, 0_usize);
-    let mut last_text = None;
+    let mut last_string = None;
     let mut open: Option<(Step, usize)> = None;
     while let Some(byte) = bytes.get(at) {
-        let next = if *byte == b'"' { end_of_text(bytes, at) } else { at + 1 };
+        let next = if *byte == b'"' { end_of_string(bytes, at) } else { at + 1 };
         if *byte == b'"' {
-            last_text = Some(at..next);
+            last_string = Some(at..next);
         }
         if matches!(byte, b'}' | b']') {
             depth = depth.saturating_sub(1);
@@ -93,7 +93,7 @@ pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
         }
         match byte {
             b':' if depth == 1 => {
-                let key = last_text.clone().and_then(|range| serde_json::from_str(text.get(range)?).ok());
+                let key = last_string.clone().and_then(|range| serde_json::from_str(text.get(range)?).ok());
                 open = key.map(|key| (Step::Key(key), next));
             }
             b'[' if depth == 0 => open = Some((Step::Index(0), next)),
@@ -108,7 +108,7 @@ pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
 }
 
 /// Returns the offset just past the closing quote.
-fn end_of_text(bytes: &[u8], start: usize) -> usize {
+fn end_of_string(bytes: &[u8], start: usize) -> usize {
     let mut at = start + 1;
     while let Some(byte) = bytes.get(at) {
         match byte {
@@ -141,12 +141,12 @@ mod tests {
         };
         let object = r#" { "a" : 1 , "b\u0022:,": {"a": [1, {"c": 2}]}, "c": "}{,:\\\"", "a": [ ] , "ä":null}"#;
         assert_eq!(shown(object), r#"a=1;b":,={"a": [1, {"c": 2}]};c="}{,:\\\"";a=[ ];ä=null;"#);
-        assert_eq!(place_of(object, &Step::Key("a".to_owned())).map(|place| &object[place]), Some("[ ]"));
+        assert_eq!(range_of(object, &Step::Key("a".to_owned())).map(|place| &object[place]), Some("[ ]"));
         assert_eq!(shown(r#"[ 1, [2, {"a": 3}], "],", {"b": 4} ]"#), r#"0=1;1=[2, {"a": 3}];2="],";3={"b": 4};"#);
     }
 
     #[test]
-    fn nothing_is_found_where_there_is_nothing() {
+    fn empty_or_malformed_input_has_no_parts() {
         for text in ["", "1, 2", "[]", "\"", "{\"a", "{\"a\":", "{\"a\\", "}:,\"", "],", "{}"] {
             assert!(parts(text).is_empty(), "{text}");
         }

@@ -26,7 +26,7 @@ const TOP_LEVEL: [&str; 4] = ["quorate", "variable", "locals", "cluster"];
 #[derive(Debug, Clone, Default)]
 pub struct Inputs {
     /// The `-var` and `-var-file` arguments in order. A later one overrides an earlier one of either kind.
-    pub given: Vec<GivenOnLine>,
+    pub given: Vec<VarArgument>,
     /// The environment. Only `QUORATE_VAR_…` and `HOME` (to expand `~` in paths) are used.
     pub env: Vec<(String, String)>,
     /// The names defined outside the spec, such as etcd options.
@@ -62,7 +62,7 @@ pub struct Names {
 
 /// A command-line argument that sets variables.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum GivenOnLine {
+pub enum VarArgument {
     /// `-var-file` with a pipe, and its contents or the read error.
     Piped(PathBuf, Result<Vec<u8>, String>),
     /// `-var name=value`.
@@ -85,7 +85,7 @@ pub struct Loaded {
 
 /// Loads the spec in a directory.
 pub fn load(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
-    parse::with_stack(|| load_here(dir, inputs)).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
+    parse::with_stack(|| load_on_current_stack(dir, inputs)).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
 }
 
 /// Validates a spec as far as possible without the values of unset variables. Returns the warnings.
@@ -124,28 +124,28 @@ pub fn cluster_names(dir: &Path) -> Vec<String> {
 /// errors, because those must be fixed first.
 #[must_use]
 pub fn unset_variables(dir: &Path, inputs: &Inputs) -> Vec<Unset> {
-    let find = |blocks: &Blocks, files: &variables::Files, _: &Found, cx: &mut Cx| {
-        let declared = variables::declarations(blocks.of("variable"), cx);
+    let find = |blocks: &Blocks, files: &variables::Files, _: &SpecFiles, cx: &mut Cx| {
+        let declared = variables::declarations(blocks.of_type("variable"), cx);
         variables::unset(&declared, files, &inputs.env, cx)
     };
     match parse::with_stack(|| read(dir, inputs, find)) {
-        Ok(Ok((unset, Read { failed: false, .. }))) => unset,
+        Ok(Ok((unset, ReadOutcome { failed: false, .. }))) => unset,
         _ => Vec::new(),
     }
 }
 
-fn load_here(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
+fn load_on_current_stack(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
     let (spec, read) = read(dir, inputs, |blocks, files, found, cx| evaluate(blocks, files, inputs, found, cx))?;
     match spec {
         Some(spec) if !read.failed => {
             Ok(Loaded { spec, warnings: read.diagnostics, secrets: read.secrets, sensitive: read.sensitive })
         }
-        _ => Err(Diagnostics(not_empty(read.diagnostics))),
+        _ => Err(Diagnostics(ensure_error(read.diagnostics))),
     }
 }
 
 /// The diagnostics and secrets collected while reading a spec.
-struct Read {
+struct ReadOutcome {
     diagnostics: Vec<Diagnostic>,
     failed: bool,
     secrets: Vec<String>,
@@ -156,8 +156,8 @@ struct Read {
 fn read<T>(
     dir: &Path,
     inputs: &Inputs,
-    then: impl FnOnce(&Blocks, &variables::Files, &Found, &mut Cx) -> T,
-) -> Result<(T, Read), Diagnostics> {
+    then: impl FnOnce(&Blocks, &variables::Files, &SpecFiles, &mut Cx) -> T,
+) -> Result<(T, ReadOutcome), Diagnostics> {
     let mut sources = Sources::default();
     let mut reports = Reports::default();
     let Some(found) = find_files(dir, &mut reports) else {
@@ -170,9 +170,9 @@ fn read<T>(
             None => reports.mark_incomplete(),
         }
     }
-    let blocks = Blocks::sort(&bodies, &sources, &mut reports);
+    let blocks = Blocks::group(&bodies, &sources, &mut reports);
     // A file that does not parse could declare a sensitive variable, so values are hidden in that case too.
-    let shown = match variables::declares_secrets(blocks.of("variable").iter().map(|(_, block)| *block)) {
+    let shown = match variables::declares_secrets(blocks.of_type("variable").iter().map(|(_, block)| *block)) {
         false if !reports.has_errors() => Shown::Yes,
         _ => Shown::No,
     };
@@ -180,7 +180,7 @@ fn read<T>(
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut cx = Cx::new(&absolute, &sources, reports);
     cx.home = inputs.env.iter().find(|(name, _)| name == "HOME").map(|(_, home)| home.clone());
-    let done = then(&blocks, &files, &found, &mut cx);
+    let result = then(&blocks, &files, &found, &mut cx);
     let Cx { reports, mut secrets, sensitive, .. } = cx;
     secrets.retain(|secret| !secret.is_empty());
     // Redact the longest first, so that a secret that contains another one is removed completely.
@@ -188,11 +188,11 @@ fn read<T>(
     secrets.dedup();
     let failed = reports.has_errors();
     let diagnostics = reports.finish(&sources, &secrets);
-    Ok((done, Read { diagnostics, failed, secrets, sensitive }))
+    Ok((result, ReadOutcome { diagnostics, failed, secrets, sensitive }))
 }
 
 /// Adds an internal error if loading failed without reporting one, which should never happen.
-fn not_empty(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
+fn ensure_error(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     if !diagnostics.iter().any(|diagnostic| diagnostic.severity == Severity::Error) {
         diagnostics.push(Diagnostic {
             severity: Severity::Error,
@@ -206,24 +206,24 @@ fn not_empty(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     diagnostics
 }
 
-struct Found {
+struct SpecFiles {
     spec: Vec<PathBuf>,
     auto: Vec<PathBuf>,
 }
 
-fn find_files(dir: &Path, reports: &mut Reports) -> Option<Found> {
+fn find_files(dir: &Path, reports: &mut Reports) -> Option<SpecFiles> {
     let shown = dir.display().to_string();
     let entries = match std::fs::read_dir(dir) {
         Ok(entries) => entries,
         Err(error) => {
-            let why = match error.kind() {
+            let reason = match error.kind() {
                 std::io::ErrorKind::NotFound => "The directory does not exist.".to_owned(),
                 std::io::ErrorKind::NotADirectory => {
                     "The path is a file. Specify the directory that contains the spec.".to_owned()
                 }
                 _ => format!("{error}."),
             };
-            reports.error_outside(SpecRule::Files, format!("Cannot read directory {shown}"), why);
+            reports.error_outside(SpecRule::Files, format!("Cannot read directory {shown}"), reason);
             return None;
         }
     };
@@ -245,7 +245,7 @@ fn find_files(dir: &Path, reports: &mut Reports) -> Option<Found> {
         reports.error_outside(SpecRule::Files, format!("Too many files in {shown}"), detail);
         return None;
     }
-    Some(Found { spec, auto })
+    Some(SpecFiles { spec, auto })
 }
 
 /// The blocks of all files, grouped by type, in file and line order.
@@ -255,12 +255,12 @@ struct Blocks<'a> {
 }
 
 impl<'a> Blocks<'a> {
-    fn of(&self, kind: &str) -> &[(FileId, &'a Block)] {
+    fn of_type(&self, kind: &str) -> &[(FileId, &'a Block)] {
         self.by_kind.get(kind).map_or(&[], Vec::as_slice)
     }
 
     /// Groups blocks by type and reports anything that is not allowed at the top level.
-    fn sort(bodies: &'a [(FileId, Body)], sources: &Sources, reports: &mut Reports) -> Self {
+    fn group(bodies: &'a [(FileId, Body)], sources: &Sources, reports: &mut Reports) -> Self {
         let mut blocks = Self::default();
         for (file, structure) in bodies.iter().flat_map(|(file, body)| body.iter().map(|item| (*file, item))) {
             match structure {
@@ -314,13 +314,19 @@ fn describe_unknown(name: &str) -> String {
     }
 }
 
-fn evaluate(blocks: &Blocks, files: &variables::Files, inputs: &Inputs, found: &Found, cx: &mut Cx) -> Option<Spec> {
+fn evaluate(
+    blocks: &Blocks,
+    files: &variables::Files,
+    inputs: &Inputs,
+    found: &SpecFiles,
+    cx: &mut Cx,
+) -> Option<Spec> {
     cx.scope.module_path = cx.dir.display().to_string();
-    let declared = variables::declarations(blocks.of("variable"), cx);
+    let declared = variables::declarations(blocks.of_type("variable"), cx);
     variables::resolve(&declared, files, &inputs.env, cx);
-    locals::resolve(blocks.of("locals"), cx);
+    locals::resolve(blocks.of_type("locals"), cx);
     variables::validate(&declared, cx);
-    let settings = blocks::read_tool_settings(blocks.of("quorate"), cx);
+    let settings = blocks::read_tool_settings(blocks.of_type("quorate"), cx);
     cx.names.clone_from(&inputs.names);
     // Custom modules may define options that the built-in ones do not know.
     if settings.modules_dir.is_some() {
@@ -328,12 +334,12 @@ fn evaluate(blocks: &Blocks, files: &variables::Files, inputs: &Inputs, found: &
     }
     let (mut clusters, mut drift) = (Vec::new(), BTreeMap::new());
     let (mut names, mut taken) = (BTreeMap::new(), Vec::new());
-    for (file, block) in blocks.of("cluster") {
+    for (file, block) in blocks.of_type("cluster") {
         let read = blocks::read_cluster(*file, block, &settings.state_dir, cx);
         if let Some(name) = &read.name
             && let Some(first) = names.insert(name.clone(), read.site)
         {
-            let line = cx.sources.line_seen_from(*file, first);
+            let line = cx.sources.describe_line(*file, first);
             let detail = format!(
                 "A cluster named \"{name}\" was already declared on {line}. Cluster names must be unique within a \
                  spec."
@@ -345,7 +351,7 @@ fn evaluate(blocks: &Blocks, files: &variables::Files, inputs: &Inputs, found: &
         clusters.extend(read.cluster);
     }
     blocks::compare_clusters(&taken, cx);
-    if blocks.of("cluster").is_empty() {
+    if blocks.of_type("cluster").is_empty() {
         let files: Vec<String> = found.spec.iter().map(|path| source::shown_path(path)).collect();
         let detail = format!(
             "No cluster is declared in {}. Add a block such as cluster \"prod\" {{ … }}.",

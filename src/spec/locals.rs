@@ -13,7 +13,7 @@ use super::source::{FileId, Site};
 use super::text;
 
 /// The maximum number of locals to start a cycle search from. Each search can visit all locals.
-const MOST_EXAMINED: usize = 200;
+const MAX_CYCLE_SEARCHES: usize = 200;
 
 struct Local<'a> {
     file: FileId,
@@ -24,9 +24,9 @@ struct Local<'a> {
 
 /// Collects the dependencies of an expression: every `local.name` in it.
 #[derive(Default)]
-struct Needs(BTreeSet<String>);
+struct Dependencies(BTreeSet<String>);
 
-impl Visit for Needs {
+impl Visit for Dependencies {
     fn visit_traversal(&mut self, node: &Traversal) {
         if let (Expression::Variable(root), Some(first)) = (&node.expr, node.operators.first())
             && root.as_str() == "local"
@@ -44,7 +44,7 @@ pub fn resolve(blocks: &[(FileId, &Block)], cx: &mut Cx) {
     let order = sort(&locals);
     // Declare all names before evaluating, so that a reference into a cycle fails without a second error.
     cx.scope.locals = locals.keys().map(|name| (name.clone(), None)).collect();
-    report_circles(&locals, &order, cx);
+    report_cycles(&locals, &order, cx);
     for name in order {
         if let Some(local) = locals.get(&name) {
             let value = cx.eval(local.file, local.expression).ok();
@@ -81,12 +81,12 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
             let name = attribute.key.as_str().to_owned();
             let site = site_of(*file, &attribute.key, outer);
             if let Some(first) = locals.get(&name) {
-                let line = cx.sources.line_seen_from(*file, first.site);
+                let line = cx.sources.describe_line(*file, first.site);
                 let detail = format!("A local value named {} was already defined on {line}.", text::quoted(&name));
                 cx.reports.error(SpecRule::Duplicate, site, "Duplicate local value definition", detail);
                 continue;
             }
-            let mut needs = Needs::default();
+            let mut needs = Dependencies::default();
             needs.visit_expr(&attribute.value);
             locals.insert(name, Local { file: *file, expression: &attribute.value, site, needs: needs.0 });
         }
@@ -121,38 +121,38 @@ fn sort(locals: &BTreeMap<String, Local>) -> Vec<String> {
     order
 }
 
-fn report_circles(locals: &BTreeMap<String, Local>, order: &[String], cx: &mut Cx) {
+fn report_cycles(locals: &BTreeMap<String, Local>, order: &[String], cx: &mut Cx) {
     let done: BTreeSet<&String> = order.iter().collect();
     let mut reported: BTreeSet<&str> = BTreeSet::new();
-    for (name, local) in locals.iter().filter(|(name, _)| !done.contains(name)).take(MOST_EXAMINED) {
+    for (name, local) in locals.iter().filter(|(name, _)| !done.contains(name)).take(MAX_CYCLE_SEARCHES) {
         if reported.contains(name.as_str()) {
             continue;
         }
-        let circle = circle_from(name, locals, &done);
+        let cycle = find_cycle(name, locals, &done);
         // A local that only depends on a cycle is not itself an error.
-        if circle.first() != circle.last() || circle.first() != Some(&name.as_str()) {
+        if cycle.first() != cycle.last() || cycle.first() != Some(&name.as_str()) {
             continue;
         }
-        if circle.iter().any(|member| reported.contains(member)) {
+        if cycle.iter().any(|member| reported.contains(member)) {
             continue;
         }
-        reported.extend(&circle);
-        let _: Failed = report_circle(local.site, &circle, cx);
+        reported.extend(&cycle);
+        let _: Failed = report_cycle(local.site, &cycle, cx);
     }
 }
 
-fn report_circle(site: Site, circle: &[&str], cx: &mut Cx) -> Failed {
-    const MOST_SHOWN: usize = 10;
-    let mut way: Vec<String> = circle.iter().take(MOST_SHOWN).map(|name| format!("local.{name}")).collect();
-    if circle.len() > MOST_SHOWN {
-        way.push(format!("… ({} in total)", circle.len() - 1));
+fn report_cycle(site: Site, cycle: &[&str], cx: &mut Cx) -> Failed {
+    const MAX_SHOWN: usize = 10;
+    let mut path: Vec<String> = cycle.iter().take(MAX_SHOWN).map(|name| format!("local.{name}")).collect();
+    if cycle.len() > MAX_SHOWN {
+        path.push(format!("… ({} in total)", cycle.len() - 1));
     }
-    let detail = format!("These local values depend on each other: {}.", way.join(" -> "));
+    let detail = format!("These local values depend on each other: {}.", path.join(" -> "));
     cx.reports.error(SpecRule::Expression, site, "Cycle in local values", detail)
 }
 
 /// Returns the dependency path from `start` back to itself, or an empty path if `start` is not in a cycle.
-fn circle_from<'a>(start: &'a str, locals: &'a BTreeMap<String, Local>, done: &BTreeSet<&String>) -> Vec<&'a str> {
+fn find_cycle<'a>(start: &'a str, locals: &'a BTreeMap<String, Local>, done: &BTreeSet<&String>) -> Vec<&'a str> {
     // Search breadth-first to find the shortest cycle.
     let mut came_from: BTreeMap<&str, &str> = BTreeMap::new();
     let mut queue = std::collections::VecDeque::from([start]);
@@ -160,15 +160,15 @@ fn circle_from<'a>(start: &'a str, locals: &'a BTreeMap<String, Local>, done: &B
         let Some(local) = locals.get(name) else { continue };
         for need in local.needs.iter().filter(|need| locals.contains_key(*need) && !done.contains(need)) {
             if need == start {
-                let mut way = vec![start, name];
+                let mut path = vec![start, name];
                 let mut at = name;
                 while at != start {
                     let Some(before) = came_from.get(at) else { break };
                     at = before;
-                    way.push(at);
+                    path.push(at);
                 }
-                way.reverse();
-                return way;
+                path.reverse();
+                return path;
             }
             if !came_from.contains_key(need.as_str()) {
                 came_from.insert(need, name);

@@ -12,7 +12,7 @@ use super::source::Site;
 use super::text;
 
 /// The maximum number of type errors reported for one value.
-const MOST_TOLD: usize = 20;
+const MAX_REPORTED: usize = 20;
 
 /// One step in a path into a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,24 +23,24 @@ pub enum Step {
 
 /// A type error in one element.
 #[derive(Debug, Default)]
-pub struct Wrong {
+pub struct TypeError {
     /// The path to the element, innermost step first.
-    way: Vec<Step>,
+    path: Vec<Step>,
     /// The positions in `path` of keys that come from the value, not from its type.
     map_keys: Vec<usize>,
     /// Whether the value is sensitive, in which case the message shows no part of it.
     is_hidden: bool,
-    needed: String,
+    expected: String,
     /// A key of the value that resembles the missing attribute.
     similar: Option<String>,
     /// A description of the actual value, or `None` if it is missing.
-    seen: Option<String>,
+    actual: Option<String>,
     /// The name of the missing attribute.
     missing: Option<String>,
 }
 
 /// A type error with its message and location.
-pub struct Told {
+pub struct LocatedError {
     pub site: Site,
     pub text: String,
     /// The name of the missing attribute, if that is the error.
@@ -49,26 +49,26 @@ pub struct Told {
 
 /// All type errors in a value. There is at least one.
 #[derive(Debug)]
-pub struct Mismatch(Vec<Wrong>);
+pub struct Mismatch(Vec<TypeError>);
 
 impl Mismatch {
     /// Creates an error for the value itself.
-    pub fn here(needed: String, seen: String) -> Self {
-        Self(vec![Wrong { needed, seen: Some(seen), ..Wrong::default() }])
+    pub fn of_value(expected: String, actual: String) -> Self {
+        Self(vec![TypeError { expected, actual: Some(actual), ..TypeError::default() }])
     }
 
     /// Creates an error for a missing attribute.
     pub fn missing(name: &str, similar: Option<&str>) -> Self {
-        let needed = format!("attribute {} is required", text::quoted(name));
+        let expected = format!("attribute {} is required", text::quoted(name));
         let (missing, similar) = (Some(name.to_owned()), similar.map(str::to_owned));
-        Self(vec![Wrong { needed, missing, similar, ..Wrong::default() }])
+        Self(vec![TypeError { expected, missing, similar, ..TypeError::default() }])
     }
 
     /// Prefixes each path with a map key.
     #[must_use]
     pub fn inside_map(mut self, key: &str) -> Self {
-        for wrong in &mut self.0 {
-            wrong.map_keys.push(wrong.way.len());
+        for type_error in &mut self.0 {
+            type_error.map_keys.push(type_error.path.len());
         }
         self.inside(&Step::Key(key.to_owned()))
     }
@@ -76,8 +76,8 @@ impl Mismatch {
     /// Prefixes each path with `step`.
     #[must_use]
     pub fn inside(mut self, step: &Step) -> Self {
-        for wrong in &mut self.0 {
-            wrong.way.push(step.clone());
+        for type_error in &mut self.0 {
+            type_error.path.push(step.clone());
         }
         self
     }
@@ -85,48 +85,51 @@ impl Mismatch {
     /// Hides the value in the messages.
     #[must_use]
     pub fn hidden(mut self) -> Self {
-        for wrong in &mut self.0 {
-            wrong.is_hidden = true;
+        for type_error in &mut self.0 {
+            type_error.is_hidden = true;
         }
         self
     }
 
     /// Collects all results, or the errors of every element that failed.
     pub fn all<T>(parts: impl Iterator<Item = Result<T, Self>>) -> Result<Vec<T>, Self> {
-        let (mut right, mut wrong) = (Vec::new(), Vec::new());
+        let (mut values, mut errors) = (Vec::new(), Vec::new());
         for part in parts {
             match part {
-                Ok(value) => right.push(value),
-                Err(mismatch) => wrong.extend(mismatch.0),
+                Ok(value) => values.push(value),
+                Err(mismatch) => errors.extend(mismatch.0),
             }
         }
-        if wrong.is_empty() { Ok(right) } else { Err(Self(wrong)) }
+        if errors.is_empty() { Ok(values) } else { Err(Self(errors)) }
     }
 
     /// Returns the errors to report with their locations, and the number omitted.
-    pub fn told(&self, site_of: impl Fn(&Wrong) -> Site) -> (Vec<Told>, usize) {
-        let tell =
-            |wrong: &Wrong| Told { site: site_of(wrong), text: wrong.to_string(), missing: wrong.missing.clone() };
-        let told = self.0.iter().take(MOST_TOLD).map(tell);
-        (told.collect(), self.0.len().saturating_sub(MOST_TOLD))
+    pub fn located(&self, site_of: impl Fn(&TypeError) -> Site) -> (Vec<LocatedError>, usize) {
+        let locate = |type_error: &TypeError| LocatedError {
+            site: site_of(type_error),
+            text: type_error.to_string(),
+            missing: type_error.missing.clone(),
+        };
+        let reported = self.0.iter().take(MAX_REPORTED).map(locate);
+        (reported.collect(), self.0.len().saturating_sub(MAX_REPORTED))
     }
 }
 
 impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, wrong) in self.0.iter().take(MOST_TOLD).enumerate() {
-            write!(f, "{}{wrong}", if index == 0 { "" } else { "; " })?;
+        for (index, type_error) in self.0.iter().take(MAX_REPORTED).enumerate() {
+            write!(f, "{}{type_error}", if index == 0 { "" } else { "; " })?;
         }
-        match self.0.len().saturating_sub(MOST_TOLD) {
+        match self.0.len().saturating_sub(MAX_REPORTED) {
             0 => Ok(()),
             more => write!(f, "; {more} more"),
         }
     }
 }
 
-impl fmt::Display for Wrong {
+impl fmt::Display for TypeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (position, step) in self.way.iter().enumerate().rev() {
+        for (position, step) in self.path.iter().enumerate().rev() {
             match step {
                 Step::Key(_) if self.is_hidden && self.map_keys.contains(&position) => {
                     f.write_str("at a sensitive key: ")?
@@ -135,21 +138,21 @@ impl fmt::Display for Wrong {
                 Step::Index(index) => write!(f, "at [{index}]: ")?,
             }
         }
-        f.write_str(&self.needed)?;
-        match (&self.seen, &self.similar) {
+        f.write_str(&self.expected)?;
+        match (&self.actual, &self.similar) {
             (Some(_), _) if self.is_hidden => f.write_str(", but got a sensitive value"),
-            (Some(seen), _) => write!(f, ", but got {seen}"),
+            (Some(actual), _) => write!(f, ", but got {actual}"),
             (None, Some(similar)) if !self.is_hidden => write!(f, " (is {} a typo?)", text::quoted(similar)),
             (None, _) => Ok(()),
         }
     }
 }
 
-impl Wrong {
+impl TypeError {
     /// Returns the location of the element within the expression at `site`.
     pub fn site_in(&self, expression: &Expression, site: Site) -> Site {
         let (mut expression, mut site) = (expression, site);
-        for step in self.way.iter().rev() {
+        for step in self.path.iter().rev() {
             let Some(part) = part_of(expression, step) else { break };
             site = site_of(site.file, part, site);
             expression = part;
@@ -159,8 +162,8 @@ impl Wrong {
 
     /// Returns the location of the element within the JSON at `site`. `file` is the text of the file.
     pub fn site_in_json(&self, file: &str, mut site: Site) -> Site {
-        for step in self.way.iter().rev() {
-            let Some(part) = file.get(site.start..site.end).and_then(|value| json::place_of(value, step)) else {
+        for step in self.path.iter().rev() {
+            let Some(part) = file.get(site.start..site.end).and_then(|value| json::range_of(value, step)) else {
                 break;
             };
             site = Site { file: site.file, start: site.start + part.start, end: site.start + part.end };

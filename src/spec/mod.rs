@@ -41,12 +41,16 @@ mod variables;
 #[cfg(test)]
 mod tests;
 
-pub use blocks::{default_backup_dir, default_state_dir, is_said_elsewhere};
+pub use blocks::{default_backup_dir, default_state_dir, is_reserved_option};
 pub use diagnostic::{Diagnostic, Diagnostics, Place, Severity};
 pub use format::{format, text_of};
-pub use load::{GivenOnLine, Inputs, Loaded, Names, UnfitSetting, check, cluster_names, load, unset_variables};
+pub use load::{Inputs, Loaded, Names, UnfitSetting, VarArgument, check, cluster_names, load, unset_variables};
 pub use rule::{RULES, SpecRule};
 pub use sensitive::without_values;
 pub use source::read_pipe;
 pub use takes::{OptionName, Takes};
 pub use text::{did_you_mean, listed, quoted};
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{VarArgument as GivenOnLine, is_reserved_option as is_said_elsewhere};

@@ -238,7 +238,7 @@ const SEALED: &str = "(sealed)";
 /// Removes the query from a URL or URL template, because it may contain a token. (URLs with a user and password are
 /// rejected.)
 fn without_secrets(url: &str) -> String {
-    url.split_once('?').map_or_else(|| url.to_owned(), |(place, _)| format!("{place}?{SEALED}"))
+    url.split_once('?').map_or_else(|| url.to_owned(), |(base, _)| format!("{base}?{SEALED}"))
 }
 
 impl Cluster {
@@ -272,18 +272,18 @@ impl Cluster {
     /// Returns whether a secret was removed when the plan was saved. If so, the spec must be loaded again.
     #[must_use]
     pub fn has_sealed(&self) -> bool {
-        let of_source = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
-        self.client.has_sealed() || self.releases.iter().any(of_source)
+        let is_sealed = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
+        self.client.has_sealed() || self.releases.iter().any(is_sealed)
     }
 
     /// Returns a copy without secrets, for storing in a plan.
     #[must_use]
     pub fn sealed(&self) -> Self {
-        let of_source = |source: &ReleaseSource| match source {
+        let seal = |source: &ReleaseSource| match source {
             ReleaseSource::Upstream => ReleaseSource::Upstream,
             ReleaseSource::Url(source) => ReleaseSource::Url(source.sealed()),
         };
-        Self { client: self.client.sealed(), releases: self.releases.iter().map(of_source).collect(), ..self.clone() }
+        Self { client: self.client.sealed(), releases: self.releases.iter().map(seal).collect(), ..self.clone() }
     }
 }
 
@@ -424,7 +424,7 @@ pub struct Rollout {
     pub users: Users,
     #[serde(default, skip_serializing_if = "PreReleases::are_refused")]
     pub pre_releases: PreReleases,
-    #[serde(default, skip_serializing_if = "Availability::is_usual")]
+    #[serde(default, skip_serializing_if = "Availability::is_default")]
     pub availability: Availability,
 }
 
@@ -446,7 +446,7 @@ impl Default for Availability {
 }
 
 impl Availability {
-    fn is_usual(&self) -> bool {
+    fn is_default(&self) -> bool {
         *self == Self::default()
     }
 

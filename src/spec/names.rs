@@ -2,11 +2,11 @@
 
 use super::blocks;
 use super::eval::Cx;
-use super::section::Known;
+use super::section::Schema;
 use super::text;
 
 /// The names that other tools, such as etcdctl, use for our arguments.
-const ELSEWHERE: [(&str, &str); 19] = [
+const ALIASES: [(&str, &str); 19] = [
     ("cacert", "ca"),
     ("ca_cert", "ca"),
     ("ca_file", "ca"),
@@ -30,7 +30,7 @@ const ELSEWHERE: [(&str, &str); 19] = [
 
 /// Hints for arguments that users expect but that do not exist: the block's name in messages, the arguments, and the
 /// hint.
-const OTHERWISE: [(&str, &[&str], &str); 6] = [
+const ARGUMENT_HINTS: [(&str, &[&str], &str); 6] = [
     (
         "connection block",
         &["password", "ssh_password", "ssh_pass", "passphrase"],
@@ -60,17 +60,17 @@ const OTHERWISE: [(&str, &[&str], &str); 6] = [
 ];
 
 /// Returns the known name that the user probably meant, or `None` if `name` is itself known.
-pub fn meant(name: &str, known: &[&'static str]) -> Option<&'static str> {
+pub fn intended_name(name: &str, known: &[&'static str]) -> Option<&'static str> {
     if known.contains(&name) {
         return None;
     }
-    let elsewhere = ELSEWHERE.iter().filter(|(other, _)| *other == name);
-    let same = elsewhere.filter_map(|(_, ours)| known.iter().find(|known| *known == ours)).next();
+    let aliases = ALIASES.iter().filter(|(other, _)| *other == name);
+    let same = aliases.filter_map(|(_, ours)| known.iter().find(|known| *known == ours)).next();
     same.copied().or_else(|| text::did_you_mean(name, known.iter().copied()))
 }
 
-pub fn nearest(name: &str, what: &str, known: &[&'static str], section: &str) -> String {
-    match meant(name, known) {
+pub fn suggestion(name: &str, what: &str, known: &[&'static str], section: &str) -> String {
+    match intended_name(name, known) {
         Some(near) => format!("Did you mean {near}?"),
         None if known.is_empty() => format!("A {section} accepts no {what}."),
         None => format!("Valid {what} in a {section}: {}.", text::listed(known.iter().copied())),
@@ -78,33 +78,33 @@ pub fn nearest(name: &str, what: &str, known: &[&'static str], section: &str) ->
 }
 
 /// Returns the hint for an unsupported argument in a section.
-pub fn instead(name: &str, known: &Known, section: &str, cx: &Cx) -> String {
+pub fn unknown_argument_hint(name: &str, known: &Schema, section: &str, cx: &Cx) -> String {
     if known.blocks.contains(&name) {
-        return format!("{name} is a block. Write {} {{ … }}, without \"=\".", opening(name));
+        return format!("{name} is a block. Write {} {{ … }}, without \"=\".", example_header(name));
     }
-    if meant(name, known.attributes).is_some() {
-        return nearest(name, "arguments", known.attributes, section);
+    if intended_name(name, known.attributes).is_some() {
+        return suggestion(name, "arguments", known.attributes, section);
     }
-    let otherwise = OTHERWISE.iter().find(|(of, names, _)| *of == section && names.contains(&name));
-    if let Some((_, _, how)) = otherwise {
-        return (*how).to_owned();
+    let entry = ARGUMENT_HINTS.iter().find(|(block, names, _)| *block == section && names.contains(&name));
+    if let Some((_, _, hint)) = entry {
+        return (*hint).to_owned();
     }
-    let elsewhere: Vec<String> = blocks::holders(name).map(|opening| format!("{opening} {{ … }}")).collect();
-    if !elsewhere.is_empty() {
-        return format!("It belongs in {}.", elsewhere.join(" or "));
+    let parents: Vec<String> = blocks::blocks_accepting(name).map(|header| format!("{header} {{ … }}")).collect();
+    if !parents.is_empty() {
+        return format!("It belongs in {}.", parents.join(" or "));
     }
-    if let Some(how) = blocks::said_elsewhere(name) {
-        return how.to_owned();
+    if let Some(hint) = blocks::reserved_option_hint(name) {
+        return hint.to_owned();
     }
     let option = name.replace('_', "-");
     if cx.names.options.iter().any(|known| known.name == option) {
         return format!("This is an etcd option. Set it in the cluster block: settings = {{ {option} = … }}.");
     }
-    nearest(name, "arguments", known.attributes, section)
+    suggestion(name, "arguments", known.attributes, section)
 }
 
 /// Returns an example header for a block type.
-fn opening(name: &str) -> &str {
+fn example_header(name: &str) -> &str {
     match name {
         "connection" => "connection \"ssh\"",
         "runtime" => "runtime \"systemd\"",

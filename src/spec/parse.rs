@@ -43,7 +43,8 @@ pub fn parse(file: FileId, sources: &Sources, reports: &mut Reports) -> Body {
             Ok(body) => return body,
             Err(error) => {
                 // At the end of the input the parser reports the last byte, which may be inside a character.
-                let offset = place_of(text, error.message(), source::floor_boundary(text, error.location().offset()));
+                let offset =
+                    adjusted_offset(text, error.message(), source::floor_boundary(text, error.location().offset()));
                 report(file, text, &error, offset, innermost(&items_of(&scan.tokens), offset).as_ref(), reports);
             }
         }
@@ -56,8 +57,8 @@ pub fn parse(file: FileId, sources: &Sources, reports: &mut Reports) -> Body {
 fn conflict_marker(text: &str, tokens: &[Token]) -> Option<Range<usize>> {
     const MARKER: &str = "<<<<<<<";
     let is_quoted = |at: usize| {
-        let holds = |token: &Token| token.range.start < at && at < token.range.end;
-        tokens.iter().any(|token| matches!(token.kind, Kind::Heredoc | Kind::Comment) && holds(token))
+        let contains = |token: &Token| token.range.start < at && at < token.range.end;
+        tokens.iter().any(|token| matches!(token.kind, Kind::Heredoc | Kind::Comment) && contains(token))
     };
     let (at, _) = text.match_indices(MARKER).find(|(at, _)| *at == 0 || text[..*at].ends_with('\n'))?;
     (!is_quoted(at)).then_some(at..at + MARKER.len())
@@ -84,14 +85,14 @@ fn innermost(items: &[Item], offset: usize) -> Option<Item> {
         .cloned()
 }
 
-const NEITHER: &str = "An argument (name = value) or a block (name \"label\" { … }) is required here.";
+const EXPECTED_ITEM: &str = "An argument (name = value) or a block (name \"label\" { … }) is required here.";
 /// The parser's message when it finds no attribute, block or closing brace.
 const NO_ITEM: &str = "invalid block body";
 /// The parser's message for an object key without a value.
 const NO_VALUE: &str = "invalid object value assignment";
 
 /// Corrects the error offset for an object key without "=", where the parser reads ahead before it fails.
-fn place_of(text: &str, message: &str, offset: usize) -> usize {
+fn adjusted_offset(text: &str, message: &str, offset: usize) -> usize {
     if !message.starts_with(NO_VALUE) {
         return offset;
     }
@@ -177,7 +178,7 @@ fn report(
     reports: &mut Reports,
 ) {
     let message = error.message();
-    let offset = source::floor_boundary(text, better_place(text, message, offset, item));
+    let offset = source::floor_boundary(text, refined_offset(text, message, offset, item));
     let here = Site { file, start: offset, end: end_of_word(text, offset) };
     if message.contains("found redefined attribute") {
         let name = text[here.start..here.end].trim();
@@ -205,26 +206,26 @@ fn report(
         reports.error(SpecRule::Limits, here, "Expression too long", "An expression can chain at most 128 operators.");
     } else if message == "unexpected token" {
         let site = item.map_or(here, |item| Site { file, start: item.range.start, end: item.range.end });
-        reports.error(SpecRule::Syntax, site, "Syntax error", NEITHER);
+        reports.error(SpecRule::Syntax, site, "Syntax error", EXPECTED_ITEM);
     } else {
-        let seen = match text[here.start..here.end].chars().next() {
+        let actual = match text[here.start..here.end].chars().next() {
             None => "the end of the file".to_owned(),
             Some('\n') => "the end of the line".to_owned(),
             Some(_) => text::quoted(&text[here.start..here.end]),
         };
-        let detail = advice(text, message, here, item);
-        reports.error(SpecRule::Syntax, here, format!("Syntax error at {seen}"), detail);
+        let detail = syntax_hint(text, message, here, item);
+        reports.error(SpecRule::Syntax, here, format!("Syntax error at {actual}"), detail);
     }
 }
 
 /// Moves the error offset to the actual mistake. The parser backtracks to the attribute name if the value starts with
 /// an invalid token, and it stops after an invalid escape sequence.
-fn better_place(text: &str, message: &str, offset: usize, item: Option<&Item>) -> usize {
+fn refined_offset(text: &str, message: &str, offset: usize, item: Option<&Item>) -> usize {
     if message.starts_with("invalid escape") {
         return text[..source::floor_boundary(text, offset)].rfind('\\').unwrap_or(offset);
     }
     let is_name = |item: &&Item| !item.name.is_empty() && item.name.start == offset;
-    match item.filter(is_name).filter(|_| message.starts_with(NO_ITEM) && begins_line(text, offset)) {
+    match item.filter(is_name).filter(|_| message.starts_with(NO_ITEM) && starts_line(text, offset)) {
         Some(item) => {
             let value = text[item.name.end..].trim_start_matches(|c: char| c.is_whitespace() || c == '=');
             text.len() - value.len()
@@ -234,11 +235,11 @@ fn better_place(text: &str, message: &str, offset: usize, item: Option<&Item>) -
 }
 
 /// Returns a hint for a syntax error, or otherwise what the parser expected.
-fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String {
+fn syntax_hint(text: &str, message: &str, site: Site, item: Option<&Item>) -> String {
     if message.starts_with("invalid escape") {
         return "To include a \"\\\" in a string, escape it as \"\\\\\".".to_owned();
     }
-    if let Some(word) = unquoted(text, here.start) {
+    if let Some(word) = unquoted(text, site.start) {
         return format!("Strings must be quoted: \"{word}\".");
     }
     if is_between_elements(message) {
@@ -247,7 +248,7 @@ fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String 
     if message.starts_with("invalid expression") {
         return "Expected a value: a string, number, list, map or reference.".to_owned();
     }
-    if message.starts_with("invalid structure") && text[here.start..].starts_with(':') {
+    if message.starts_with("invalid structure") && text[site.start..].starts_with(':') {
         return "Use \"=\" instead of \":\".".to_owned();
     }
     if message.starts_with(NO_VALUE) {
@@ -257,20 +258,22 @@ fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String 
     if is_body && let Some(directive) = item.and_then(|item| open_directive(&text[item.range.clone()])) {
         return format!("The %{{ {directive} … }} directive is missing its %{{ end{directive} }}.");
     }
-    let begins_value = |item: &Item| text.get(item.name.end..here.start).is_some_and(|between| between.trim() == "=");
-    if is_body && item.is_some_and(begins_value) {
-        let value = text[here.start..].lines().next().unwrap_or_default();
+    let starts_value = |item: &Item| text.get(item.name.end..site.start).is_some_and(|between| between.trim() == "=");
+    if is_body && item.is_some_and(starts_value) {
+        let value = text[site.start..].lines().next().unwrap_or_default();
         let placeholder = value.find('>').filter(|_| value.starts_with('<')).map(|end| &value[..=end]);
         return match placeholder {
-            Some(it) => format!("{it} is a placeholder. Replace it with the real value, in quotes."),
+            Some(placeholder_text) => {
+                format!("{placeholder_text} is a placeholder. Replace it with the real value, in quotes.")
+            }
             None => "Expected a value: a string, number, list, map or reference.".to_owned(),
         };
     }
-    if is_body && begins_line(text, here.start) {
-        return NEITHER.to_owned();
+    if is_body && starts_line(text, site.start) {
+        return EXPECTED_ITEM.to_owned();
     }
     let mut detail = format!("{}.", sentence(message));
-    if message.starts_with("expected newline") && text[here.start..].starts_with('}') {
+    if message.starts_with("expected newline") && text[site.start..].starts_with('}') {
         detail.push_str(" The closing brace of a multi-line block must be on its own line.");
     }
     if message == "expected `{`" {
@@ -293,8 +296,8 @@ fn unquoted(text: &str, offset: usize) -> Option<&str> {
     let length = text[start..].find(|c| !is_part(c)).unwrap_or(text.len() - start);
     let word = &text[start..start + length];
     // The parser read the number and stopped at a letter.
-    let goes_on = text[offset..].starts_with(|c: char| c.is_ascii_alphabetic());
-    (goes_on && start < offset && word.starts_with(|c: char| c.is_ascii_digit())).then_some(word)
+    let followed_by_letter = text[offset..].starts_with(|c: char| c.is_ascii_alphabetic());
+    (followed_by_letter && start < offset && word.starts_with(|c: char| c.is_ascii_digit())).then_some(word)
 }
 
 /// Returns `if` or `for` if the template has an unclosed directive of that kind.
@@ -306,7 +309,7 @@ fn open_directive(text: &str) -> Option<&'static str> {
     ["if", "for"].into_iter().find(|word| count(word) > count(&format!("end{word}")))
 }
 
-fn begins_line(text: &str, offset: usize) -> bool {
+fn starts_line(text: &str, offset: usize) -> bool {
     text[..offset].trim_end_matches([' ', '\t']).ends_with('\n')
 }
 

@@ -110,7 +110,7 @@ impl Scanner<'_> {
         self.out.faults.push(Fault { range, rule, summary, detail: detail.into() });
     }
 
-    fn fault_of_closing(&mut self, detail: String) {
+    fn mismatched_bracket(&mut self, detail: String) {
         self.fault(SpecRule::Syntax, self.at..self.at + 1, "Mismatched brackets", detail);
     }
 
@@ -233,8 +233,9 @@ impl Scanner<'_> {
         let rest = rest.strip_prefix('-').unwrap_or(rest);
         let start = self.text.len() - rest.len();
         let length = rest.find(|c| !hcl_ident_continue(c)).unwrap_or(rest.len());
-        let begins_well = rest.chars().next().is_some_and(hcl_ident_start);
-        (begins_well && rest[length..].starts_with('\n')).then(|| (start..start + length, start + length - self.at))
+        let starts_with_ident = rest.chars().next().is_some_and(hcl_ident_start);
+        (starts_with_ident && rest[length..].starts_with('\n'))
+            .then(|| (start..start + length, start + length - self.at))
     }
 
     fn open_heredoc(&mut self) {
@@ -281,7 +282,7 @@ impl Scanner<'_> {
             self.enter(Mode::Interpolation { at: self.at });
             self.at = (self.at + 2).min(self.text.len());
         } else {
-            if c != '\n' && c != '\t' && text::is_treacherous(c) {
+            if c != '\n' && c != '\t' && text::is_unsafe_char(c) {
                 let (rule, summary, detail) = describe_stray(c);
                 self.fault(rule, self.at..self.at + c.len_utf8(), summary, detail);
             }
@@ -316,8 +317,8 @@ impl Scanner<'_> {
                 self.modes.pop();
                 self.token(Kind::Close(byte), 1);
             }
-            Some(Mode::Bracket { at, .. }) if byte != b'}' && self.is_of_block(*at) && !self.is_open(byte) => {
-                self.fault_of_closing(format!("This {:?} has no matching opening bracket.", byte as char));
+            Some(Mode::Bracket { at, .. }) if byte != b'}' && self.opens_block(*at) && !self.is_open(byte) => {
+                self.mismatched_bracket(format!("This {:?} has no matching opening bracket.", byte as char));
                 self.token(Kind::Close(byte), 1);
             }
             Some(Mode::Bracket { byte: open, at }) => {
@@ -329,20 +330,20 @@ impl Scanner<'_> {
                     closing(open) as char,
                     byte as char
                 );
-                self.fault_of_closing(detail);
+                self.mismatched_bracket(detail);
                 self.close_outer(byte);
                 self.token(Kind::Close(byte), 1);
             }
             _ => {
                 let detail = format!("This {:?} has no matching opening bracket.", byte as char);
-                self.fault_of_closing(detail);
+                self.mismatched_bracket(detail);
                 self.token(Kind::Close(byte), 1);
             }
         }
     }
 
     /// Returns whether the brace at `at` opens a block body rather than a value.
-    fn is_of_block(&self, at: usize) -> bool {
+    fn opens_block(&self, at: usize) -> bool {
         !self.text[..at].trim_end().ends_with(['=', ',', ':', '[', '(', '{', '?'])
     }
 
@@ -354,8 +355,8 @@ impl Scanner<'_> {
     /// mistake is reported once.
     fn close_outer(&mut self, byte: u8) {
         let brackets = self.modes.iter().rev().take_while(|mode| matches!(mode, Mode::Bracket { .. }));
-        let fits = |mode: &Mode| matches!(mode, Mode::Bracket { byte: open, .. } if closing(*open) == byte);
-        if let Some(inner) = brackets.map(fits).position(|fits| fits) {
+        let is_match = |mode: &Mode| matches!(mode, Mode::Bracket { byte: open, .. } if closing(*open) == byte);
+        if let Some(inner) = brackets.map(is_match).position(|is_match| is_match) {
             self.modes.truncate(self.modes.len() - inner - 1);
         }
     }
@@ -369,8 +370,8 @@ impl Scanner<'_> {
             match mode {
                 Mode::Bracket { byte, at } => {
                     let detail = self.unclosed_bracket(byte, at);
-                    let what = if byte == b'{' { "Unclosed block" } else { "Unclosed bracket" };
-                    self.fault(SpecRule::Syntax, at..at + 1, what, detail);
+                    let summary = if byte == b'{' { "Unclosed block" } else { "Unclosed bracket" };
+                    self.fault(SpecRule::Syntax, at..at + 1, summary, detail);
                 }
                 Mode::Interpolation { at } => {
                     let detail = "There is no closing } for this ${. To write a literal ${, use $${.";
@@ -430,7 +431,7 @@ fn hcl_ident_start(c: char) -> bool {
 fn hcl_ident_continue(c: char) -> bool {
     c.is_ascii_alphanumeric()
         || matches!(c, '-' | '_')
-        || (!c.is_ascii() && Ident::try_new(format!("a{c}")).is_ok() && !text::is_treacherous(c))
+        || (!c.is_ascii() && Ident::try_new(format!("a{c}")).is_ok() && !text::is_unsafe_char(c))
 }
 
 fn number_length(text: &str) -> usize {

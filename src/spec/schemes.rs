@@ -14,14 +14,14 @@ pub enum Misfit {
 /// Returns the conflict between `url` and `settings`, if any. Set `is_peer` for the peer URL, which has separate TLS
 /// settings.
 #[must_use]
-pub fn misfit(url: &str, of_peers: bool, settings: &BTreeMap<String, String>) -> Option<Misfit> {
+pub fn misfit(url: &str, is_peer: bool, settings: &BTreeMap<String, String>) -> Option<Misfit> {
     let is_on = |name: &String| settings.get(name).is_some_and(|value| !value.is_empty() && value != "false");
-    let option = |name: &str| if of_peers { format!("peer-{name}") } else { name.to_owned() };
-    let [cert, auto, asks] = ["cert-file", "auto-tls", "client-cert-auth"].map(option);
+    let option = |name: &str| if is_peer { format!("peer-{name}") } else { name.to_owned() };
+    let [cert, auto, client_auth] = ["cert-file", "auto-tls", "client-cert-auth"].map(option);
     if url.starts_with("http://") {
-        let set = [&cert, &auto, &asks].into_iter().find(|option| is_on(option))?;
+        let enabled = [&cert, &auto, &client_auth].into_iter().find(|option| is_on(option))?;
         let why =
-            format!("`settings` sets {set}, which has no effect with http://, so all traffic would be unencrypted");
+            format!("`settings` sets {enabled}, which has no effect with http://, so all traffic would be unencrypted");
         return Some(Misfit::InClear { why, fix: "use https://, or remove the setting".to_owned() });
     }
     if !url.starts_with("https://") || is_on(&cert) || is_on(&auto) {

@@ -11,7 +11,7 @@ use hcl_edit::structure::{Block, Body, Structure};
 use super::diagnostic::Failed;
 use super::eval::{Cx, site_of};
 use super::mismatch::name_of;
-use super::names::{instead, meant, nearest};
+use super::names::{intended_name, suggestion, unknown_argument_hint};
 use super::rule::SpecRule;
 use super::source::{FileId, Site};
 use super::text;
@@ -30,7 +30,7 @@ pub struct Section<'a> {
     pub file: FileId,
     body: &'a Body,
     /// The names it accepts. A misspelled name is reported and then treated as the intended one.
-    known: &'static Known,
+    known: &'static Schema,
     /// Its name in messages, such as `member block`.
     what: &'a str,
     /// The block's header, where missing items are reported.
@@ -38,7 +38,7 @@ pub struct Section<'a> {
 }
 
 /// The attributes and blocks that a section accepts.
-pub struct Known {
+pub struct Schema {
     pub attributes: &'static [&'static str],
     pub blocks: &'static [&'static str],
 }
@@ -51,28 +51,28 @@ enum Secrecy {
 }
 
 /// The schema of a section until its real one is set.
-const NOTHING: &Known = &Known { attributes: &[], blocks: &[] };
+const EMPTY_SCHEMA: &Schema = &Schema { attributes: &[], blocks: &[] };
 
 impl<'a> Section<'a> {
-    pub fn of_block(file: FileId, block: &'a Block, what: &'a str, cx: &Cx) -> Self {
-        let otherwise = cx.sources.whole(file);
-        let ident = site_of(file, &block.ident, otherwise);
+    pub fn from_block(file: FileId, block: &'a Block, what: &'a str, cx: &Cx) -> Self {
+        let fallback = cx.sources.whole(file);
+        let ident = site_of(file, &block.ident, fallback);
         let end = block.labels.last().and_then(hcl_edit::Span::span).map_or(ident.end, |span| span.end);
-        Self { file, body: &block.body, known: NOTHING, what, site: Site { end, ..ident } }
+        Self { file, body: &block.body, known: EMPTY_SCHEMA, what, site: Site { end, ..ident } }
     }
 
     /// Sets the section's schema.
     #[must_use]
-    pub fn knowing(self, known: &'static Known) -> Self {
+    pub fn with_schema(self, known: &'static Schema) -> Self {
         Self { known, ..self }
     }
 
     /// Sets the section's schema and reports everything that does not match it.
     #[must_use]
-    pub fn expecting(self, known: &'static Known, cx: &mut Cx) -> Self {
-        let own = self.knowing(known);
-        own.expect(cx);
-        own
+    pub fn checked_against(self, known: &'static Schema, cx: &mut Cx) -> Self {
+        let section = self.with_schema(known);
+        section.expect(cx);
+        section
     }
 
     /// Reports all unsupported attributes and blocks.
@@ -86,10 +86,10 @@ impl<'a> Section<'a> {
                         let site = site_of(self.file, &attribute.key, self.site);
                         // Its value may have errors too. A misspelled attribute is evaluated later, under its intended
                         // name.
-                        if meant(name, known.attributes).is_none() {
+                        if intended_name(name, known.attributes).is_none() {
                             let _ = cx.eval(self.file, &attribute.value);
                         }
-                        let hint = instead(name, known, self.what, cx);
+                        let hint = unknown_argument_hint(name, known, self.what, cx);
                         cx.reports.error(
                             SpecRule::UnknownSetting,
                             site,
@@ -105,7 +105,7 @@ impl<'a> Section<'a> {
                         let hint = if known.attributes.contains(&name) {
                             format!("{name} is an argument. Write {name} = …")
                         } else {
-                            nearest(name, "nested blocks", known.blocks, self.what)
+                            suggestion(name, "nested blocks", known.blocks, self.what)
                         };
                         cx.reports.error(
                             SpecRule::UnknownSetting,
@@ -134,16 +134,17 @@ impl<'a> Section<'a> {
     }
 
     pub fn blocks(&self, name: &str) -> Vec<&'a Block> {
-        let is_meant =
-            |block: &&Block| block.has_ident(name) || meant(block.ident.as_str(), self.known.blocks) == Some(name);
-        self.body.blocks().filter(is_meant).collect()
+        let has_name = |block: &&Block| {
+            block.has_ident(name) || intended_name(block.ident.as_str(), self.known.blocks) == Some(name)
+        };
+        self.body.blocks().filter(has_name).collect()
     }
 
     /// Returns the single block called `name`, and reports any duplicates.
     pub fn block(&self, name: &str, cx: &mut Cx) -> Option<&'a Block> {
         let blocks = self.blocks(name);
-        for double in blocks.iter().skip(1) {
-            let site = site_of(self.file, &double.ident, self.site);
+        for duplicate in blocks.iter().skip(1) {
+            let site = site_of(self.file, &duplicate.ident, self.site);
             let detail = format!("A {} can have only one {name} block. Merge them.", self.what);
             cx.reports.error(SpecRule::Duplicate, site, "Duplicate block", detail);
         }
@@ -155,10 +156,12 @@ impl<'a> Section<'a> {
     }
 
     pub fn expression(&self, name: &str) -> Option<&'a Expression> {
-        let misspelt = || {
-            self.body.attributes().find(|attribute| meant(attribute.key.as_str(), self.known.attributes) == Some(name))
+        let misspelled = || {
+            self.body
+                .attributes()
+                .find(|attribute| intended_name(attribute.key.as_str(), self.known.attributes) == Some(name))
         };
-        self.body.get_attribute(name).or_else(misspelt).map(|attribute| &attribute.value)
+        self.body.get_attribute(name).or_else(misspelled).map(|attribute| &attribute.value)
     }
 
     pub fn site_of_attribute(&self, name: &str) -> Site {
@@ -207,10 +210,10 @@ impl<'a> Section<'a> {
 
     fn text_with(&self, name: &str, secrecy: Secrecy, cx: &mut Cx) -> Option<Placed<String>> {
         let Placed { value, site } = self.value(name, cx)?;
-        if value.holds_secret() {
+        if value.contains_secret() {
             value.collect_texts(&mut cx.secrets);
             if secrecy == Secrecy::Refused {
-                refuse_secret(site, name, cx);
+                reject_secret(site, name, cx);
                 return None;
             }
         }
@@ -252,7 +255,7 @@ impl<'a> Section<'a> {
     }
 
     /// Reads a whole number within `range`.
-    pub fn whole(&self, name: &str, range: std::ops::RangeInclusive<u64>, cx: &mut Cx) -> Option<Placed<u64>> {
+    pub fn whole_number(&self, name: &str, range: std::ops::RangeInclusive<u64>, cx: &mut Cx) -> Option<Placed<u64>> {
         let Placed { value, site } = self.plain_value(name, cx)?;
         let number = value.to_number().and_then(|number| number.to_integer::<u64>());
         match number.filter(|number| range.contains(number)) {
@@ -300,9 +303,9 @@ impl<'a> Section<'a> {
     /// Reads a value that appears in plans, and rejects it if it is sensitive.
     pub fn plain_value(&self, name: &str, cx: &mut Cx) -> Option<Placed<Value>> {
         let placed = self.value(name, cx)?;
-        if placed.value.holds_secret() {
+        if placed.value.contains_secret() {
             placed.value.collect_texts(&mut cx.secrets);
-            refuse_secret(placed.site, name, cx);
+            reject_secret(placed.site, name, cx);
             return None;
         }
         Some(placed)
@@ -311,7 +314,7 @@ impl<'a> Section<'a> {
     /// Reads a map, with the location of each value if the map is a literal. Invalid entries are reported and skipped.
     pub fn map(&self, name: &str, cx: &mut Cx) -> Option<BTreeMap<String, Placed<Value>>> {
         let mut items: BTreeMap<String, Placed<Value>> = BTreeMap::new();
-        if let Some(written) = self.written_out(name) {
+        if let Some(written) = self.literal_entries(name) {
             for (key, expression, site) in written {
                 let value = cx.eval(self.file, expression);
                 items.extend(value.ok().map(|value| (key, Placed { value, site })));
@@ -328,9 +331,9 @@ impl<'a> Section<'a> {
         }
         // Reject each sensitive entry at its own location.
         items.retain(|key, Placed { value, site }| {
-            if value.holds_secret() {
+            if value.contains_secret() {
                 value.collect_texts(&mut cx.secrets);
-                refuse_secret(*site, key, cx);
+                reject_secret(*site, key, cx);
                 return false;
             }
             true
@@ -339,7 +342,7 @@ impl<'a> Section<'a> {
     }
 
     /// Returns the entries of a map literal with literal keys: the key, the expression, and the span from key to value.
-    fn written_out(&self, name: &str) -> Option<Vec<(String, &'a Expression, Site)>> {
+    fn literal_entries(&self, name: &str) -> Option<Vec<(String, &'a Expression, Site)>> {
         let mut expression = self.expression(name)?;
         while let Expression::Parenthesis(inner) = expression {
             expression = inner.inner();
@@ -363,11 +366,11 @@ pub fn wrong_type(site: Site, name: &str, wanted: &str, value: &Value, cx: &mut 
         SpecRule::Type,
         site,
         "Incorrect value type",
-        format!("{name} must be {wanted}, but got {}.", value.show()),
+        format!("{name} must be {wanted}, but got {}.", value.describe()),
     )
 }
 
-fn refuse_secret(site: Site, name: &str, cx: &mut Cx) -> Failed {
+fn reject_secret(site: Site, name: &str, cx: &mut Cx) -> Failed {
     let detail = format!(
         "{name} is written to plans and journals, which must not contain secrets. Sensitive values are allowed only \
          for the certificates, key and password of a client block."
@@ -389,7 +392,7 @@ pub fn check_characters(site: Site, name: &str, text: &str, cx: &mut Cx) -> Resu
         return Err(cx.reports.error(SpecRule::Value, site, "File contents instead of a path", detail));
     }
     if let Some(variable) =
-        text.strip_prefix('$').and_then(|rest| rest.split('/').next()).filter(|name| is_of_shell(name))
+        text.strip_prefix('$').and_then(|rest| rest.split('/').next()).filter(|name| is_shell_variable(name))
     {
         let detail = format!(
             "{name} contains ${variable}, but shell variables are not expanded. Write the value itself (in paths, ~/ \
@@ -398,11 +401,11 @@ pub fn check_characters(site: Site, name: &str, text: &str, cx: &mut Cx) -> Resu
         return Err(cx.reports.error(SpecRule::Value, site, "Unexpanded shell variable", detail));
     }
     let line = text.trim_end_matches(['\n', '\r']);
-    if line.len() < text.len() && !line.contains(text::is_treacherous) {
+    if line.len() < text.len() && !line.contains(text::is_unsafe_char) {
         let detail = format!("{name} ends with a newline. If it comes from a file, use chomp(file(…)).");
         return Err(cx.reports.error(SpecRule::Value, site, "Trailing newline", detail));
     }
-    match text.chars().find(|c| text::is_treacherous(*c)) {
+    match text.chars().find(|c| text::is_unsafe_char(*c)) {
         None => Ok(()),
         Some(c) => {
             let kind = if text::is_bidi(c) {
@@ -419,7 +422,7 @@ pub fn check_characters(site: Site, name: &str, text: &str, cx: &mut Cx) -> Resu
 }
 
 /// Returns whether `name` looks like a shell variable, such as `HOME` or `USER`.
-fn is_of_shell(name: &str) -> bool {
+fn is_shell_variable(name: &str) -> bool {
     name.len() > 1 && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
 }
 

@@ -58,8 +58,8 @@ fn is_label(token: &Token) -> bool {
 /// Returns the ranges of the defaults of sensitive variables in a spec.
 pub fn sensitive_defaults(text: &str) -> Vec<Range<usize>> {
     let all = attributes(text, 1);
-    let of_variables = all.chunk_by(|a, b| a.variable == b.variable).filter(|block| block[0].variable.is_some());
-    let defaults = of_variables.filter_map(|block| {
+    let variable_blocks = all.chunk_by(|a, b| a.variable == b.variable).filter(|block| block[0].variable.is_some());
+    let defaults = variable_blocks.filter_map(|block| {
         let value = |name: &str| block.iter().find(|attribute| attribute.name == name).map(|found| found.value.clone());
         let default = value("default")?;
         // An unclosed default swallows the lines after it.

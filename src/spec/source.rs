@@ -16,7 +16,7 @@ use super::text;
 pub const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 /// The timeout for reading variables from a pipe. It is long because a decryption tool may have to ask the user or a
 /// service for the key.
-const LONGEST_PIPE: Duration = Duration::from_secs(120);
+const PIPE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum number of characters per line in an error snippet.
 const MAX_SNIPPET_CHARS: usize = 160;
 /// The maximum number of lines in an error snippet.
@@ -71,7 +71,7 @@ impl Sources {
 
     /// Returns the source text at a site. Offsets are rounded down to character boundaries, because they may come from
     /// a repaired copy with different characters.
-    pub fn written(&self, Site { file, start, end }: Site) -> &str {
+    pub fn text_at(&self, Site { file, start, end }: Site) -> &str {
         let text = self.text(file);
         let start = floor_boundary(text, start);
         &text[start..floor_boundary(text, end).max(start)]
@@ -92,7 +92,7 @@ impl Sources {
 
     /// Describes the line of `site` for a message about the file `from`. Includes the file name if `site` is in a
     /// different file.
-    pub fn line_seen_from(&self, from: FileId, site: Site) -> String {
+    pub fn describe_line(&self, from: FileId, site: Site) -> String {
         let line = self.line_of(site.file, site.start);
         if site.file == from {
             format!("line {line}")
@@ -149,7 +149,7 @@ fn snippet(text: &str, range: Range<usize>) -> (String, usize, Range<usize>) {
             if at + offset == range.end {
                 label_end = Some(shown.len());
             }
-            shown.push(if c != '\t' && text::is_treacherous(c) { '\u{fffd}' } else { c });
+            shown.push(if c != '\t' && text::is_unsafe_char(c) { '\u{fffd}' } else { c });
         }
         if at + line.len() == range.start && label.is_none() {
             label = Some(shown.len());
@@ -194,8 +194,8 @@ pub fn add(
     let name = shown_path(path);
     let bytes = match read {
         Ok(bytes) => bytes,
-        Err(why) => {
-            reports.error_outside(SpecRule::Files, format!("Cannot read {name}"), why);
+        Err(reason) => {
+            reports.error_outside(SpecRule::Files, format!("Cannot read {name}"), reason);
             return None;
         }
     };
@@ -225,8 +225,8 @@ pub fn not_utf8(file: FileId, bytes: &[u8], error: Utf8Error, reports: &mut Repo
 /// Reads a regular file of at most [`MAX_FILE_BYTES`].
 pub fn read_bounded(path: &Path) -> Result<Vec<u8>, String> {
     // Check the file type first, because opening a named pipe blocks until it has a writer.
-    let about = std::fs::metadata(path).map_err(described)?;
-    if !about.is_file() {
+    let metadata = std::fs::metadata(path).map_err(describe_io_error)?;
+    if !metadata.is_file() {
         return Err("The path is not a regular file.".to_owned());
     }
     read_whole(path)
@@ -235,21 +235,21 @@ pub fn read_bounded(path: &Path) -> Result<Vec<u8>, String> {
 /// Reads a pipe, such as the one from `-var-file=<(sops -d secrets.hclvars)`. Returns `None` if `path` is not a pipe. A
 /// pipe can be read only once.
 pub fn read_pipe(path: &Path) -> Option<Result<Vec<u8>, String>> {
-    if !std::fs::metadata(path).is_ok_and(|about| about.file_type().is_fifo()) {
+    if !std::fs::metadata(path).is_ok_and(|metadata| metadata.file_type().is_fifo()) {
         return None;
     }
-    let (done, read) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     let from = path.to_owned();
     // Use a thread, because even opening the pipe blocks until it has a writer.
-    std::thread::spawn(move || done.send(read_whole(&from)));
-    let late = || format!("The pipe was not closed by its writer within {} s.", LONGEST_PIPE.as_secs());
-    Some(read.recv_timeout(LONGEST_PIPE).unwrap_or_else(|_| Err(late())))
+    std::thread::spawn(move || sender.send(read_whole(&from)));
+    let timed_out = || format!("The pipe was not closed by its writer within {} s.", PIPE_TIMEOUT.as_secs());
+    Some(receiver.recv_timeout(PIPE_TIMEOUT).unwrap_or_else(|_| Err(timed_out())))
 }
 
 fn read_whole(path: &Path) -> Result<Vec<u8>, String> {
-    let file = std::fs::File::open(path).map_err(described)?;
+    let file = std::fs::File::open(path).map_err(describe_io_error)?;
     let mut bytes = Vec::new();
-    file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(described)?;
+    file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(describe_io_error)?;
     if bytes.len() as u64 > MAX_FILE_BYTES {
         let limit = MAX_FILE_BYTES / 1024 / 1024;
         return Err(format!("The file is larger than the limit of {limit} MB."));
@@ -258,7 +258,7 @@ fn read_whole(path: &Path) -> Result<Vec<u8>, String> {
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
-fn described(error: std::io::Error) -> String {
+fn describe_io_error(error: std::io::Error) -> String {
     match error.kind() {
         ErrorKind::NotFound => "The file does not exist.".to_owned(),
         ErrorKind::PermissionDenied => "Permission denied.".to_owned(),

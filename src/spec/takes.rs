@@ -42,7 +42,7 @@ impl Takes {
 
     /// Returns a description of the expected value if `value` is invalid.
     pub fn refuses(self, value: &str) -> Option<&'static str> {
-        let (is_good, needed) = match self {
+        let (is_valid, expected) = match self {
             Self::Text => return None,
             Self::Whole { below_zero: true } => (is_whole::<i64>(value), "a whole number, without a unit"),
             Self::Whole { below_zero: false } => {
@@ -53,7 +53,7 @@ impl Takes {
             }
             Self::Bool => (BOOLS.contains(&value), "true or false"),
         };
-        (!is_good).then_some(needed)
+        (!is_valid).then_some(expected)
     }
 }
 
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_judged_as_go_does() {
+    fn values_are_validated_as_in_go() {
         let cases: [(Takes, &[&str], &[&str]); 4] = [
             (
                 Takes::Whole { below_zero: false },

@@ -3,10 +3,10 @@
 use icu_segmenter::GraphemeClusterSegmenter;
 
 /// The maximum length of a value quoted in a message.
-const LONGEST_QUOTE: usize = 64;
+const MAX_QUOTE_CHARS: usize = 64;
 
 /// Returns whether `c` is a control character, or reorders or hides text on screen.
-pub fn is_treacherous(c: char) -> bool {
+pub fn is_unsafe_char(c: char) -> bool {
     is_control(c) || is_bidi(c) || is_invisible(c)
 }
 
@@ -26,12 +26,12 @@ pub fn is_invisible(c: char) -> bool {
 
 /// Replaces every unsafe character except newlines with its Unicode escape.
 pub fn plain(text: &str) -> String {
-    if !text.contains(|c| c != '\n' && is_treacherous(c)) {
+    if !text.contains(|c| c != '\n' && is_unsafe_char(c)) {
         return text.to_owned();
     }
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
-        if c != '\n' && is_treacherous(c) {
+        if c != '\n' && is_unsafe_char(c) {
             out.extend(c.escape_unicode());
         } else {
             out.push(c);
@@ -44,7 +44,7 @@ pub fn plain(text: &str) -> String {
 pub fn quoted(text: &str) -> String {
     let mut out = String::from("\"");
     for (count, c) in text.chars().enumerate() {
-        if count >= LONGEST_QUOTE {
+        if count >= MAX_QUOTE_CHARS {
             out.push('…');
             break;
         }
@@ -52,7 +52,7 @@ pub fn quoted(text: &str) -> String {
             '"' => out.push_str("\\\""),
             '\n' => out.push_str("\\n"),
             '\t' => out.push_str("\\t"),
-            c if is_treacherous(c) => out.extend(c.escape_unicode()),
+            c if is_unsafe_char(c) => out.extend(c.escape_unicode()),
             c => out.push(c),
         }
     }
@@ -61,15 +61,15 @@ pub fn quoted(text: &str) -> String {
 }
 
 /// Returns the known name closest to `input`, if it is close enough to suggest.
-pub fn did_you_mean<'a>(seen: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    if seen.chars().count() > LONGEST_QUOTE {
+pub fn did_you_mean<'a>(input: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    if input.chars().count() > MAX_QUOTE_CHARS {
         return None;
     }
-    let seen_folded = seen.to_lowercase().replace('-', "_");
+    let input_folded = input.to_lowercase().replace('-', "_");
     known
         .into_iter()
-        .map(|name| (strsim::damerau_levenshtein(&seen_folded, &name.to_lowercase().replace('-', "_")), name))
-        .filter(|(distance, name)| *distance <= 1 + name.len().min(seen.len()) / 5 && *distance < seen.len())
+        .map(|name| (strsim::damerau_levenshtein(&input_folded, &name.to_lowercase().replace('-', "_")), name))
+        .filter(|(distance, name)| *distance <= 1 + name.len().min(input.len()) / 5 && *distance < input.len())
         .min()
         .map(|(_, name)| name)
 }
@@ -104,20 +104,20 @@ pub fn literal_secrets(text: &str) -> Vec<&str> {
 /// Returns the `user:password` part of each URL in a line.
 fn logins(line: &str) -> impl Iterator<Item = &str> {
     line.match_indices("://").filter_map(|(at, found)| {
-        let behind = &line[at + found.len()..];
-        let place = &behind[..behind.find(['/', '"', '?', ' ']).unwrap_or(behind.len())];
-        place.rsplit_once('@').map(|(login, _)| login)
+        let rest = &line[at + found.len()..];
+        let authority = &rest[..rest.find(['/', '"', '?', ' ']).unwrap_or(rest.len())];
+        authority.rsplit_once('@').map(|(login, _)| login)
     })
 }
 
 /// Returns the lines of private keys that were pasted into `text`.
 fn private_keys(text: &str) -> impl Iterator<Item = &str> {
-    let mut is_within = false;
+    let mut in_key = false;
     text.lines().map(str::trim).filter(move |line| {
-        is_within |= line.contains("-----BEGIN ") && line.contains("PRIVATE KEY");
-        let is_of_key = is_within && !line.is_empty();
-        is_within &= !line.contains("-----END ");
-        is_of_key
+        in_key |= line.contains("-----BEGIN ") && line.contains("PRIVATE KEY");
+        let is_key_line = in_key && !line.is_empty();
+        in_key &= !line.contains("-----END ");
+        is_key_line
     })
 }
 
@@ -125,8 +125,8 @@ fn private_keys(text: &str) -> impl Iterator<Item = &str> {
 fn literals_of<'t>(name: &'t str, line: &'t str) -> impl Iterator<Item = &'t str> {
     const QUOTES: [char; 6] = ['"', '\'', '`', '\u{201c}', '\u{201d}', '\u{201e}'];
     line.match_indices(name).filter_map(move |(at, _)| {
-        let behind = line[at + name.len()..].trim_start_matches(QUOTES).trim_start();
-        let value = behind.strip_prefix(['=', ':'])?.trim_start();
+        let rest = line[at + name.len()..].trim_start_matches(QUOTES).trim_start();
+        let value = rest.strip_prefix(['=', ':'])?.trim_start();
         let plain = value.trim_start_matches(QUOTES);
         let end = if plain.len() < value.len() { plain.find(QUOTES) } else { plain.find([',', '}', ';', ' ', '\t']) };
         let literal = &plain[..end.unwrap_or(plain.len())];
@@ -158,13 +158,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotes_are_short_and_harmless() {
+    fn quoted_text_is_truncated_and_escaped() {
         assert_eq!(quoted("a\u{1b}[31m\u{202e}\n"), "\"a\\u{1b}[31m\\u{202e}\\n\"");
         assert!(quoted(&"x".repeat(10_000)).chars().count() < 80);
     }
 
     #[test]
-    fn passwords_are_found_where_nothing_can_be_read() {
+    fn passwords_are_found_without_parsing() {
         let found = |text| literal_secrets(text);
         assert_eq!(found("client { user = \"root\", password = \"hunter2, too\" }"), ["hunter2, too"]);
         assert_eq!(
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn near_names_are_offered_and_far_ones_are_not() {
+    fn only_similar_names_are_suggested() {
         assert_eq!(did_you_mean("adress", ["address", "name"]), Some("address"));
         assert_eq!(did_you_mean("identity-file", ["identity_file"]), Some("identity_file"));
         assert_eq!(did_you_mean("whatever", ["address", "name"]), None);

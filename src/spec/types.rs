@@ -45,9 +45,9 @@ impl fmt::Display for Type {
             Self::String => f.write_str("string"),
             Self::Number => f.write_str("number"),
             Self::Bool => f.write_str("bool"),
-            Self::List(of) => write!(f, "list({of})"),
-            Self::Set(of) => write!(f, "set({of})"),
-            Self::Map(of) => write!(f, "map({of})"),
+            Self::List(element) => write!(f, "list({element})"),
+            Self::Set(element) => write!(f, "set({element})"),
+            Self::Map(element) => write!(f, "map({element})"),
             Self::Tuple(_) => f.write_str("tuple"),
             Self::Object(_) => f.write_str("object"),
         }
@@ -74,7 +74,7 @@ impl Type {
                     let detail = format!("This type requires the types of its elements, such as {example}.");
                     Err(cx.reports.error(SpecRule::VariableType, site, "Incomplete type", detail))
                 }
-                other => Err(unknown(site, other, cx)),
+                other => Err(unknown_type(site, other, cx)),
             },
             Expression::String(name) => {
                 let detail =
@@ -95,9 +95,9 @@ impl Type {
         let name = call.name.name.as_str();
         let arguments: Vec<&Expression> = call.args.iter().collect();
         match (name, arguments.as_slice()) {
-            ("list", [of]) => Ok(Self::List(Box::new(Self::read(file, of, site, cx)?))),
-            ("set", [of]) => Ok(Self::Set(Box::new(Self::read(file, of, site, cx)?))),
-            ("map", [of]) => Ok(Self::Map(Box::new(Self::read(file, of, site, cx)?))),
+            ("list", [element]) => Ok(Self::List(Box::new(Self::read(file, element, site, cx)?))),
+            ("set", [element]) => Ok(Self::Set(Box::new(Self::read(file, element, site, cx)?))),
+            ("map", [element]) => Ok(Self::Map(Box::new(Self::read(file, element, site, cx)?))),
             ("object", [Expression::Object(fields)]) => Self::object(file, fields, site, cx),
             ("tuple", [Expression::Array(items)]) => {
                 let items: Vec<Result<Self, Failed>> =
@@ -114,7 +114,7 @@ impl Type {
                 let detail = "Write list(T), set(T), map(T), object({ name = T }) or tuple([T, T]).";
                 Err(cx.reports.error(SpecRule::VariableType, site, "Incomplete type", detail))
             }
-            (other, _) => Err(unknown(site, other, cx)),
+            (other, _) => Err(unknown_type(site, other, cx)),
         }
     }
 
@@ -158,7 +158,7 @@ impl Type {
         match self {
             Self::Any => true,
             Self::String | Self::Number | Self::Bool => false,
-            Self::List(of) | Self::Set(of) | Self::Map(of) => of.has_any(),
+            Self::List(element) | Self::Set(element) | Self::Map(element) => element.has_any(),
             Self::Tuple(types) => types.iter().any(Self::has_any),
             Self::Object(fields) => fields.values().any(|field| field.kind.has_any()),
         }
@@ -171,21 +171,21 @@ impl Type {
         if let Value::Secret(inner) = value {
             return self.coerce(*inner).map(Value::into_secret).map_err(Mismatch::hidden);
         }
-        let refuse = |value: &Value| Mismatch::here(format!("expected {self}"), value.show());
+        let mismatch = |value: &Value| Mismatch::of_value(format!("expected {self}"), value.describe());
         match (self, value) {
             (Self::Any, value) => Ok(value),
-            (Self::String, value) => value.to_text().map(Value::String).ok_or_else(|| refuse(&value)),
-            (Self::Number, value) => value.to_number().map(Value::Number).ok_or_else(|| refuse(&value)),
-            (Self::Bool, value) => value.to_bool().map(Value::Bool).ok_or_else(|| refuse(&value)),
-            (Self::List(of), Value::List(items, _) | Value::Set(items)) => {
-                Ok(Value::list(convert_items(items.into_iter().map(|item| (&**of, item)))?))
+            (Self::String, value) => value.to_text().map(Value::String).ok_or_else(|| mismatch(&value)),
+            (Self::Number, value) => value.to_number().map(Value::Number).ok_or_else(|| mismatch(&value)),
+            (Self::Bool, value) => value.to_bool().map(Value::Bool).ok_or_else(|| mismatch(&value)),
+            (Self::List(element), Value::List(items, _) | Value::Set(items)) => {
+                Ok(Value::list(convert_items(items.into_iter().map(|item| (&**element, item)))?))
             }
-            (Self::Set(of), Value::List(items, _) | Value::Set(items)) => {
-                Ok(Value::set_of(convert_items(items.into_iter().map(|item| (&**of, item)))?))
+            (Self::Set(element), Value::List(items, _) | Value::Set(items)) => {
+                Ok(Value::set_of(convert_items(items.into_iter().map(|item| (&**element, item)))?))
             }
-            (Self::Map(of), Value::Map(items, _)) => {
+            (Self::Map(element), Value::Map(items, _)) => {
                 let converted = items.into_iter().map(|(key, item)| {
-                    let item = of.coerce(item).map_err(|wrong| wrong.inside_map(&key))?;
+                    let item = element.coerce(item).map_err(|error| error.inside_map(&key))?;
                     Ok((key, item))
                 });
                 Ok(Value::Map(Mismatch::all(converted)?.into_iter().collect(), Typing::Uniform))
@@ -194,7 +194,7 @@ impl Type {
                 Ok(Value::tuple(convert_items(types.iter().zip(items))?))
             }
             (Self::Object(fields), Value::Map(items, _)) => convert_object(fields, items),
-            (_, value) => Err(refuse(&value)),
+            (_, value) => Err(mismatch(&value)),
         }
     }
 }
@@ -226,8 +226,13 @@ impl Field {
             }
         };
         let kind = Type::read(file, kind, site, cx)?;
-        let default = kind.convert(default).map_err(|why| {
-            cx.reports.error(SpecRule::VariableValue, site, "Invalid default value", format!("In optional(): {why}."))
+        let default = kind.convert(default).map_err(|reason| {
+            cx.reports.error(
+                SpecRule::VariableValue,
+                site,
+                "Invalid default value",
+                format!("In optional(): {reason}."),
+            )
         })?;
         Ok(Self { kind, default: Some(default) })
     }
@@ -235,20 +240,22 @@ impl Field {
 
 fn convert_items<'t>(items: impl Iterator<Item = (&'t Type, Value)>) -> Result<Vec<Value>, Mismatch> {
     Mismatch::all(
-        items.enumerate().map(|(index, (of, item))| of.coerce(item).map_err(|wrong| wrong.inside(&Step::Index(index)))),
+        items
+            .enumerate()
+            .map(|(index, (element, item))| element.coerce(item).map_err(|error| error.inside(&Step::Index(index)))),
     )
 }
 
 /// Converts an object, dropping attributes that the type does not declare, as Terraform does.
 fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, Value>) -> Result<Value, Mismatch> {
-    let unknown: Vec<String> = items.keys().filter(|name| !fields.contains_key(*name)).cloned().collect();
+    let undeclared: Vec<String> = items.keys().filter(|name| !fields.contains_key(*name)).cloned().collect();
     let converted = fields.iter().map(|(name, field)| {
         let given = items.remove(name).filter(|value| *value != Value::Null || field.default.is_none());
         let value = match (given, &field.default) {
-            (Some(value), _) => field.kind.coerce(value).map_err(|wrong| wrong.inside(&Step::Key(name.clone())))?,
+            (Some(value), _) => field.kind.coerce(value).map_err(|error| error.inside(&Step::Key(name.clone())))?,
             (None, Some(default)) => default.clone(),
             (None, None) => {
-                let near = text::did_you_mean(name, unknown.iter().map(String::as_str));
+                let near = text::did_you_mean(name, undeclared.iter().map(String::as_str));
                 return Err(Mismatch::missing(name, near));
             }
         };
@@ -257,7 +264,7 @@ fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, 
     Ok(Value::object(Mismatch::all(converted)?.into_iter().collect()))
 }
 
-fn unknown(site: Site, name: &str, cx: &mut Cx) -> Failed {
+fn unknown_type(site: Site, name: &str, cx: &mut Cx) -> Failed {
     let hint = match text::did_you_mean(name, NAMES) {
         Some(near) => format!("Did you mean {near}?"),
         None => {

@@ -68,7 +68,7 @@ impl From<bool> for Value {
 }
 
 impl Value {
-    pub fn whole(number: usize) -> Self {
+    pub fn from_usize(number: usize) -> Self {
         Self::Number(Number::from(number as i128))
     }
 
@@ -111,8 +111,8 @@ impl Value {
     }
 
     /// Returns the unmarked value, and whether any part of it was sensitive.
-    pub fn open(self) -> (Self, bool) {
-        let secret = self.holds_secret();
+    pub fn unmark(self) -> (Self, bool) {
+        let secret = self.contains_secret();
         if secret { (self.without_marks(), true) } else { (self, false) }
     }
 
@@ -132,11 +132,11 @@ impl Value {
         }
     }
 
-    pub fn holds_secret(&self) -> bool {
+    pub fn contains_secret(&self) -> bool {
         match self {
             Self::Secret(_) => true,
-            Self::List(items, _) | Self::Set(items) => items.iter().any(Self::holds_secret),
-            Self::Map(items, _) => items.values().any(Self::holds_secret),
+            Self::List(items, _) | Self::Set(items) => items.iter().any(Self::contains_secret),
+            Self::Map(items, _) => items.values().any(Self::contains_secret),
             _ => false,
         }
     }
@@ -157,7 +157,7 @@ impl Value {
 
     /// Describes the value for a message, such as `the string "x"`. Long strings are truncated and secrets are
     /// redacted.
-    pub fn show(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             Self::Null => "null".to_owned(),
             Self::Bool(value) => value.to_string(),
@@ -204,7 +204,7 @@ impl Value {
     /// Returns the approximate size in bytes and the nesting depth.
     pub fn measure(&self) -> (u64, usize) {
         const HEAD: u64 = 32;
-        let of = |items: &mut dyn Iterator<Item = (u64, &Self)>| {
+        let measure_items = |items: &mut dyn Iterator<Item = (u64, &Self)>| {
             items.fold((HEAD, 0), |(weight, depth), (key, item)| {
                 let (own_weight, own_depth) = item.measure();
                 (weight + key + own_weight, depth.max(own_depth + 1))
@@ -213,8 +213,8 @@ impl Value {
         match self {
             Self::Number(number) => (HEAD + number.weight(), 0),
             Self::String(value) => (HEAD + value.len() as u64, 0),
-            Self::List(items, _) | Self::Set(items) => of(&mut items.iter().map(|item| (0, item))),
-            Self::Map(items, _) => of(&mut items.iter().map(|(key, item)| (key.len() as u64, item))),
+            Self::List(items, _) | Self::Set(items) => measure_items(&mut items.iter().map(|item| (0, item))),
+            Self::Map(items, _) => measure_items(&mut items.iter().map(|(key, item)| (key.len() as u64, item))),
             Self::Secret(inner) => inner.measure(),
             _ => (HEAD, 0),
         }

@@ -13,12 +13,12 @@ use super::constant;
 use super::diagnostic::{Failed, Reports};
 use super::eval::{Cx, site_of};
 use super::json;
-use super::load::GivenOnLine;
-use super::mismatch::{Mismatch, Step, Told, Wrong};
+use super::load::VarArgument;
+use super::mismatch::{LocatedError, Mismatch, Step, TypeError};
 use super::parse;
 use super::rule::SpecRule;
 use super::scan;
-use super::section::{Known, Section, check_prose};
+use super::section::{Schema, Section, check_prose};
 use super::source::{self, FileId, Shown, Site, Sources};
 use super::text;
 use super::types::Type;
@@ -28,9 +28,9 @@ use crate::units::has_extension;
 /// The prefix of environment variables that set input variables.
 const PREFIX: &str = "QUORATE_VAR_";
 
-const KNOWN: Known =
-    Known { attributes: &["type", "default", "description", "sensitive", "nullable"], blocks: &["validation"] };
-const VALIDATION: Known = Known { attributes: &["condition", "error_message"], blocks: &[] };
+const SCHEMA: Schema =
+    Schema { attributes: &["type", "default", "description", "sensitive", "nullable"], blocks: &["validation"] };
+const VALIDATION: Schema = Schema { attributes: &["condition", "error_message"], blocks: &[] };
 
 /// One `variable` block.
 pub struct Declaration<'a> {
@@ -57,13 +57,13 @@ enum Raw {
     Value(Value),
 }
 
-struct Given {
+struct Assignment {
     raw: Raw,
     origin: Origin,
 }
 
 /// Values by variable name; later ones replace earlier ones.
-type Values = BTreeMap<String, Given>;
+type Values = BTreeMap<String, Assignment>;
 
 /// The sources of variable values. They are read before declarations are evaluated, because reading them adds to the
 /// set of source files.
@@ -75,7 +75,7 @@ pub struct Files {
 /// One source of values. Sources are applied in order.
 enum Source {
     File(FileId, FileKind),
-    Line { name: String, value: String },
+    Argument { name: String, value: String },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -93,18 +93,18 @@ pub fn declares_secrets<'a>(blocks: impl Iterator<Item = &'a Block>) -> bool {
 /// Reads the directory's `*.auto.hclvars` and `*.auto.hclvars.json` files, then the command-line arguments in order.
 pub fn read_files(
     auto: &[PathBuf],
-    given: &[GivenOnLine],
+    given: &[VarArgument],
     shown: Shown,
     sources: &mut Sources,
     reports: &mut Reports,
 ) -> Files {
     let mut files = Files::default();
     let mut read = |path: &Path, piped: Option<&Result<Vec<u8>, String>>| {
-        let says_json = has_extension(path, "json");
+        let has_json_extension = has_extension(path, "json");
         // A pipe has no file extension, so detect JSON from its contents.
         let is_json = |text: &Vec<u8>| text.trim_ascii_start().starts_with(b"{");
         let looks_like_json = piped.is_some_and(|text| text.as_ref().is_ok_and(is_json));
-        let kind = if says_json || looks_like_json { FileKind::Json } else { FileKind::Hcl };
+        let kind = if has_json_extension || looks_like_json { FileKind::Json } else { FileKind::Hcl };
         let file = match piped {
             Some(text) => source::add(path, text.clone(), shown, sources, reports),
             None => source::read(path, shown, sources, reports),
@@ -117,9 +117,9 @@ pub fn read_files(
     };
     files.read.extend(auto.iter().filter_map(|path| read(path, None)));
     files.read.extend(given.iter().filter_map(|given| match given {
-        GivenOnLine::File(path) => read(path, None),
-        GivenOnLine::Piped(path, text) => read(path, Some(text)),
-        GivenOnLine::Value { name, value } => Some(Source::Line { name: name.clone(), value: value.clone() }),
+        VarArgument::File(path) => read(path, None),
+        VarArgument::Piped(path, text) => read(path, Some(text)),
+        VarArgument::Value { name, value } => Some(Source::Argument { name: name.clone(), value: value.clone() }),
     }));
     files
 }
@@ -128,9 +128,9 @@ pub fn read_files(
 pub fn declarations<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> Vec<Declaration<'a>> {
     let mut found: Vec<Declaration> = Vec::new();
     for (file, block) in blocks {
-        let section = Section::of_block(*file, block, "variable block", cx).expecting(&KNOWN, cx);
+        let section = Section::from_block(*file, block, "variable block", cx).checked_against(&SCHEMA, cx);
         let Some(name) = section.name_label(block, "Variable", "variable \"name\" { … }", cx) else { continue };
-        if Ident::try_new(name).is_err() || name.contains(text::is_treacherous) {
+        if Ident::try_new(name).is_err() || name.contains(text::is_unsafe_char) {
             let detail = format!(
                 "{} is not a valid name. A name must start with a letter and may contain only letters, digits, _ \
                      and -.",
@@ -138,7 +138,7 @@ pub fn declarations<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> Vec<Decl
             );
             cx.reports.error(SpecRule::Name, section.site, "Invalid variable name", detail);
         } else if let Some(first) = found.iter().find(|other| other.name == name) {
-            let line = cx.sources.line_seen_from(*file, first.site);
+            let line = cx.sources.describe_line(*file, first.site);
             let detail = format!("A variable named {} was already declared on {line}.", text::quoted(name));
             cx.reports.error(SpecRule::Duplicate, section.site, "Duplicate variable declaration", detail);
         } else {
@@ -164,12 +164,13 @@ pub fn unset(declared: &[Declaration], files: &Files, environment: &[(String, St
     for source in &files.read {
         match source {
             Source::File(file, kind) => from_file(*file, *kind, &names, &mut values, cx),
-            Source::Line { name, .. } => drop(given.insert(name)),
+            Source::Argument { name, .. } => drop(given.insert(name)),
         }
     }
     let mut unset = Vec::new();
     for declaration in declared {
-        let section = Section::of_block(declaration.file, declaration.block, "variable block", cx).knowing(&KNOWN);
+        let section =
+            Section::from_block(declaration.file, declaration.block, "variable block", cx).with_schema(&SCHEMA);
         let name = &declaration.name;
         if section.has("default") || values.contains_key(name) || given.contains(name.as_str()) {
             continue;
@@ -186,26 +187,30 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
     let mut values = Values::new();
     for (name, value) in environment {
         if let Some(name) = name.strip_prefix(PREFIX).filter(|name| names.contains(*name)) {
-            let given = Given { raw: Raw::Text(value.clone()), origin: Origin::Environment };
+            let given = Assignment { raw: Raw::Text(value.clone()), origin: Origin::Environment };
             values.insert(name.to_owned(), given);
         }
     }
     for source in &files.read {
         match source {
             Source::File(file, kind) => from_file(*file, *kind, &names, &mut values, cx),
-            Source::Line { name, value } if names.contains(name) => {
-                values.insert(name.clone(), Given { raw: Raw::Text(value.clone()), origin: Origin::CommandLine });
+            Source::Argument { name, value } if names.contains(name) => {
+                values.insert(name.clone(), Assignment { raw: Raw::Text(value.clone()), origin: Origin::CommandLine });
             }
             // It may be declared in source that could not be parsed.
-            Source::Line { name, .. } if cx.reports.may_be_unread(&[name]) => {}
-            Source::Line { name, .. } => {
+            Source::Argument { name, .. } if cx.reports.may_be_unread(&[name]) => {}
+            Source::Argument { name, .. } => {
                 let summary = format!("-var sets undeclared variable {}", text::quoted(name));
-                cx.reports.error_outside(SpecRule::VariableUndeclared, summary, near_variable(name, &names));
+                cx.reports.error_outside(
+                    SpecRule::VariableUndeclared,
+                    summary,
+                    undeclared_variable_detail(name, &names),
+                );
             }
         }
     }
     if !declared.is_empty()
-        && let Some(name) = passed_over(files, cx)
+        && let Some(name) = ignored_variable_file(files, cx)
     {
         let stem = name.trim_end_matches(".tfvars").trim_end_matches(".hclvars").trim_end_matches(".auto");
         let detail = format!("{} is not loaded automatically. Rename it to {stem}.auto.hclvars.", text::quoted(&name));
@@ -234,21 +239,21 @@ fn from_file(file: FileId, kind: FileKind, names: &BTreeSet<String>, values: &mu
         } else if let Origin::File { site } = given.origin
             && !cx.reports.may_be_unread(&[&name])
         {
-            let detail = format!("{}{}", near_variable(&name, names), " The value is ignored.");
+            let detail = format!("{}{}", undeclared_variable_detail(&name, names), " The value is ignored.");
             cx.reports.warning(SpecRule::VariableUndeclared, Some(site), "Value for undeclared variable", detail);
         }
     }
 }
 
-fn near_variable(name: &str, names: &BTreeSet<String>) -> String {
+fn undeclared_variable_detail(name: &str, names: &BTreeSet<String>) -> String {
     match text::did_you_mean(name, names.iter().map(String::as_str)) {
         Some(near) => format!("No variable named {} is declared. Did you mean {near}?", text::quoted(name)),
         None => format!("No variable named {} is declared in this spec.", text::quoted(name)),
     }
 }
 
-fn value_of(declaration: &Declaration, given: Option<Given>, cx: &mut Cx) -> Result<Value, Failed> {
-    let section = Section::of_block(declaration.file, declaration.block, "variable block", cx).knowing(&KNOWN);
+fn value_of(declaration: &Declaration, given: Option<Assignment>, cx: &mut Cx) -> Result<Value, Failed> {
+    let section = Section::from_block(declaration.file, declaration.block, "variable block", cx).with_schema(&SCHEMA);
     let secret = is_sensitive(&section, cx);
     if secret {
         cx.sensitive.push(declaration.name.clone());
@@ -262,11 +267,11 @@ fn value_of(declaration: &Declaration, given: Option<Given>, cx: &mut Cx) -> Res
         return default_of(declaration, &section, kind.as_ref(), secret, cx);
     };
     let value = raw_value(declaration, &given, kind.as_ref(), secret, cx)?;
-    note_secrets(&value, secret, cx);
+    record_secrets(&value, secret, cx);
     let value = value.marked(secret);
     let converted = kind.unwrap_or(Type::Any).convert(value);
-    let value = converted.map_err(|wrong| report_mismatch(&declaration.name, &given, &wrong, cx))?;
-    note_secrets(&value, secret, cx);
+    let value = converted.map_err(|error| report_mismatch(&declaration.name, &given, &error, cx))?;
+    record_secrets(&value, secret, cx);
     if value == Value::Null && !nullable {
         return default_of(declaration, &section, None, secret, cx);
     }
@@ -278,7 +283,7 @@ fn is_sensitive(section: &Section, cx: &mut Cx) -> bool {
     section.has("sensitive") && section.flag("sensitive", cx).is_none_or(|flag| flag.value)
 }
 
-fn note_secrets(value: &Value, secret: bool, cx: &mut Cx) {
+fn record_secrets(value: &Value, secret: bool, cx: &mut Cx) {
     if secret {
         value.collect_texts(&mut cx.secrets);
     }
@@ -312,36 +317,36 @@ fn default_of(
     };
     let site = site_of(declaration.file, expression, section.site);
     let value = constant::evaluate(expression, site, secret, cx)?;
-    note_secrets(&value, secret, cx);
+    record_secrets(&value, secret, cx);
     let value = value.marked(secret);
     kind.unwrap_or(&Type::Any).convert(value).map_err(|mismatch| {
-        let site_of = |wrong: &Wrong| wrong.site_in(expression, site);
-        report_parts(name, "Invalid default value for variable", site, &mismatch.told(site_of), cx)
+        let site_of = |error: &TypeError| error.site_in(expression, site);
+        report_parts(name, "Invalid default value for variable", site, &mismatch.located(site_of), cx)
     })
 }
 
 /// Finds a variable file that is not loaded although its name follows Terraform's conventions for automatic loading. If
 /// the directory contains `.tf` files, the file is assumed to belong to Terraform.
-fn passed_over(files: &Files, cx: &Cx) -> Option<String> {
+fn ignored_variable_file(files: &Files, cx: &Cx) -> Option<String> {
     let entries = std::fs::read_dir(cx.dir).into_iter().flatten().flatten();
     let names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-    let is_theirs = names.iter().any(|name| name.ends_with(".tf"));
+    let has_terraform_files = names.iter().any(|name| name.ends_with(".tf"));
     let is_read = |name: &str| {
         files.read.iter().any(|source| match source {
             Source::File(file, _) => cx.sources.place(cx.sources.whole(*file)).file.ends_with(name),
-            Source::Line { .. } => false,
+            Source::Argument { .. } => false,
         })
     };
-    const UNASKED: [&str; 3] = ["terraform.tfvars", "quorate.tfvars", "quorate.hclvars"];
-    let is_unasked = |name: &String| UNASKED.contains(&name.as_str()) || name.ends_with(".auto.tfvars");
-    names.into_iter().filter(|name| !is_theirs && is_unasked(name) && !is_read(name)).min()
+    const CONVENTIONAL_NAMES: [&str; 3] = ["terraform.tfvars", "quorate.tfvars", "quorate.hclvars"];
+    let is_conventional = |name: &String| CONVENTIONAL_NAMES.contains(&name.as_str()) || name.ends_with(".auto.tfvars");
+    names.into_iter().filter(|name| !has_terraform_files && is_conventional(name) && !is_read(name)).min()
 }
 
 /// Evaluates a raw value. Command-line text is a literal string for string variables, and an expression for complex
 /// types.
 fn raw_value(
     declaration: &Declaration,
-    given: &Given,
+    given: &Assignment,
     kind: Option<&Type>,
     secret: bool,
     cx: &mut Cx,
@@ -365,42 +370,48 @@ fn raw_value(
         return Ok(Value::String(text.trim().to_owned()));
     }
     // A YAML block scalar leaves a trailing newline.
-    let inside = text.trim();
-    let parsed = if scan::scan(inside).faults.is_empty() { hcl_edit::parser::parse_expr(inside).ok() } else { None };
+    let trimmed = text.trim();
+    let parsed = if scan::scan(trimmed).faults.is_empty() { hcl_edit::parser::parse_expr(trimmed).ok() } else { None };
     match parsed {
         Some(expression) => {
-            let value = constant::evaluate_text(&expression, inside, cx);
+            let value = constant::evaluate_text(&expression, trimmed, cx);
             value.ok_or_else(|| {
-                let why = "expected a literal HCL value, with strings in quotes and no references or function calls; wrap \
+                let reason = "expected a literal HCL value, with strings in quotes and no references or function calls; wrap \
                      the argument in single quotes so that the shell keeps the double quotes: -var 'NAME=[\"a\", \
                      \"b\"]'";
-                report_given(&declaration.name, &given.origin, why, cx)
+                report_invalid_value(&declaration.name, &given.origin, reason, cx)
             })
         }
         None if matches!(kind, Some(Type::Any)) => Ok(Value::String(text.clone())),
         None => {
-            let why = "the value is not valid HCL; use a literal such as [\"a\", \"b\"] or { key = \"value\" }";
-            Err(report_given(&declaration.name, &given.origin, why, cx))
+            let reason = "the value is not valid HCL; use a literal such as [\"a\", \"b\"] or { key = \"value\" }";
+            Err(report_invalid_value(&declaration.name, &given.origin, reason, cx))
         }
     }
 }
 
 /// Reports each type error at its location, or all of them together if the value is not from a file.
-fn report_mismatch(name: &str, given: &Given, mismatch: &Mismatch, cx: &mut Cx) -> Failed {
+fn report_mismatch(name: &str, given: &Assignment, mismatch: &Mismatch, cx: &mut Cx) -> Failed {
     let Origin::File { site } = given.origin else {
-        return report_given(name, &given.origin, &mismatch.to_string(), cx);
+        return report_invalid_value(name, &given.origin, &mismatch.to_string(), cx);
     };
     let text = cx.sources.text(site.file);
-    let told = mismatch.told(|wrong| match &given.raw {
-        Raw::Expression(_, expression) => wrong.site_in(expression, site),
-        Raw::Value(_) | Raw::Text(_) => wrong.site_in_json(text, site),
+    let errors = mismatch.located(|error| match &given.raw {
+        Raw::Expression(_, expression) => error.site_in(expression, site),
+        Raw::Value(_) | Raw::Text(_) => error.site_in_json(text, site),
     });
-    report_parts(name, "Invalid value for variable", site, &told, cx)
+    report_parts(name, "Invalid value for variable", site, &errors, cx)
 }
 
-fn report_parts(name: &str, summary: &str, whole: Site, (told, more): &(Vec<Told>, usize), cx: &mut Cx) -> Failed {
+fn report_parts(
+    name: &str,
+    summary: &str,
+    whole: Site,
+    (errors, more): &(Vec<LocatedError>, usize),
+    cx: &mut Cx,
+) -> Failed {
     let name = text::quoted(name);
-    for Told { site, text, missing } in told {
+    for LocatedError { site, text, missing } in errors {
         let detail = format!("For variable {name}: {text}.");
         match missing {
             // The attribute may be in source that could not be parsed.
@@ -415,29 +426,29 @@ fn report_parts(name: &str, summary: &str, whole: Site, (told, more): &(Vec<Told
     Failed
 }
 
-fn report_given(name: &str, origin: &Origin, why: &str, cx: &mut Cx) -> Failed {
+fn report_invalid_value(name: &str, origin: &Origin, reason: &str, cx: &mut Cx) -> Failed {
     let name = text::quoted(name);
     match origin {
         Origin::Environment => cx.reports.error_outside(
             SpecRule::VariableValue,
             format!("Invalid value for variable {name} in the environment"),
-            format!("For {PREFIX}{}: {why}.", name.trim_matches('"')),
+            format!("For {PREFIX}{}: {reason}.", name.trim_matches('"')),
         ),
         Origin::CommandLine => cx.reports.error_outside(
             SpecRule::VariableValue,
             format!("Invalid -var value for variable {name}"),
-            format!("For variable {name}: {why}."),
+            format!("For variable {name}: {reason}."),
         ),
         Origin::File { site } => cx.reports.error(
             SpecRule::VariableValue,
             *site,
             "Invalid value for variable",
-            format!("For variable {name}: {why}."),
+            format!("For variable {name}: {reason}."),
         ),
     }
 }
 
-fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
+fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Assignment)> {
     let before = cx.reports.count();
     let body = parse::parse(file, cx.sources, &mut cx.reports);
     // The parser does not know which values are sensitive, so redact all of them.
@@ -449,7 +460,7 @@ fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
                 let site = site_of(file, &attribute.value, cx.sources.whole(file));
                 let name = attribute.key.as_str().to_owned();
                 let raw = Raw::Expression(file, Box::new(attribute.value));
-                values.push((name, Given { raw, origin: Origin::File { site } }));
+                values.push((name, Assignment { raw, origin: Origin::File { site } }));
             }
             Structure::Block(block) => {
                 let site = site_of(file, &block.ident, cx.sources.whole(file));
@@ -461,14 +472,14 @@ fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
     values
 }
 
-fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
+fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Assignment)> {
     let text = cx.sources.text(file);
     match serde_json::from_str::<serde_json::Value>(text) {
         Ok(serde_json::Value::Object(_)) => {
             let places: BTreeMap<String, Range<usize>> = json::parts(text).into_iter().filter_map(named).collect();
             let given = |place: Range<usize>| {
                 let origin = Origin::File { site: Site { file, start: place.start, end: place.end } };
-                Given { raw: Raw::Value(json::decode(&text[place])), origin }
+                Assignment { raw: Raw::Value(json::decode(&text[place])), origin }
             };
             places.into_iter().map(|(name, place)| (name, given(place))).collect()
         }
@@ -480,11 +491,11 @@ fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
         Err(error) => {
             let start = offset_of(text, error.line(), error.column());
             let site = Site { file, start, end: start };
-            let what = match error.classify() {
+            let description = match error.classify() {
                 serde_json::error::Category::Eof => "The file ends unexpectedly.",
-                _ => not_json(text, start, &error.to_string()),
+                _ => describe_json_error(text, start, &error.to_string()),
             };
-            cx.reports.error(SpecRule::VariableFile, site, "Invalid JSON", what);
+            cx.reports.error(SpecRule::VariableFile, site, "Invalid JSON", description);
             cx.reports.mark_incomplete();
             Vec::new()
         }
@@ -496,7 +507,7 @@ fn named((step, place): (Step, Range<usize>)) -> Option<(String, Range<usize>)> 
 }
 
 /// Describes the JSON syntax error at offset `at`.
-fn not_json(text: &str, at: usize, message: &str) -> &'static str {
+fn describe_json_error(text: &str, at: usize, message: &str) -> &'static str {
     let rest = text.get(at.saturating_sub(1)..).unwrap_or_default().trim_start();
     if rest.starts_with(['/', '#']) {
         "JSON does not allow comments."
@@ -518,17 +529,18 @@ fn offset_of(text: &str, line: usize, column: usize) -> usize {
 }
 
 fn validate_one(declaration: &Declaration, cx: &mut Cx) {
-    let whole = Section::of_block(declaration.file, declaration.block, "variable block", cx).knowing(&KNOWN);
+    let whole = Section::from_block(declaration.file, declaration.block, "variable block", cx).with_schema(&SCHEMA);
     let _ = whole.prose("description", cx);
     for block in whole.blocks("validation") {
-        let section = Section::of_block(declaration.file, block, "validation block", cx).expecting(&VALIDATION, cx);
+        let section =
+            Section::from_block(declaration.file, block, "validation block", cx).checked_against(&VALIDATION, cx);
         section.require("condition", &format!("condition = length(var.{}) > 0", declaration.name), cx);
         section.require("error_message", "error_message = \"It must not be empty.\"", cx);
         if !matches!(cx.scope.variables.get(&declaration.name), Some(Some(_))) {
             continue;
         }
         let message = section.value("error_message", cx).and_then(|message| {
-            let shown = message.value.to_text().filter(|_| !message.value.holds_secret());
+            let shown = message.value.to_text().filter(|_| !message.value.contains_secret());
             shown.and_then(|shown| check_prose(message.site, "error_message", &shown, cx).ok())
         });
         let Some(condition) = section.value("condition", cx) else { continue };

@@ -13,7 +13,7 @@ use crate::units::Sha256;
 const FORMAT: u32 = 1;
 
 /// The maximum length of a record. Hosts truncate theirs to 4000 bytes.
-const LONGEST: usize = 4096;
+const MAX_RECORD_BYTES: usize = 4096;
 
 /// The holder of a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +64,7 @@ impl Holder {
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let line = text.lines().next()?;
-        if line.len() > LONGEST {
+        if line.len() > MAX_RECORD_BYTES {
             return None;
         }
         serde_json::from_str(line).ok()
@@ -78,8 +78,14 @@ impl Holder {
 
     /// Returns whether the process is still running. Only meaningful for a holder on this machine.
     #[must_use]
-    pub fn lives(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         start_of(self.pid) == Some(self.started)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `is_running`"]
+    pub fn lives(&self) -> bool {
+        self.is_running()
     }
 
     /// Returns how long the lock has been held. This compares the clocks of two machines.
@@ -125,29 +131,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_read_back_as_it_was_written() {
+    fn a_record_round_trips() {
         let holder = Holder::this_process("alice", "ops1", "apply", Some("r1"));
         assert_eq!(Holder::read(&format!("{}\nmore", holder.line())), Some(holder.clone()));
-        assert!(holder.lives() && holder.is_of_machine("ops1") && !holder.is_of_machine("ops2"));
+        assert!(holder.is_running() && holder.is_of_machine("ops1") && !holder.is_of_machine("ops2"));
         assert!(holder.to_string().starts_with("alice on ops1, running `quorate apply` (process "), "{holder}");
     }
 
     #[test]
-    fn a_process_id_that_was_given_away_again_is_another_process() {
+    fn a_reused_process_id_is_not_the_holder() {
         let holder = Holder { started: 1, ..Holder::this_process("a", "b", "apply", None) };
-        assert!(!holder.lives());
-        assert!(!Holder { pid: 4_194_999, ..holder }.lives());
+        assert!(!holder.is_running());
+        assert!(!Holder { pid: 4_194_999, ..holder }.is_running());
     }
 
     #[test]
-    fn what_is_no_record_is_none() {
+    fn an_invalid_record_is_rejected() {
         for text in ["", "\n", "{}", "null", "{\"format\":1", &"x".repeat(10_000)] {
             assert_eq!(Holder::read(text), None);
         }
     }
 
     #[test]
-    fn says_how_long() {
+    fn reports_how_long_the_lock_was_held() {
         let holder =
             Holder { since: "2026-11-21T12:00:00.000Z".to_owned(), ..Holder::this_process("a", "b", "c", None) };
         let at = |text: &str| OffsetDateTime::parse(text, &Rfc3339).unwrap();

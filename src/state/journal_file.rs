@@ -9,14 +9,14 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::journal::{Entry, JOURNAL_FORMAT, Line};
-use crate::state::runs::ends_whole;
-use crate::state::{StateError, sync_names, timestamp};
+use crate::state::runs::ends_with_newline;
+use crate::state::{StateError, sync_dir, timestamp};
 
 /// The maximum size of a journal that is read, far more than any run writes.
-const MOST_BYTES: u64 = 256 * 1024 * 1024;
+const MAX_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The disk space to reserve. A run with a hundred members writes less.
-const ROOM: u64 = 4 * 1024 * 1024;
+const RESERVED_BYTES: u64 = 4 * 1024 * 1024;
 
 /// A run's open journal.
 #[derive(Debug)]
@@ -36,8 +36,8 @@ impl JournalFile {
             .mode(0o600)
             .open(path)
             .map_err(StateError::io(path, "cannot be created"))?;
-        set_room_aside(&file).map_err(StateError::io(path, "cannot be written"))?;
-        path.parent().map_or(Ok(()), sync_names).map_err(StateError::io(path, "cannot be synced to disk"))?;
+        reserve_space(&file).map_err(StateError::io(path, "cannot be written"))?;
+        path.parent().map_or(Ok(()), sync_dir).map_err(StateError::io(path, "cannot be synced to disk"))?;
         Ok(Self { path: path.to_owned(), file, seq: 0, length: 0 })
     }
 
@@ -50,8 +50,8 @@ impl JournalFile {
             reason: format!("cannot be written: {error}"),
         })?;
         text.push(b'\n');
-        let keep = || if line.entry.is_kept_at_once() { self.file.sync_data() } else { Ok(()) };
-        if let Err(error) = (&self.file).write_all(&text).and_then(|()| keep()) {
+        let sync = || if line.entry.needs_sync() { self.file.sync_data() } else { Ok(()) };
+        if let Err(error) = (&self.file).write_all(&text).and_then(|()| sync()) {
             // Remove the partial line so that it does not corrupt the next one. If this fails too, readers ignore it.
             let _ = self.file.set_len(self.length);
             return Err(StateError::io(&self.path, "cannot be written")(error));
@@ -70,10 +70,10 @@ impl Drop for JournalFile {
 }
 
 #[cfg(target_os = "linux")]
-fn set_room_aside(file: &File) -> std::io::Result<()> {
+fn reserve_space(file: &File) -> std::io::Result<()> {
     use rustix::fs::{FallocateFlags, fallocate};
     use rustix::io::Errno;
-    match fallocate(file, FallocateFlags::KEEP_SIZE, 0, ROOM) {
+    match fallocate(file, FallocateFlags::KEEP_SIZE, 0, RESERVED_BYTES) {
         Err(errno @ (Errno::NOSPC | Errno::DQUOT | Errno::FBIG | Errno::IO | Errno::ROFS)) => Err(errno.into()),
         // Not every file system supports `fallocate`.
         Ok(()) | Err(_) => Ok(()),
@@ -87,25 +87,25 @@ fn set_room_aside(_file: &File) -> std::io::Result<()> {
 
 /// Removes a truncated last line. Returns whether there was one.
 pub(super) fn cut_torn_tail(path: &Path) -> Result<bool, StateError> {
-    if ends_whole(path).map_err(StateError::io(path, "cannot be read"))? {
+    if ends_with_newline(path).map_err(StateError::io(path, "cannot be read"))? {
         return Ok(false);
     }
     // Too large to be a journal. Reading it will report that.
-    if std::fs::metadata(path).is_ok_and(|meta| meta.len() > MOST_BYTES) {
+    if std::fs::metadata(path).is_ok_and(|meta| meta.len() > MAX_BYTES) {
         return Ok(false);
     }
     let cannot_read = || StateError::io(path, "cannot be read");
     let file =
         OpenOptions::new().read(true).write(true).open(path).map_err(StateError::io(path, "cannot be repaired"))?;
-    let mut reader = BufReader::new((&file).take(MOST_BYTES));
-    let (mut whole, mut raw) = (0, Vec::new());
+    let mut reader = BufReader::new((&file).take(MAX_BYTES));
+    let (mut complete_len, mut raw) = (0, Vec::new());
     while reader.read_until(b'\n', &mut raw).map_err(cannot_read())? > 0 {
         if raw.last() == Some(&b'\n') {
-            whole += raw.len() as u64;
+            complete_len += raw.len() as u64;
         }
         raw.clear();
     }
-    file.set_len(whole).and_then(|()| file.sync_all()).map_err(StateError::io(path, "cannot be repaired"))?;
+    file.set_len(complete_len).and_then(|()| file.sync_all()).map_err(StateError::io(path, "cannot be repaired"))?;
     Ok(true)
 }
 
@@ -125,11 +125,11 @@ pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
     }
     let file = File::open(path).map_err(StateError::io(path, "cannot be read"))?;
     let size = file.metadata().map_err(StateError::io(path, "cannot be read"))?.len();
-    if size > MOST_BYTES {
+    if size > MAX_BYTES {
         let reason = format!("too large for a journal ({size} bytes)");
         return Err(StateError::Journal { path: path.to_owned(), line: 1, reason });
     }
-    let mut reader = BufReader::new(file.take(MOST_BYTES));
+    let mut reader = BufReader::new(file.take(MAX_BYTES));
     let mut lines: Vec<Line> = Vec::new();
     let mut raw = Vec::new();
     loop {
@@ -139,23 +139,23 @@ pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
             return Ok(ReadBack { lines, torn: false });
         }
         let number = lines.len() as u64 + 1;
-        let wrong = |reason: String| StateError::Journal { path: path.to_owned(), line: number, reason };
+        let invalid = |reason: String| StateError::Journal { path: path.to_owned(), line: number, reason };
         if raw.last() != Some(&b'\n') {
             return Ok(ReadBack { lines, torn: true });
         }
         let value: serde_json::Value =
-            serde_json::from_slice(&raw).map_err(|error| wrong(format!("not a valid journal line: {error}")))?;
+            serde_json::from_slice(&raw).map_err(|error| invalid(format!("not a valid journal line: {error}")))?;
         let format = value.get("format").and_then(serde_json::Value::as_u64);
         if format != Some(u64::from(JOURNAL_FORMAT)) {
-            return Err(wrong(format!(
+            return Err(invalid(format!(
                 "journal format {} is not supported; this version of quorate reads format {JOURNAL_FORMAT}",
                 format.map_or_else(|| "missing".to_owned(), |format| format.to_string())
             )));
         }
         let line: Line =
-            serde_json::from_value(value).map_err(|error| wrong(format!("invalid journal entry: {error}")))?;
+            serde_json::from_value(value).map_err(|error| invalid(format!("invalid journal entry: {error}")))?;
         if line.seq != number {
-            return Err(wrong(format!("found sequence number {}, expected {number}", line.seq)));
+            return Err(invalid(format!("found sequence number {}, expected {number}", line.seq)));
         }
         lines.push(line);
     }
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_last_line_is_forgiven() {
+    fn a_torn_last_line_is_ignored() {
         let (_dir, path) = written(2);
         let text = std::fs::read(&path).unwrap();
         std::fs::write(&path, &text[..text.len() - 7]).unwrap();
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn garbage_in_the_middle_is_an_error_with_its_place() {
+    fn garbage_in_the_middle_is_an_error_with_its_line() {
         let (_dir, path) = written(2);
         let mut lines: Vec<String> = std::fs::read_to_string(&path).unwrap().lines().map(str::to_owned).collect();
         lines[1] = "}{".to_owned();
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_of_another_journal_is_an_error_with_its_place() {
+    fn an_out_of_sequence_line_is_an_error() {
         let (_dir, path) = written(2);
         let text = std::fs::read_to_string(&path).unwrap();
         let second = text.lines().nth(1).unwrap();
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn the_room_that_was_set_aside_is_not_part_of_the_file() {
+    fn reserved_space_is_not_part_of_the_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("journal.jsonl");
         let mut journal = JournalFile::create(&path).unwrap();
@@ -244,13 +244,13 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_of_zeros_or_without_end_is_refused() {
+    fn a_zeroed_or_oversized_journal_is_refused() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("journal.jsonl");
         // Some file systems leave zeros in a file after a power loss.
         std::fs::write(&path, b"\0\0\0\0\n").unwrap();
         assert!(read_journal(&path).unwrap_err().to_string().contains("journal.jsonl:1:"));
-        std::fs::File::create(&path).unwrap().set_len(MOST_BYTES + 1).unwrap();
+        std::fs::File::create(&path).unwrap().set_len(MAX_BYTES + 1).unwrap();
         assert!(read_journal(&path).unwrap_err().to_string().contains("too large"));
     }
 

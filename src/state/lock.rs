@@ -16,12 +16,12 @@ use crate::state::{State, StateError, make_private_dir};
 const NAME: &str = "lock";
 
 /// A holder that was just killed may take a moment to exit.
-const TRIES: u32 = 10;
+const MAX_ATTEMPTS: u32 = 10;
 /// The delay between attempts to take the lock.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The maximum number of bytes read from the lock file.
-const MOST_BYTES: u64 = 8 * 1024;
+const MAX_BYTES: u64 = 8 * 1024;
 
 /// The held lock. Dropping it releases the lock.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl State {
         make_private_dir(self.dir())?;
         let path = self.dir().join(NAME);
         let file = open(&path)?;
-        if !take(&file, &path)? {
+        if !try_flock(&file, &path)? {
             return Err(StateError::Locked { path, holder: read(&file).map(Box::new) });
         }
         let left_by = read(&file);
@@ -62,24 +62,30 @@ impl State {
     }
 
     /// Returns the state of the lock without keeping it.
-    pub fn look_at_lock(&self) -> Result<LockSeen, StateError> {
+    pub fn lock_status(&self) -> Result<LockSeen, StateError> {
         let path = self.dir().join(NAME);
         if !path.exists() {
             return Ok(LockSeen::Free);
         }
         // Open read-only, so that read access is enough.
         let file = File::open(&path).map_err(StateError::io(&path, "cannot be opened"))?;
-        if !take(&file, &path)? {
+        if !try_flock(&file, &path)? {
             return Ok(LockSeen::Held(read(&file)));
         }
         Ok(read(&file).map_or(LockSeen::Free, LockSeen::Left))
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `lock_status`"]
+    pub fn look_at_lock(&self) -> Result<LockSeen, StateError> {
+        self.lock_status()
+    }
+
     /// Removes a stale holder's record. Returns false if the lock is now held, or the record has changed.
-    pub fn clear_lock(&self, seen: &Holder) -> Result<bool, StateError> {
+    pub fn clear_lock(&self, expected: &Holder) -> Result<bool, StateError> {
         let path = self.dir().join(NAME);
         let file = open(&path)?;
-        if !take(&file, &path)? || read(&file).as_ref() != Some(seen) {
+        if !try_flock(&file, &path)? || read(&file).as_ref() != Some(expected) {
             return Ok(false);
         }
         write(&file, &path, "")?;
@@ -117,13 +123,13 @@ fn open(path: &Path) -> Result<File, StateError> {
 }
 
 /// Takes the flock. Returns false if another process holds it.
-fn take(file: &File, path: &Path) -> Result<bool, StateError> {
+fn try_flock(file: &File, path: &Path) -> Result<bool, StateError> {
     for attempt in 1.. {
         match flock(file, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => return Ok(true),
             Err(Errno::INTR) => {}
-            Err(Errno::WOULDBLOCK) if attempt >= TRIES => return Ok(false),
-            Err(Errno::WOULDBLOCK) => std::thread::sleep(PAUSE),
+            Err(Errno::WOULDBLOCK) if attempt >= MAX_ATTEMPTS => return Ok(false),
+            Err(Errno::WOULDBLOCK) => std::thread::sleep(RETRY_DELAY),
             Err(errno) => {
                 return Err(StateError::Io {
                     path: path.to_owned(),
@@ -141,7 +147,7 @@ fn read(mut file: &File) -> Option<Holder> {
     use std::io::Seek as _;
     let mut text = String::new();
     file.rewind().ok()?;
-    file.take(MOST_BYTES).read_to_string(&mut text).ok()?;
+    file.take(MAX_BYTES).read_to_string(&mut text).ok()?;
     Holder::read(&text)
 }
 
@@ -168,12 +174,12 @@ mod tests {
     }
 
     #[test]
-    fn the_record_names_the_run_that_is_at_work() {
+    fn the_record_names_the_active_run() {
         let (_dir, state) = state();
         let lock = state.lock(Holder { run: Some("first".to_owned()), ..holder("alice") }).unwrap();
         lock.note_run("second").unwrap();
-        let LockSeen::Held(Some(seen)) = state.look_at_lock().unwrap() else { panic!("the lock should be held") };
-        assert_eq!((seen.run.as_deref(), seen.who.as_str()), (Some("second"), "alice"));
+        let LockSeen::Held(Some(current)) = state.lock_status().unwrap() else { panic!("the lock should be held") };
+        assert_eq!((current.run.as_deref(), current.who.as_str()), (Some("second"), "alice"));
     }
 
     fn holder(who: &str) -> Holder {
@@ -181,9 +187,9 @@ mod tests {
     }
 
     #[test]
-    fn a_second_one_is_refused_and_told_who_holds_it() {
+    fn a_second_lock_fails_and_names_the_holder() {
         let (_dir, state) = state();
-        assert_eq!(state.look_at_lock().unwrap(), LockSeen::Free);
+        assert_eq!(state.lock_status().unwrap(), LockSeen::Free);
         let lock = state.lock(holder("alice")).unwrap();
         assert_eq!(lock.left_by, None);
         let error = state.lock(holder("bob")).unwrap_err();
@@ -192,32 +198,32 @@ mod tests {
         for word in ["alice on ops1", "quorate apply", "since 20", "run r1", "do: "] {
             assert!(text.contains(word), "{word:?} is not in {text}");
         }
-        assert!(matches!(state.look_at_lock().unwrap(), LockSeen::Held(Some(held)) if held.who == "alice"));
+        assert!(matches!(state.lock_status().unwrap(), LockSeen::Held(Some(held)) if held.who == "alice"));
         assert!(!state.clear_lock(&lock.holder).unwrap(), "a live holder keeps the lock");
         drop(lock);
-        assert_eq!(state.look_at_lock().unwrap(), LockSeen::Free);
+        assert_eq!(state.lock_status().unwrap(), LockSeen::Free);
         state.lock(holder("bob")).unwrap();
     }
 
     #[test]
-    fn what_a_dead_holder_left_is_taken_over() {
+    fn a_stale_lock_is_taken_over() {
         let (_dir, state) = state();
         std::fs::write(state.dir().join(NAME), holder("alice").line() + "\n").unwrap();
-        assert!(matches!(state.look_at_lock().unwrap(), LockSeen::Left(left) if left.who == "alice"));
+        assert!(matches!(state.lock_status().unwrap(), LockSeen::Left(left) if left.who == "alice"));
         let lock = state.lock(holder("bob")).unwrap();
         assert_eq!(lock.left_by.as_ref().map(|left| left.who.as_str()), Some("alice"));
     }
 
     #[test]
-    fn a_holder_on_another_machine_must_be_cleared_by_a_person() {
+    fn a_holder_on_another_machine_must_be_cleared_manually() {
         let (_dir, state) = state();
-        let away = Holder { controller: "ops2".to_owned(), ..holder("alice") };
-        std::fs::write(state.dir().join(NAME), away.line()).unwrap();
+        let remote = Holder { controller: "ops2".to_owned(), ..holder("alice") };
+        std::fs::write(state.dir().join(NAME), remote.line()).unwrap();
         let error = state.lock(holder("bob")).unwrap_err();
         assert!(matches!(error, StateError::LockedElsewhere { .. }), "{error:?}");
         assert!(error.advised().pack().contains("quorate unlock"), "{error}");
         assert!(!state.clear_lock(&holder("carol")).unwrap(), "only the record that was shown is cleared");
-        assert!(state.clear_lock(&away).unwrap());
+        assert!(state.clear_lock(&remote).unwrap());
         state.lock(holder("bob")).unwrap();
     }
 

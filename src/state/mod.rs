@@ -87,10 +87,10 @@ impl StateError {
 const CACHE: &str = "cache";
 const SEEN_FILES: &str = "seen-files.json";
 /// The prefix of a baseline's file name, followed by the cluster name.
-const AS_LEFT: &str = "as-left-";
+const BASELINE_PREFIX: &str = "as-left-";
 
 /// The read limit for a cached file. An entry takes about 250 bytes, and a host has at most 48.
-const MOST_NOTED: u64 = 4 * 1024 * 1024;
+const MAX_CACHE_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
 /// The state directory.
 #[derive(Debug, Clone)]
@@ -128,39 +128,57 @@ impl State {
 
     /// Returns what earlier observations cached about files on the hosts. Empty if it cannot be read.
     pub fn seen_files(&self) -> Vec<u8> {
-        self.noted(SEEN_FILES)
+        self.read_cached(SEEN_FILES)
     }
 
     /// Saves the file cache for the next observation. Losing it only costs time, and concurrent writes are safe.
+    pub fn save_seen_files(&self, text: &[u8]) {
+        self.write_cached(SEEN_FILES, text);
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `save_seen_files`"]
     pub fn keep_seen_files(&self, text: &[u8]) {
-        self.note(SEEN_FILES, text);
+        self.save_seen_files(text)
     }
 
     /// Returns a cluster's drift baseline: its members' startup options as last approved. Empty if it cannot be read.
+    pub fn baseline(&self, cluster: &ClusterName) -> Vec<u8> {
+        self.read_cached(&format!("{BASELINE_PREFIX}{cluster}.json"))
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `baseline`"]
     pub fn as_left(&self, cluster: &ClusterName) -> Vec<u8> {
-        self.noted(&format!("{AS_LEFT}{cluster}.json"))
+        self.baseline(cluster)
     }
 
     /// Saves a cluster's drift baseline.
-    pub fn keep_as_left(&self, cluster: &ClusterName, text: &[u8]) {
-        self.note(&format!("{AS_LEFT}{cluster}.json"), text);
+    pub fn save_baseline(&self, cluster: &ClusterName, text: &[u8]) {
+        self.write_cached(&format!("{BASELINE_PREFIX}{cluster}.json"), text);
     }
 
-    fn noted(&self, name: &str) -> Vec<u8> {
+    #[doc(hidden)]
+    #[deprecated = "renamed to `save_baseline`"]
+    pub fn keep_as_left(&self, cluster: &ClusterName, text: &[u8]) {
+        self.save_baseline(cluster, text)
+    }
+
+    fn read_cached(&self, name: &str) -> Vec<u8> {
         let read = fs::File::open(self.dir.join(name)).and_then(|file| {
             let mut text = Vec::new();
-            file.take(MOST_NOTED).read_to_end(&mut text).map(|_| text)
+            file.take(MAX_CACHE_FILE_BYTES).read_to_end(&mut text).map(|_| text)
         });
         read.unwrap_or_default()
     }
 
     /// Writes a file atomically. Errors are ignored, because read-only commands must work without a writable state.
-    fn note(&self, name: &str, text: &[u8]) {
-        let keep = || -> io::Result<()> {
+    fn write_cached(&self, name: &str, text: &[u8]) {
+        let write = || -> io::Result<()> {
             private_dir(&self.dir)?;
             atomic_file::write(&self.dir.join(name), text, Kind::Cache)
         };
-        if let Err(error) = keep() {
+        if let Err(error) = write() {
             tracing::debug!(%error, name, "cannot write a cache file");
         }
     }
@@ -207,7 +225,7 @@ impl State {
             fix: "report this bug: a plan always serializes",
         })?;
         write_private(&dir.join("plan.json"), &text)?;
-        sync_names(&self.dir.join("runs")).map_err(StateError::io(&dir, "cannot be synced to disk"))?;
+        sync_dir(&self.dir.join("runs")).map_err(StateError::io(&dir, "cannot be synced to disk"))?;
         Ok(Run { id, dir })
     }
 
@@ -275,7 +293,7 @@ pub fn write_private(path: &Path, content: &[u8]) -> Result<(), StateError> {
 }
 
 /// Fsyncs a directory. Otherwise a power loss could drop the entry of a file that was already synced.
-fn sync_names(dir: &Path) -> io::Result<()> {
+fn sync_dir(dir: &Path) -> io::Result<()> {
     fs::File::open(dir)?.sync_all()
 }
 
@@ -284,7 +302,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_says_its_second_and_sorts_by_its_millisecond() {
+    fn an_id_shows_its_second_and_sorts_by_millisecond() {
         let at = |millisecond| {
             id_of(time::macros::datetime!(2026-11-30 21:23:55 UTC) + time::Duration::milliseconds(millisecond))
         };
@@ -294,22 +312,22 @@ mod tests {
     }
 
     #[test]
-    fn runs_follow_each_other_by_their_ids_also_when_the_clock_goes_back() {
+    fn run_ids_stay_ordered_when_the_clock_goes_backward() {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
         let plan = crate::view::testing::fixtures::upgrade();
         // An ID in the format without milliseconds, from a clock that was years ahead.
         state.begin_run_as("20991231T235959Z-ffffffff", &plan).unwrap();
-        let begun: Vec<String> = (0..20).map(|_| state.begin_run(&plan).unwrap().id).collect();
+        let started: Vec<String> = (0..20).map(|_| state.begin_run(&plan).unwrap().id).collect();
         let mut ids = state.run_ids().unwrap();
         assert_eq!(ids.remove(0), "20991231T235959Z-ffffffff");
-        assert_eq!(ids, begun);
+        assert_eq!(ids, started);
         ids.dedup();
         assert_eq!(ids.len(), 20);
     }
 
     #[test]
-    fn names_that_are_no_ids_of_ours_do_not_stop_the_next_run() {
+    fn foreign_directory_names_do_not_block_the_next_run() {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
         for name in ["zzz", "zzz-1", "99999999T999999Z-00000000", "99991231T235959Z-fff00000", "20260101T000000Z-", "-"]
@@ -320,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_never_begun_in_the_folder_of_another() {
+    fn a_run_never_reuses_the_directory_of_another() {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
         let plan = crate::view::testing::fixtures::upgrade();
@@ -330,15 +348,15 @@ mod tests {
     }
 
     #[test]
-    fn what_looks_keep_is_whole_or_not_there() {
+    fn the_file_cache_is_written_atomically() {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
         assert_eq!(state.seen_files(), b"");
-        state.keep_seen_files(b"one");
-        state.keep_seen_files(b"two");
+        state.save_seen_files(b"one");
+        state.save_seen_files(b"two");
         assert_eq!(state.seen_files(), b"two");
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
-        State::at(&dir.path().join(SEEN_FILES).join("no folder")).keep_seen_files(b"lost");
+        State::at(&dir.path().join(SEEN_FILES).join("no folder")).save_seen_files(b"lost");
     }
 
     #[test]

@@ -18,7 +18,7 @@ use crate::state::{State, StateError, write_private};
 use crate::units::ClusterName;
 
 /// The maximum size of a plan that is read. A plan for a hundred members is under one megabyte.
-const MOST_PLAN_BYTES: u64 = 64 * 1024 * 1024;
+const MAX_PLAN_BYTES: u64 = 64 * 1024 * 1024;
 
 /// A stored run.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl StoredRun {
 }
 
 /// The maximum number of directory entries that [`ids_in`] reads.
-const MOST_ENTRIES: usize = 20_000;
+const MAX_ENTRIES: usize = 20_000;
 
 /// The prefix of a marker file in the runs directory, followed by the cluster name.
 const SERVED: &str = "served-";
@@ -73,7 +73,7 @@ const COMMAND: &str = "command.json";
 const REPORT: &str = "report.html";
 
 /// The maximum size of the stored member logs. A run stores a few dozen lines per member.
-const MOST_LOGS: u64 = 4 * 1024 * 1024;
+const MAX_LOG_BYTES: u64 = 4 * 1024 * 1024;
 
 impl State {
     /// Returns the IDs of all runs, oldest first.
@@ -108,16 +108,16 @@ impl State {
             read => read?,
         };
         if let Some(first) = journal.lines.first() {
-            let wrong = |reason: String| StateError::Journal { path: path.clone(), line: 1, reason };
+            let invalid = |reason: String| StateError::Journal { path: path.clone(), line: 1, reason };
             match &first.entry {
                 Entry::RunStarted { run, .. } if run == id => {}
                 Entry::RunStarted { run, .. } => {
-                    return Err(wrong(format!(
+                    return Err(invalid(format!(
                         "this is the journal of run {run}, so the directory of run {id} is a copy"
                     )));
                 }
                 _ => {
-                    return Err(wrong("the first line of the journal does not identify its run".to_owned()));
+                    return Err(invalid("the first line of the journal does not identify its run".to_owned()));
                 }
             }
         }
@@ -153,7 +153,7 @@ impl State {
 
     /// Returns the saved log lines, or `None` if there are none or they exceed the size limit.
     pub fn logs(&self, id: &str) -> Option<Vec<u8>> {
-        self.kept(id, LOGS)
+        self.read_run_file(id, LOGS)
     }
 
     /// Saves the command that finishes a run, with its original options. The spec may need the same variables to
@@ -164,14 +164,14 @@ impl State {
 
     /// Returns the saved command, if any.
     pub fn command(&self, id: &str) -> Option<Vec<u8>> {
-        self.kept(id, COMMAND)
+        self.read_run_file(id, COMMAND)
     }
 
-    fn kept(&self, id: &str, name: &str) -> Option<Vec<u8>> {
+    fn read_run_file(&self, id: &str, name: &str) -> Option<Vec<u8>> {
         let mut text = Vec::new();
         let file = fs::File::open(self.run_dir(id).ok()?.join(name)).ok()?;
-        file.take(MOST_LOGS + 1).read_to_end(&mut text).ok()?;
-        (text.len() as u64 <= MOST_LOGS).then_some(text)
+        file.take(MAX_LOG_BYTES + 1).read_to_end(&mut text).ok()?;
+        (text.len() as u64 <= MAX_LOG_BYTES).then_some(text)
     }
 
     /// Writes a run's report to its directory.
@@ -206,8 +206,8 @@ impl State {
 
 /// Returns the subdirectory names that could be IDs, newest first, for shell completion. Does not read or create them.
 /// An unreadable directory has none.
-pub fn ids_in(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).into_iter().flatten().take(MOST_ENTRIES).flatten();
+pub fn ids_in(run_dir: &Path) -> Vec<String> {
+    let entries = fs::read_dir(run_dir).into_iter().flatten().take(MAX_ENTRIES).flatten();
     let is_dir = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
     let names = entries.filter(is_dir).filter_map(|entry| entry.file_name().into_string().ok());
     let mut ids: Vec<String> = names.filter(|name| is_id(name)).collect();
@@ -226,13 +226,13 @@ fn read_plan<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
         return Err(format!("{}: not a regular file", path.display()));
     }
     let file = fs::File::open(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    file.take(MOST_PLAN_BYTES).read_to_end(&mut text).map_err(|error| format!("{}: {error}", path.display()))?;
+    file.take(MAX_PLAN_BYTES).read_to_end(&mut text).map_err(|error| format!("{}: {error}", path.display()))?;
     serde_json::from_slice(&text)
         .map_err(|error| format!("{}: not a plan that this version of quorate can read: {error}", path.display()))
 }
 
 /// Returns whether a file ends with a newline, is empty, or does not exist.
-pub(super) fn ends_whole(path: &Path) -> std::io::Result<bool> {
+pub(super) fn ends_with_newline(path: &Path) -> std::io::Result<bool> {
     let mut file = match fs::File::open(path) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(true),
         opened => opened?,
@@ -268,9 +268,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
         for run in runs {
-            let folder = dir.path().join("runs").join(run);
-            fs::create_dir_all(&folder).unwrap();
-            let mut journal = JournalFile::create(&folder.join("journal.jsonl")).unwrap();
+            let run_dir = dir.path().join("runs").join(run);
+            fs::create_dir_all(&run_dir).unwrap();
+            let mut journal = JournalFile::create(&run_dir.join("journal.jsonl")).unwrap();
             journal.append(started(run)).unwrap();
             journal.append(Entry::RunEnded { ending: Ending::Succeeded }).unwrap();
         }
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copied_run_directory_is_refused_with_the_place() {
+    fn a_copied_run_directory_is_refused_with_its_location() {
         let (dir, state) = state_with(&["r1"]);
         fs::create_dir(dir.path().join("runs/r2")).unwrap();
         fs::copy(dir.path().join("runs/r1/journal.jsonl"), dir.path().join("runs/r2/journal.jsonl")).unwrap();
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_and_logs_are_kept_with_their_run_alone() {
+    fn reports_and_logs_are_stored_only_in_their_run() {
         use std::os::unix::fs::PermissionsExt as _;
         let (dir, state) = state_with(&["r1"]);
         assert_eq!(state.logs("r1"), None);
@@ -322,12 +322,12 @@ mod tests {
         assert_eq!(path, dir.path().join("runs/r1/report.html"));
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         assert!(state.keep_report("../r1", "").is_err() && state.keep_logs("r2", b"").is_err());
-        fs::write(dir.path().join("runs/r1/logs.json"), vec![b' '; MOST_LOGS as usize + 1]).unwrap();
+        fs::write(dir.path().join("runs/r1/logs.json"), vec![b' '; MAX_LOG_BYTES as usize + 1]).unwrap();
         assert_eq!(state.logs("r1"), None);
     }
 
     #[test]
-    fn torn_tails_are_cut_off_and_the_rest_stays() {
+    fn repair_removes_only_the_torn_tail() {
         let (dir, state) = state_with(&["r1", "r2"]);
         let path = dir.path().join("runs/r1/journal.jsonl");
         let whole = fs::read(&path).unwrap();

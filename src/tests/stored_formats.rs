@@ -9,9 +9,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::drift::AsLeft;
+use crate::drift::Baseline;
 use crate::execute::event::UnexpectedLines;
-use crate::observe::SeenFiles;
+use crate::observe::FileCache;
 use crate::plan::file::{self, is_subset};
 use crate::plan::model::Replacement;
 use crate::state::{Holder, State};
@@ -35,7 +35,7 @@ fn json_lines(path: &Path) -> Vec<Value> {
 }
 
 #[track_caller]
-fn assert_whole(stored: &Value, loaded: &impl Serialize) {
+fn assert_lossless(stored: &Value, loaded: &impl Serialize) {
     let loaded = serde_json::to_value(loaded).unwrap();
     assert!(is_subset(stored, &loaded), "stored: {stored}\nloaded: {loaded}");
 }
@@ -43,7 +43,7 @@ fn assert_whole(stored: &Value, loaded: &impl Serialize) {
 #[track_caller]
 fn assert_loads<T: Serialize + DeserializeOwned>(path: &Path) {
     let stored = json(path);
-    assert_whole(&stored, &T::deserialize(&stored).unwrap());
+    assert_lossless(&stored, &T::deserialize(&stored).unwrap());
 }
 
 fn unpack_state() -> (tempfile::TempDir, State) {
@@ -60,7 +60,7 @@ fn saved_plans_load() {
     assert_eq!(plans.len(), 9);
     for path in plans {
         let plan = file::load(&path).unwrap_or_else(|error| panic!("{error}"));
-        assert_whole(&json(&path)["plan"], &plan);
+        assert_lossless(&json(&path)["plan"], &plan);
     }
 }
 
@@ -71,8 +71,8 @@ fn runs_load_with_their_plans_and_journals() {
     for id in state.run_ids().unwrap() {
         let run = state.run(&id).unwrap();
         let (plan, lines) = (json(&run.dir.join("plan.json")), json_lines(&run.dir.join("journal.jsonl")));
-        assert_whole(&plan, &run.plan.unwrap());
-        assert_whole(&Value::from(lines.clone()), &run.journal.lines);
+        assert_lossless(&plan, &run.plan.unwrap());
+        assert_lossless(&Value::from(lines.clone()), &run.journal.lines);
         assert_loads::<Again>(&run.dir.join("command.json"));
         if state.logs(&id).is_some() {
             assert_loads::<Vec<UnexpectedLines>>(&run.dir.join("logs.json"));
@@ -89,11 +89,11 @@ fn runs_load_with_their_plans_and_journals() {
 async fn backups_load_and_verify() {
     let (_dir, state) = unpack_state();
     let backups = state.dir().join("backups");
-    let folders = files_in(&backups);
-    assert!(!folders.is_empty());
-    for folder in folders {
+    let dirs = files_in(&backups);
+    assert!(!dirs.is_empty());
+    for folder in dirs {
         let opened = crate::backup::open(&backups, folder.file_name().unwrap().to_str().unwrap()).await.unwrap();
-        assert_whole(&json(&folder.join("manifest.json")), &opened.kept.manifest);
+        assert_lossless(&json(&folder.join("manifest.json")), &opened.kept.manifest);
         crate::backup::verify_stored(&opened.kept).await.unwrap();
     }
 }
@@ -101,10 +101,10 @@ async fn backups_load_and_verify() {
 #[test]
 fn drift_baselines_and_the_digest_cache_load() {
     let (_dir, state) = unpack_state();
-    assert_loads::<AsLeft>(&state.dir().join("as-left-test.json"));
-    assert_loads::<AsLeft>(&fixture("systemd-drift-baseline.json"));
-    let seen: Value = serde_json::from_slice(&SeenFiles::read(&state.seen_files()).text()).unwrap();
-    assert_whole(&json(&state.dir().join("seen-files.json")), &seen);
+    assert_loads::<Baseline>(&state.dir().join("as-left-test.json"));
+    assert_loads::<Baseline>(&fixture("systemd-drift-baseline.json"));
+    let seen: Value = serde_json::from_slice(&FileCache::read(&state.seen_files()).text()).unwrap();
+    assert_lossless(&json(&state.dir().join("seen-files.json")), &seen);
 }
 
 /// The marker of a rollback point has a private type, so `observe::facts` tests it.
@@ -113,8 +113,8 @@ fn marker_files_on_hosts_load() {
     assert_loads::<Replacement>(&fixture("host/rollback.replacing"));
     assert_loads::<Replacement>(&fixture("host/restore.replacing"));
     let (settings, lock) = (fixture("host/settings.json"), fixture("host/holder.lock"));
-    assert_whole(&json(&settings), &crate::observe::settings::read_note(&fs::read(&settings).unwrap()).unwrap());
-    assert_whole(&json(&lock), &Holder::read(&fs::read_to_string(&lock).unwrap()).unwrap());
+    assert_lossless(&json(&settings), &crate::observe::settings::parse_marker(&fs::read(&settings).unwrap()).unwrap());
+    assert_lossless(&json(&lock), &Holder::read(&fs::read_to_string(&lock).unwrap()).unwrap());
 }
 
 /// Lets a document lack keys that were added later. The schemas forbid unknown keys, so a renamed or removed one still fails.

@@ -20,7 +20,7 @@ pub trait Hinted: Display {
     /// The message with its hints in parentheses, for a notice that has no separate place for them.
     fn with_inline_hints(&self) -> String {
         let Advised { seen, advice } = self.advised();
-        let todo = if advice.is_empty() { String::new() } else { format!(" (do: {})", advice.join("; ")) };
+        let todo = if advice.is_empty() { String::new() } else { format!(" (fix: {})", advice.join("; ")) };
         format!("{seen}{todo}")
     }
 }

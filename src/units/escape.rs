@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shows_what_would_hide() {
+    fn hidden_characters_are_escaped() {
         for (hostile, shown) in [
             ("m1\u{1b}[2J\u{1b}[31m", "m1\\u{1b}[2J\\u{1b}[31m"),
             ("a\u{9b}2Jb", "a\\u{9b}2Jb"),
@@ -107,27 +107,27 @@ mod tests {
     }
 
     #[test]
-    fn leaves_honest_text_alone() {
-        for honest in ["m1", "Zürich · 東京", "C:\\n", "key=\"värde\"", ""] {
-            assert_eq!(escape(honest), honest);
-            assert_eq!(escape_lines(honest), honest);
+    fn ordinary_text_is_unchanged() {
+        for ordinary in ["m1", "Zürich · 東京", "C:\\n", "key=\"värde\"", ""] {
+            assert_eq!(escape(ordinary), ordinary);
+            assert_eq!(escape_lines(ordinary), ordinary);
         }
     }
 
     #[test]
-    fn keeps_lines_where_they_mean_something() {
+    fn escape_lines_keeps_line_breaks() {
         assert_eq!(escape_lines("[Unit]\r\n\tx\u{1b}[0m\n\rend"), "[Unit]\n    x\\u{1b}[0m\n\\rend");
     }
 
     proptest! {
         #[test]
-        fn nothing_hidden_is_left(text in any::<String>()) {
+        fn no_hidden_characters_remain(text in any::<String>()) {
             prop_assert!(!escape(&text).chars().any(is_hidden));
             prop_assert!(!escape_lines(&text).chars().any(|c| c != '\n' && is_hidden(c)));
         }
 
         #[test]
-        fn json_says_the_same(text in any::<String>()) {
+        fn escaped_json_decodes_to_the_same_value(text in any::<String>()) {
             let json = serde_json::to_string_pretty(&[&text]).unwrap();
             let safe = escape_json(&json);
             prop_assert!(!safe.chars().any(|c| c != '\n' && is_hidden(c)));

@@ -27,33 +27,33 @@ impl GoDuration {
         if rest == "0" {
             return Some(Self(0));
         }
-        let is_of_number = |c: char| c.is_ascii_digit() || c == '.';
+        let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
         let mut sum = 0i64;
         loop {
-            let (number, behind) = rest.split_at(rest.find(|c| !is_of_number(c))?);
-            let (unit, behind) = behind.split_at(behind.find(is_of_number).unwrap_or(behind.len()));
-            let (_, each) = UNITS.iter().find(|(name, _)| *name == unit)?;
-            sum = sum.checked_add(times(number, *each)?)?;
-            if behind.is_empty() {
+            let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c))?);
+            let (unit, tail) = tail.split_at(tail.find(is_numeric).unwrap_or(tail.len()));
+            let (_, unit_nanos) = UNITS.iter().find(|(name, _)| *name == unit)?;
+            sum = sum.checked_add(to_nanos(number, *unit_nanos)?)?;
+            if tail.is_empty() {
                 return Some(Self(if text.starts_with('-') { -sum } else { sum }));
             }
-            rest = behind;
+            rest = tail;
         }
     }
 }
 
-fn times(number: &str, each: i64) -> Option<i64> {
+fn to_nanos(number: &str, unit_nanos: i64) -> Option<i64> {
     match number.parse::<i64>() {
-        Ok(whole) => whole.checked_mul(each),
-        Err(_) => i64::try_from((number.parse::<f64>().ok()? * each as f64).round() as i128).ok(),
+        Ok(whole) => whole.checked_mul(unit_nanos),
+        Err(_) => i64::try_from((number.parse::<f64>().ok()? * unit_nanos as f64).round() as i128).ok(),
     }
 }
 
 /// Uses the largest unit that gives a whole number.
 impl fmt::Display for GoDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match UNITS.iter().find(|(_, each)| self.0 != 0 && self.0 % each == 0) {
-            Some((unit, each)) => write!(f, "{}{unit}", self.0 / each),
+        match UNITS.iter().find(|(_, unit_nanos)| self.0 != 0 && self.0 % unit_nanos == 0) {
+            Some((unit, unit_nanos)) => write!(f, "{}{unit}", self.0 / unit_nanos),
             None => f.write_str("0"),
         }
     }
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_read_as_go_reads_it() {
+    fn parses_like_go() {
         for (text, shown) in [("1h30m", "90m"), ("1.5s", "1500ms"), ("-60s", "-1m"), ("0s", "0"), ("7µs", "7us")] {
             assert_eq!(GoDuration::parse(text).unwrap().to_string(), shown);
         }
@@ -75,7 +75,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn comes_back_as_it_is_shown(nanoseconds in -i64::MAX..=i64::MAX) {
+        fn display_round_trips(nanoseconds in -i64::MAX..=i64::MAX) {
             assert_eq!(GoDuration::parse(&GoDuration(nanoseconds).to_string()), Some(GoDuration(nanoseconds)));
         }
     }

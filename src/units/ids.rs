@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_digest_of_another_length_is_refused() {
+    fn digest_with_wrong_length_is_rejected() {
         assert!("abcd".parse::<Sha256>().is_err());
     }
 }

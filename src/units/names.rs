@@ -6,14 +6,14 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 /// The maximum name length in characters. It allows long host names but must still fit in a file name.
-const LONGEST_NAME: usize = 200;
+const MAX_NAME_LEN: usize = 200;
 
 /// The reason that a name is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
     #[error("a name cannot be empty")]
     Empty,
-    #[error("a name can have at most {LONGEST_NAME} characters, but this one has {0}")]
+    #[error("a name can have at most {MAX_NAME_LEN} characters, but this one has {0}")]
     TooLong(usize),
     #[error("a name must start with a letter or digit, not {0:?}")]
     Start(char),
@@ -26,11 +26,11 @@ pub enum NameError {
 fn check(text: &str) -> Result<(), NameError> {
     let first = text.chars().next().ok_or(NameError::Empty)?;
     let length = text.chars().count();
-    if length > LONGEST_NAME {
+    if length > MAX_NAME_LEN {
         return Err(NameError::TooLong(length));
     }
-    if let Some(wrong) = text.chars().find(|c| !(c.is_ascii_alphanumeric() || "-_.".contains(*c))) {
-        return Err(NameError::Character(wrong));
+    if let Some(invalid) = text.chars().find(|c| !(c.is_ascii_alphanumeric() || "-_.".contains(*c))) {
+        return Err(NameError::Character(invalid));
     }
     if !first.is_ascii_alphanumeric() {
         return Err(NameError::Start(first));
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_plain() {
+    fn names_allow_only_safe_characters() {
         for good in ["m1", "etcd-0.example.org", "0a", "A_b"] {
             assert!(good.parse::<MemberName>().is_ok(), "{good}");
         }

@@ -17,8 +17,8 @@ pub fn absolute(path: &str, base: &str) -> String {
 
 /// Returns whether `path` is inside a directory, comparing only the text of the paths.
 #[must_use]
-pub fn is_below(path: &str, folder: &str) -> bool {
-    path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
+pub fn is_below(path: &str, dir: &str) -> bool {
+    path.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'))
 }
 
 /// Returns whether a file name has this extension, ignoring case.

@@ -22,10 +22,10 @@ pub fn without_secrets(text: &str) -> Cow<'_, str> {
     static SECRET: LazyLock<Regex> = LazyLock::new(|| {
         let name = "[0-9A-Za-z_-]*(?i-u:password|secret)[0-9A-Za-z_-]*";
         let in_json = format!(r#"(?<json>"{name}(?:=|":"|","variable-value":")|"-{name}",")(?:[^"\\\n]|\\.)*"#);
-        let to_the_end = format!("(?<plain>{name}=).*");
+        let to_end_of_line = format!("(?<plain>{name}=).*");
         let in_url = r#"(?<url>://[^/@: "]*:)[^/ "]*(?<at>@)"#;
         // The pattern is constant, and the tests compile it.
-        Regex::new(&format!("{in_json}|{to_the_end}|{in_url}")).expect("a valid pattern")
+        Regex::new(&format!("{in_json}|{to_end_of_line}|{in_url}")).expect("a valid pattern")
     });
     if is_secret(text) || (text.contains('@') && text.contains("://")) {
         SECRET.replace_all(text, format!("${{json}}${{plain}}${{url}}{HIDDEN}${{at}}"))
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_go_and_all_else_stays() {
+    fn only_secret_values_are_redacted() {
         for (line, secret) in [
             ("W | pkg/flags: unrecognized environment variable ETCD_ROOT_PASSWORD=%", "a \"b\" c"),
             (r#"{"environment-variable":"ETCD_ROOT_PASSWORD=%","level":"warn"}"#, r#"a \"b\" c"#),

@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_shell_would_take_apart_stays_one_word() {
+    fn special_characters_are_quoted() {
         for (text, word) in [
             ("prod.plan", "prod.plan"),
             ("my plan", "'my plan'"),

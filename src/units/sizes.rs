@@ -58,7 +58,7 @@ impl fmt::Display for Bytes {
 pub struct Span(Duration);
 
 /// The longest duration that makes sense for a wait on an etcd cluster.
-const LONGEST_SPAN: Duration = Duration::from_secs(7 * 24 * 3600);
+const MAX_DURATION: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// The reason that a duration is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -97,7 +97,7 @@ impl Span {
 impl From<Duration> for Span {
     fn from(duration: Duration) -> Self {
         let whole = Duration::from_millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
-        Self(whole.min(LONGEST_SPAN))
+        Self(whole.min(MAX_DURATION))
     }
 }
 
@@ -105,47 +105,47 @@ impl FromStr for Span {
     type Err = SpanError;
 
     fn from_str(text: &str) -> Result<Self, SpanError> {
-        let span = read_time(text).map_err(|problem| match problem {
-            Unread::NotASpan(text) => SpanError::NotASpan(text),
-            Unread::TooLong(text) => SpanError::TooLong(text),
+        let span = parse_duration(text).map_err(|problem| match problem {
+            ParseDurationError::NotASpan(text) => SpanError::NotASpan(text),
+            ParseDurationError::TooLong(text) => SpanError::TooLong(text),
         })?;
-        if span > LONGEST_SPAN { Err(SpanError::TooLong(text.to_owned())) } else { Ok(Self(span)) }
+        if span > MAX_DURATION { Err(SpanError::TooLong(text.to_owned())) } else { Ok(Self(span)) }
     }
 }
 
 /// The reason that a duration or age could not be parsed.
-enum Unread {
+enum ParseDurationError {
     NotASpan(String),
     TooLong(String),
 }
 
-fn read_time(text: &str) -> Result<Duration, Unread> {
-    let wrong = || Unread::NotASpan(text.chars().take(64).collect());
+fn parse_duration(text: &str) -> Result<Duration, ParseDurationError> {
+    let invalid = || ParseDurationError::NotASpan(text.chars().take(64).collect());
     if text == "0" {
         return Ok(Duration::ZERO);
     }
     if text.is_empty() || text.len() > 64 {
-        return Err(wrong());
+        return Err(invalid());
     }
     let mut rest = text;
     let mut total = 0u64; // milliseconds
     let mut last_unit = u64::MAX;
     while !rest.is_empty() {
         let quantity;
-        (quantity, rest) = Quantity::parse(rest).ok_or_else(wrong)?;
+        (quantity, rest) = Quantity::parse(rest).ok_or_else(invalid)?;
         let unit = match quantity.unit {
             "ms" | "msec" => 1,
             "s" | "sec" | "secs" | "second" | "seconds" => 1000,
             "m" | "min" | "mins" | "minute" | "minutes" => 60_000,
             "h" | "hr" | "hrs" | "hour" | "hours" => 3_600_000,
             "d" | "day" | "days" => 86_400_000,
-            _ => return Err(wrong()),
+            _ => return Err(invalid()),
         };
-        let too_long = || Unread::TooLong(text.to_owned());
+        let too_long = || ParseDurationError::TooLong(text.to_owned());
         let part = quantity.times(unit).ok_or_else(too_long)?;
         // Reject a part shorter than a millisecond, which would silently become zero.
         if unit >= last_unit || (part == 0 && !quantity.is_zero()) {
-            return Err(wrong());
+            return Err(invalid());
         }
         last_unit = unit;
         total = total.checked_add(part).ok_or_else(too_long)?;
@@ -159,7 +159,7 @@ fn read_time(text: &str) -> Result<Duration, Unread> {
 pub struct Age(Duration);
 
 /// The maximum age.
-const LONGEST_AGE: Duration = Duration::from_secs(3650 * 24 * 3600);
+const MAX_AGE: Duration = Duration::from_secs(3650 * 24 * 3600);
 
 /// The reason that an age is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -186,27 +186,27 @@ impl FromStr for Age {
     type Err = AgeError;
 
     fn from_str(text: &str) -> Result<Self, AgeError> {
-        let age = read_time(text).map_err(|problem| match problem {
-            Unread::NotASpan(text) => AgeError::NotAnAge(text),
-            Unread::TooLong(text) => AgeError::TooLong(text),
+        let age = parse_duration(text).map_err(|problem| match problem {
+            ParseDurationError::NotASpan(text) => AgeError::NotAnAge(text),
+            ParseDurationError::TooLong(text) => AgeError::TooLong(text),
         })?;
-        if age > LONGEST_AGE { Err(AgeError::TooLong(text.to_owned())) } else { Ok(Self(age)) }
+        if age > MAX_AGE { Err(AgeError::TooLong(text.to_owned())) } else { Ok(Self(age)) }
     }
 }
 
 impl fmt::Display for Age {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write_time(self.0, f)
+        write_duration(self.0, f)
     }
 }
 
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write_time(self.0, f)
+        write_duration(self.0, f)
     }
 }
 
-fn write_time(time: Duration, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+fn write_duration(time: Duration, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let mut rest = time.as_millis();
     if rest == 0 {
         return f.write_str("0s");
@@ -239,7 +239,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_read_well() {
+    fn sizes_are_formatted_in_binary_units() {
         assert_eq!(Bytes(0).to_string(), "0 B");
         assert_eq!(Bytes(1536).to_string(), "1.5 KB");
         assert_eq!(Bytes::mebi(41).to_string(), "41 MB");
@@ -266,16 +266,16 @@ mod tests {
 
     #[test]
     fn durations_take_fractions_spaces_and_long_units() {
-        for (text, usual) in
+        for (text, canonical) in
             [("1.5h", "1h30m"), ("10 s", "10s"), ("5min", "5m"), ("1 hour 30 minutes", "1h30m"), ("0.25s", "250ms")]
         {
-            assert_eq!(text.parse::<Span>().unwrap().to_string(), usual);
+            assert_eq!(text.parse::<Span>().unwrap().to_string(), canonical);
         }
         assert_eq!("30 days".parse(), Ok(Age::from_days(30)));
     }
 
     #[test]
-    fn a_span_of_any_length_is_read_back_as_it_is_written() {
+    fn any_converted_duration_round_trips() {
         for duration in [Duration::MAX, Duration::from_secs(9 * 86_400), Duration::from_nanos(1_500_000_001)] {
             let span = Span::from(duration);
             assert_eq!(span.to_string().parse(), Ok(span));
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn ages_are_longer_than_spans_may_be() {
+    fn ages_can_exceed_the_duration_limit() {
         for text in ["30d", "1d12h", "3650d", "0s"] {
             assert_eq!(text.parse::<Age>().unwrap().to_string(), text);
         }
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_go_both_ways() {
+    fn durations_round_trip() {
         for text in ["500ms", "10s", "2m", "1h30m", "1d"] {
             assert_eq!(text.parse::<Span>().unwrap().to_string(), text);
         }

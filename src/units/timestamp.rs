@@ -1,11 +1,11 @@
 //! Formats RFC 3339 timestamps for display.
 
 /// Removes fractional seconds: `2026-01-02T03:04:05.678Z` becomes `2026-01-02T03:04:05Z`.
-pub fn whole_second(moment: &str) -> String {
-    let parts = moment.strip_suffix('Z').and_then(|moment| moment.split_once('.'));
+pub fn whole_second(timestamp: &str) -> String {
+    let parts = timestamp.strip_suffix('Z').and_then(|timestamp| timestamp.split_once('.'));
     match parts {
         Some((whole, part)) if part.bytes().all(|byte| byte.is_ascii_digit()) => format!("{whole}Z"),
-        _ => moment.to_owned(),
+        _ => timestamp.to_owned(),
     }
 }
 #[cfg(test)]

@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn each_wrong_form_has_its_own_error() {
+    fn each_invalid_form_has_its_own_error() {
         let error = |text: &str| text.parse::<Version>().unwrap_err();
         assert!(matches!(error("3.2"), VersionError::MinorOnly { .. }));
         assert!(matches!(error("v3.2.32"), VersionError::LeadingV { .. }));

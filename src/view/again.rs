@@ -23,8 +23,14 @@ impl Again {
 
     /// Returns the command in backticks, for use inside a sentence.
     #[must_use]
+    pub fn inline(&self) -> String {
+        format!("`{}`{}", self.command(), self.hidden_options_note())
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `inline`"]
     pub fn in_words(&self) -> String {
-        format!("`{}`{}", self.command(), self.rest())
+        self.inline()
     }
 
     /// Splits the words into the program with its `-chdir`, and the command with its arguments.
@@ -34,11 +40,11 @@ impl Again {
     }
 
     /// Returns the variable and cluster options.
-    fn of_the_spec(&self) -> Vec<String> {
-        let (mut options, mut rest) = (Vec::new(), self.parts().1.iter());
-        while let Some(word) = rest.next() {
+    fn spec_options(&self) -> Vec<String> {
+        let (mut options, mut hidden_options_note) = (Vec::new(), self.parts().1.iter());
+        while let Some(word) = hidden_options_note.next() {
             if word == "-var" {
-                options.extend([word].into_iter().chain(rest.next()).cloned());
+                options.extend([word].into_iter().chain(hidden_options_note.next()).cloned());
             } else if word.starts_with("-var-file=") || word.starts_with("-cluster=") {
                 options.push(word.clone());
             }
@@ -49,7 +55,7 @@ impl Again {
     /// Returns a different command for the same spec, without the options specific to this one.
     #[must_use]
     pub fn as_command(&self, name: &str) -> Self {
-        Self { words: [self.parts().0, &[name.to_owned()], &self.of_the_spec()].concat(), untold: self.untold.clone() }
+        Self { words: [self.parts().0, &[name.to_owned()], &self.spec_options()].concat(), untold: self.untold.clone() }
     }
 
     /// Replaces the declared version with the wanted one in the `-var` values.
@@ -69,22 +75,28 @@ impl Again {
 
     /// Adds this command's options to the backticked commands in a hint. Their existing options are kept.
     #[must_use]
-    pub fn told_in(&self, advice: &str) -> String {
+    pub fn complete_hint(&self, advice: &str) -> String {
         let mut parts = suggested::parts(advice).into_iter().peekable();
-        let mut told = String::new();
+        let mut completed_hint = String::new();
         while let Some(part) = parts.next() {
             match part {
-                Part::Prose(text) => told.push_str(text),
+                Part::Prose(text) => completed_hint.push_str(text),
                 Part::Command(command) => {
                     // An earlier pass may have named the options that it could not repeat.
                     let has_note = !self.untold.is_empty()
-                        && matches!(parts.peek(), Some(Part::Prose(text)) if text.starts_with(&self.rest()));
+                        && matches!(parts.peek(), Some(Part::Prose(text)) if text.starts_with(&self.hidden_options_note()));
                     let needs = if has_note && command.needs == Needs::Spec { Needs::Directory } else { command.needs };
-                    told.push_str(&self.completed(&SuggestedCommand { needs, ..command }));
+                    completed_hint.push_str(&self.completed(&SuggestedCommand { needs, ..command }));
                 }
             }
         }
-        told
+        completed_hint
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `complete_hint`"]
+    pub fn told_in(&self, advice: &str) -> String {
+        self.complete_hint(advice)
     }
 
     /// A suggested command in backticks, with the options that it needs.
@@ -99,24 +111,34 @@ impl Again {
             return format!("`{here}`");
         }
         if own.first().is_some_and(|own| Some(own.as_str()) == command.bare) {
-            return self.in_words();
+            return self.inline();
         }
-        format!("`{}`{}", format!("{here} {}", shell_words(&self.of_the_spec())).trim_end(), self.rest())
+        format!(
+            "`{}`{}",
+            format!("{here} {}", shell_words(&self.spec_options())).trim_end(),
+            self.hidden_options_note()
+        )
     }
 
     /// Returns a parenthetical note about the options that are not shown.
     #[must_use]
-    pub fn rest(&self) -> String {
+    pub fn hidden_options_note(&self) -> String {
         match self.untold.as_slice() {
             [] => String::new(),
             options => format!(" (and {} as before; possible secrets are not shown)", options.join(", ")),
         }
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `hidden_options_note`"]
+    pub fn rest(&self) -> String {
+        self.hidden_options_note()
+    }
+
     pub(super) fn write(&self, page: &mut Page) {
         page.verbatim(2, Tone::Strong, &escape(&self.command()));
         if !self.untold.is_empty() {
-            page.text(2, Tone::Faint, self.rest().trim());
+            page.text(2, Tone::Faint, self.hidden_options_note().trim());
         }
     }
 }
@@ -132,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_command_is_given_what_both_take() {
+    fn another_command_keeps_only_the_shared_options() {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect();
         for (apply, rollback) in [
             (
@@ -156,35 +178,38 @@ mod tests {
     }
 
     #[test]
-    fn advice_names_the_command_with_the_options_that_were_given() {
+    fn hints_repeat_the_given_options() {
         let words = ["quorate", "apply", "-var", "release=3.2.32"].map(str::to_owned).to_vec();
         let again = Again { words, untold: vec!["-var token".to_owned()] };
         assert_eq!(
-            again.told_in("then `quorate apply` again; `quorate plan` shows what is left"),
+            again.complete_hint("then `quorate apply` again; `quorate plan` shows what is left"),
             "then `quorate apply -var release=3.2.32` (and -var token as before; possible secrets are not shown) \
              again; `quorate plan -var release=3.2.32` (and -var token as before; possible secrets are not shown) \
              shows what is left"
         );
         let words = ["quorate", "restore", "b1", "-var", "x=y"].map(str::to_owned).to_vec();
         let again = Again { words, untold: Vec::new() };
-        assert_eq!(again.told_in("`quorate restore b1` again, and `"), "`quorate restore b1 -var x=y` again, and `");
-        assert_eq!(Again::default().told_in("then `quorate apply` again"), "then `quorate apply` again");
+        assert_eq!(
+            again.complete_hint("`quorate restore b1` again, and `"),
+            "`quorate restore b1 -var x=y` again, and `"
+        );
+        assert_eq!(Again::default().complete_hint("then `quorate apply` again"), "then `quorate apply` again");
     }
 
     #[test]
-    fn what_is_given_is_given_once_and_only_where_it_is_taken() {
+    fn options_are_added_once_and_only_where_accepted() {
         let words = ["quorate", "-chdir=prod", "rollback", "-points", "-cluster=a"].map(str::to_owned).to_vec();
         let again = Again { words, untold: Vec::new() };
-        let told = again.told_in("`quorate backup list`, `quorate apply FILE`, `quorate explain x`");
+        let completed_hint = again.complete_hint("`quorate backup list`, `quorate apply FILE`, `quorate explain x`");
         assert_eq!(
-            told,
+            completed_hint,
             "`quorate -chdir=prod backup list -cluster=a`, `quorate -chdir=prod apply FILE`, `quorate explain x`"
         );
-        assert_eq!(again.told_in(&told), told);
+        assert_eq!(again.complete_hint(&completed_hint), completed_hint);
         let quoted = Again { words: ["quorate", "-chdir=my prod"].map(str::to_owned).to_vec(), untold: Vec::new() };
-        assert_eq!(quoted.told_in(&quoted.told_in("`quorate plan`")), "`quorate '-chdir=my prod' plan`");
+        assert_eq!(quoted.complete_hint(&quoted.complete_hint("`quorate plan`")), "`quorate '-chdir=my prod' plan`");
         let secret = Again { untold: vec!["-var pw".to_owned()], ..Again::default() };
-        let told = secret.told_in("`quorate apply`, `quorate plan`");
-        assert_eq!(secret.told_in(&told), told);
+        let completed_hint = secret.complete_hint("`quorate apply`, `quorate plan`");
+        assert_eq!(secret.complete_hint(&completed_hint), completed_hint);
     }
 }

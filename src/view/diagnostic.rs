@@ -58,7 +58,7 @@ fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
     for (number, line) in report.lines().enumerate() {
         // Use the same hint prefix as other errors.
         let help = line.strip_prefix("  help: ");
-        let line = help.map_or_else(|| line.to_owned(), |help| format!("    do: {help}"));
+        let line = help.map_or_else(|| line.to_owned(), |help| format!("  Fix: {help}"));
         let start = line.trim_start();
         let tone = match start.chars().next() {
             _ if number == 0 && rule.is_some() => Tone::Strong,

@@ -45,7 +45,7 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
             head(&mut page, rule.name, kind);
             row(&mut page, "what", rule.what);
             row(&mut page, "why", rule.why);
-            row(&mut page, "do", rule.fix);
+            row(&mut page, "fix", rule.fix);
             if let Some(grounds) = grounds(rule) {
                 row(&mut page, "versions", grounds.versions);
                 let own = "quorate's own precaution, not required by the etcd documentation".to_owned();
@@ -72,7 +72,7 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
 
 /// Returns the sources of a rule about clusters. Rules about specs and commands are quorate's own, and have none.
 fn grounds(rule: &Rule) -> Option<Grounds> {
-    matches!(rule.kind, RuleKind::Check | RuleKind::Gate | RuleKind::Drift).then(|| grounds::of(rule.name))
+    matches!(rule.kind, RuleKind::Check | RuleKind::Gate | RuleKind::Drift).then(|| grounds::for_rule(rule.name))
 }
 
 #[must_use]
@@ -151,7 +151,7 @@ fn write_fact(page: &mut Page, fact: &Fact, kind: &str) {
     head(page, &fact.name, kind);
     row(page, "what", &fact.what);
     row(page, "why", fact.why.as_deref().unwrap_or_default());
-    row(page, "do", fact.fix.as_deref().unwrap_or_default());
+    row(page, "fix", fact.fix.as_deref().unwrap_or_default());
     row(page, "source", &fact.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
 }
 
@@ -160,21 +160,21 @@ fn write_flag(page: &mut Page, flag: &Flag) {
     row(page, "versions", &flag.versions.to_string());
     row(page, "variable", &flag.env);
     row(page, "file key", flag.config_key.as_deref().unwrap_or_default());
-    let without = flag.not_in_config.as_ref().map(|versions| format!("not read from a config file ({versions})"));
-    row(page, "file", &without.unwrap_or_default());
+    let config_note = flag.not_in_config.as_ref().map(|versions| format!("not read from a config file ({versions})"));
+    row(page, "file", &config_note.unwrap_or_default());
     row(page, "ignored", &flag.ignored.as_ref().map(ToString::to_string).unwrap_or_default());
     row(page, "deprecated", &flag.deprecated.as_ref().map(ToString::to_string).unwrap_or_default());
     let defaults: Vec<String> =
         flag.defaults.iter().map(|default| format!("{:?} ({})", default.value, default.versions)).collect();
     row(page, "default", &defaults.join(" · "));
-    row(page, "instead", &instead_of(flag));
+    row(page, "instead", &replacement_text(flag));
     row(page, "guards", flag.guards.as_deref().unwrap_or_default());
-    row(page, "do", flag.advice.as_deref().unwrap_or_default());
+    row(page, "fix", flag.advice.as_deref().unwrap_or_default());
     row(page, "source", &flag.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
 }
 
 /// Describes the replacement of a removed option.
-fn instead_of(flag: &Flag) -> String {
+fn replacement_text(flag: &Flag) -> String {
     match &flag.replacement {
         Some(Replacement::Renamed { to }) => format!("--{to}"),
         Some(Replacement::FeatureGate { gate }) => format!("--feature-gates={gate}=VALUE"),
@@ -260,7 +260,7 @@ mod tests {
 
     /// Every listed name has an explanation.
     #[test]
-    fn every_name_has_words_and_json() {
+    fn every_name_has_text_and_json() {
         for (name, what) in all_names(&KNOWLEDGE) {
             assert!(!what.is_empty(), "{name}");
             if let Some(found) = KNOWLEDGE.explain(name) {

@@ -48,7 +48,7 @@ pub fn error_json(message: &str, todo: &[String], rule: Option<&str>) -> Value {
 #[must_use]
 pub fn json_line(value: &impl Serialize) -> String {
     #[cfg(test)]
-    tests::hold_to_its_schema(value);
+    tests::assert_matches_schema(value);
     // Only maps with non-string keys and sealed secrets fail to serialize, and neither is ever printed.
     match serde_json::to_string(value) {
         Ok(text) => escape_json(&text) + "\n",
@@ -66,11 +66,11 @@ mod tests {
     use crate::view::testing::schema;
 
     /// Checks all JSON that unit tests produce against the schemas in docs/reference/schema.
-    pub fn hold_to_its_schema(value: &impl Serialize) {
+    pub fn assert_matches_schema(value: &impl Serialize) {
         let value = serde_json::to_value(value).unwrap();
         // Alertmanager payloads are lists in Alertmanager's own format.
         if value.is_object()
-            && let Some(why) = schema::fault(&value)
+            && let Some(why) = schema::violation_of(&value)
         {
             panic!("does not match its schema: {why}\n{value}");
         }
@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "does not match its schema")]
-    fn what_no_schema_knows_is_found() {
+    fn an_unknown_key_fails_the_schema_check() {
         let _ = json_line(
             &json!({ "type": "error", "format": JSON_FORMAT, "rule": null, "message": "m", "todo": [], "more": 1 }),
         );

@@ -32,7 +32,7 @@ pub use crate::units::whole_second;
 pub use again::Again;
 pub use diagnostic::{diagnostics_json, diagnostics_text};
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
-pub use health::drift::{drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text, look_text};
+pub use health::drift::{check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text};
 pub use health::drift_page::page_html;
 pub use health::metrics::{Looked, drift_metrics, watch_metrics};
 pub use health::notice::{Alert, alerts_json, change_json};
@@ -58,13 +58,20 @@ pub use progress::reporter::{Clock, Face, Reporter};
 pub use progress::summary::{RunSummary, summary_text};
 pub use records::backups::backups_text;
 pub use records::history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
-pub use records::kept::{
-    CleanReport, KeptBackup, Left, PruneReport, Verified, backup_list_json, backup_list_text, clean_done_text,
-    clean_json, clean_text, left_by_text, prune_json, prune_text, under_way_text, unlock_json, unlock_text,
+pub use records::maintenance::{
+    CleanReport, KeptBackup, Left, PruneReport, Verified, active_run_text, backup_list_json, backup_list_text,
+    clean_done_text, clean_json, clean_text, prune_json, prune_text, stale_lock_text, unlock_json, unlock_text,
     verified_json, verified_text,
 };
-pub use report::{ReportOf, ReportedBackup, report_html};
+pub use report::{ReportInput, ReportedBackup, report_html};
 pub use terminal::output::{Kind as TerminalKind, Output, Terminal};
 pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
 #[cfg(test)]
-pub(crate) use testing::strictness::let_through;
+pub(crate) use testing::strictness::accepted;
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{
+    ReportInput as ReportOf, active_run_text as under_way_text, check_log_text as look_text,
+    stale_lock_text as left_by_text,
+};

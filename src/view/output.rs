@@ -17,7 +17,7 @@ use crate::view::explain::Explained;
 use crate::view::json::JSON_FORMAT;
 use crate::view::progress::summary::RunSummary;
 use crate::view::records::history::RunRecord;
-use crate::view::records::kept::{CleanReport, KeptBackup, PruneReport, Verified};
+use crate::view::records::maintenance::{CleanReport, KeptBackup, PruneReport, Verified};
 
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -32,18 +32,18 @@ use crate::view::progress::narrate::{Narrator, Pace, Utterance};
 use crate::view::progress::summary::{RunSummary, ending_sentence, runs_as_before, use_of_points, way_back};
 use crate::view::records::history::{RunRecord, summary};
 use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::{grouped, lasting, milliseconds, sentence};
+use crate::view::terminal::words::{format_duration, grouped, milliseconds, sentence};
 
 const TEMPLATE: &str = include_str!("report/report.html.j2");
 
 /// The maximum number of raw journal bytes shown. The journal file has the rest.
-const MOST_JOURNAL: usize = 256 * 1024;
+const MAX_JOURNAL_BYTES: usize = 256 * 1024;
 
 /// The maximum number of journal entries described. A run has about ten per member.
-const MOST_ENTRIES: usize = 3000;
+const MAX_ENTRIES: usize = 3000;
 
 /// The input of a report.
-pub struct ReportOf<'a> {
+pub struct ReportInput<'a> {
     pub record: &'a RunRecord,
     pub plan: Option<&'a Plan>,
     pub lines: &'a [Line],
@@ -67,13 +67,13 @@ pub struct ReportedBackup {
 }
 
 /// Renders the page. Fails only if the built-in template is invalid.
-pub fn report_html(of: &ReportOf<'_>) -> Result<String, String> {
+pub fn report_html(input: &ReportInput<'_>) -> Result<String, String> {
     let mut environment = Environment::new();
     environment.set_auto_escape_callback(|_| AutoEscape::Html);
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
     environment.set_syntax(syntax.map_err(|error| error.to_string())?);
-    let rendered = environment.render_str(TEMPLATE, visible(context(of), false));
+    let rendered = environment.render_str(TEMPLATE, visible(context(input), false));
     rendered.map_err(|error| format!("invalid report template: {error:#}"))
 }
 
@@ -81,7 +81,7 @@ pub fn report_html(of: &ReportOf<'_>) -> Result<String, String> {
 fn visible(value: Value, verbatim: bool) -> minijinja::Value {
     match value {
         Value::Null => minijinja::Value::from(()),
-        Value::Bool(holds) => minijinja::Value::from(holds),
+        Value::Bool(flag) => minijinja::Value::from(flag),
         Value::Number(number) => match number.as_u64() {
             Some(whole) => minijinja::Value::from(whole),
             None => minijinja::Value::from(number.to_string()),
@@ -99,37 +99,37 @@ fn visible(value: Value, verbatim: bool) -> minijinja::Value {
     }
 }
 
-fn context(of: &ReportOf<'_>) -> Value {
-    let summary = summary(of.plan, of.lines, of.record, None).map(|mut summary| {
-        summary.again = of.again.clone().unwrap_or(summary.again);
+fn context(input: &ReportInput<'_>) -> Value {
+    let summary = summary(input.plan, input.lines, input.record, None).map(|mut summary| {
+        summary.again = input.again.clone().unwrap_or(summary.again);
         summary
     });
-    let record = of.record;
-    let (raw, raw_left_out) = raw_journal(of.lines);
+    let record = input.record;
+    let (raw, raw_left_out) = raw_journal(input.lines);
     json!({
         "id": record.id,
         "cluster": record.cluster.as_deref().unwrap_or("?"),
-        "what": record.what(),
+        "what": record.description(),
         "made_by": env!("CARGO_PKG_VERSION"),
         "facts": run_facts(record),
-        "rungs_before": of.rungs_before.iter().map(rung_before).collect::<Vec<_>>(),
+        "rungs_before": input.rungs_before.iter().map(rung_before).collect::<Vec<_>>(),
         "outcome": outcome_of(record, summary.as_ref()),
-        "next": next(of, summary.as_ref()).iter().map(|advice| parts(&of.again.clone().unwrap_or_default().told_in(advice))).collect::<Vec<_>>(),
+        "next": next(input, summary.as_ref()).iter().map(|advice| parts(&input.again.clone().unwrap_or_default().complete_hint(advice))).collect::<Vec<_>>(),
         "failures": summary.as_ref().map(failures).unwrap_or_default(),
-        "timeline": timeline::timeline(of.plan, of.lines, record.took_ms.unwrap_or_default()),
+        "timeline": timeline::timeline(input.plan, input.lines, record.took_ms.unwrap_or_default()),
         "availability": summary.as_ref().map(|summary| availability::availability(summary, record.took_ms.unwrap_or_default())),
         "steps": summary.as_ref().map(steps).unwrap_or_default(),
-        "versions": of.plan.map(|plan| versions::versions(plan, of.lines)).unwrap_or_default(),
-        "backups": summary.as_ref().map(|summary| backups(of, summary)).unwrap_or_default(),
+        "versions": input.plan.map(|plan| versions::versions(plan, input.lines)).unwrap_or_default(),
+        "backups": summary.as_ref().map(|summary| backups(input, summary)).unwrap_or_default(),
         "points": summary.as_ref().map(points).unwrap_or_default(),
         "points_use": summary.as_ref().map(|summary| parts(&use_of_points(summary))),
-        "go_back": of.again.clone().unwrap_or_else(|| bare(record)).as_command("rollback").command(),
+        "go_back": input.again.clone().unwrap_or_else(|| bare_command(record)).as_command("rollback").command(),
         "points_put_back": summary.as_ref().is_some_and(|summary| summary.kind != Kind::Downgrade),
-        "unexpected": of.unexpected,
-        "plan": of.plan.map(plan_part),
-        "basis": of.plan.map(basis),
-        "journal": journal(of.plan, of.lines),
-        "torn": of.torn,
+        "unexpected": input.unexpected,
+        "plan": input.plan.map(plan_part),
+        "basis": input.plan.map(basis),
+        "journal": journal(input.plan, input.lines),
+        "torn": input.torn,
         "raw": { "verbatim": raw },
         "raw_left_out": grouped(raw_left_out as u64),
         "raw_is_cut": raw_left_out > 0,
@@ -168,7 +168,7 @@ fn outcome_of(record: &RunRecord, summary: Option<&RunSummary>) -> Value {
     let (tone, text) = match summary.filter(|summary| summary.ending.is_some()) {
         Some(summary) => ending_sentence(summary),
         None => {
-            let (tone, how) = record.how_it_ended();
+            let (tone, how) = record.describe_outcome();
             (tone, format!("{}.", sentence(&how)))
         }
     };
@@ -176,11 +176,11 @@ fn outcome_of(record: &RunRecord, summary: Option<&RunSummary>) -> Value {
 }
 
 /// Returns the user's next steps. There are usually none after a success.
-fn next(of: &ReportOf<'_>, summary: Option<&RunSummary>) -> Vec<String> {
+fn next(input: &ReportInput<'_>, summary: Option<&RunSummary>) -> Vec<String> {
     let Some(summary) = summary else { return vec!["run `quorate plan` to see the remaining work".to_owned()] };
-    let again = summary.again.in_words();
+    let again = summary.again.inline();
     match &summary.ending {
-        Some(Ending::Succeeded) => of
+        Some(Ending::Succeeded) => input
             .plan
             .filter(|plan| !plan.later.is_empty())
             .map(|plan| {
@@ -214,9 +214,9 @@ fn parts(text: &str) -> Vec<Value> {
 
 fn failures(summary: &RunSummary) -> Vec<Value> {
     let failures = summary.failures.iter().map(|failure| {
-        let whose = failure.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
+        let prefix = failure.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
         json!({
-            "text": format!("step {}, {whose}{}: {}", failure.step.0, failure.what, failure.reason),
+            "text": format!("step {}, {prefix}{}: {}", failure.step.0, failure.what, failure.reason),
             "log": failure.log,
         })
     });
@@ -229,14 +229,14 @@ fn steps(summary: &RunSummary) -> Vec<Value> {
             "number": step.step.0,
             "title": step.title,
             "done": step.done,
-            "took": lasting(Duration::from_millis(step.took_ms)),
+            "took": format_duration(Duration::from_millis(step.took_ms)),
         })
     };
     summary.steps.iter().map(step).collect()
 }
 
 /// Returns the fallback command for a run whose options were not recorded.
-fn bare(record: &RunRecord) -> Again {
+fn bare_command(record: &RunRecord) -> Again {
     let cluster = record.cluster.as_ref().map(|cluster| format!("-cluster={cluster}"));
     let words = ["quorate".to_owned(), "apply".to_owned()].into_iter().chain(cluster);
     Again { words: words.collect(), untold: Vec::new() }
@@ -244,24 +244,24 @@ fn bare(record: &RunRecord) -> Again {
 
 /// Summarizes an earlier rung's run, whose report is in a sibling directory.
 fn rung_before(record: &RunRecord) -> Value {
-    json!({ "id": record.id, "what": record.what(), "took": record.took_ms.map(milliseconds), "ended": record.how_it_ended().1 })
+    json!({ "id": record.id, "what": record.description(), "took": record.took_ms.map(milliseconds), "ended": record.describe_outcome().1 })
 }
 
-fn backups(of: &ReportOf<'_>, summary: &RunSummary) -> Vec<Value> {
+fn backups(input: &ReportInput<'_>, summary: &RunSummary) -> Vec<Value> {
     // Include the run's options if they were recorded. Otherwise the user must add them.
     let command = |name: &str, inner: Option<&str>, id: &str| {
-        let mut again = of.again.clone().unwrap_or_else(|| bare(of.record)).as_command(name);
+        let mut again = input.again.clone().unwrap_or_else(|| bare_command(input.record)).as_command(name);
         if let (Some(inner), Some(place)) = (inner, again.words.iter().position(|word| word == name)) {
             again.words.insert(place + 1, inner.to_owned());
         }
         again.words.push(id.to_owned());
         again
     };
-    let declared = of.plan.map(|plan| &plan.declared.version);
+    let declared = input.plan.map(|plan| &plan.declared.version);
     let backup = |made: &crate::view::progress::summary::BackupMade| {
-        let reported = of.backups.iter().find(|backup| backup.kept.id == made.id);
+        let reported = input.backups.iter().find(|backup| backup.kept.id == made.id);
         let kept = reported.map(|backup| &backup.kept);
-        let in_place = of.plan.is_some_and(|plan| plan.declared.backup.dir.join(&made.id).as_os_str() == &*made.dir);
+        let in_place = input.plan.is_some_and(|plan| plan.declared.backup.dir.join(&made.id).as_os_str() == &*made.dir);
         // An ID is only found in the spec's backup directory.
         let name = if in_place { &made.id } else { &made.dir };
         let as_declared = command("restore", None, name);
@@ -396,22 +396,22 @@ fn basis(plan: &Plan) -> Value {
 /// Describes the journal's entries in words.
 fn journal(plan: Option<&Plan>, lines: &[Line]) -> Vec<Value> {
     let mut narrator = Narrator::new(plan);
-    let mut told = Vec::new();
-    for line in lines.iter().take(MOST_ENTRIES) {
+    let mut entries = Vec::new();
+    for line in lines.iter().take(MAX_ENTRIES) {
         for utterance in narrator.tell(&Event::Journal(line.clone()), Duration::ZERO) {
             let (tone, text, below) = match utterance {
                 Utterance::Said { tone, text, below } => (tone, text, below),
                 Utterance::Doing { pace: Pace::Once, text, .. } => (Tone::Faint, text, Vec::new()),
                 Utterance::Doing { .. } | Utterance::Over(_) => continue,
             };
-            told.push(json!({ "at": line.at, "tone": class(tone), "text": text, "below": below }));
+            entries.push(json!({ "at": line.at, "tone": class(tone), "text": text, "below": below }));
         }
     }
-    if lines.len() > MOST_ENTRIES {
-        let text = format!("{} more entries are in journal.jsonl", grouped((lines.len() - MOST_ENTRIES) as u64));
-        told.push(json!({ "at": "", "tone": "faint", "text": text, "below": [] }));
+    if lines.len() > MAX_ENTRIES {
+        let text = format!("{} more entries are in journal.jsonl", grouped((lines.len() - MAX_ENTRIES) as u64));
+        entries.push(json!({ "at": "", "tone": "faint", "text": text, "below": [] }));
     }
-    told
+    entries
 }
 
 /// Returns the raw journal lines up to the size limit, and the number omitted.
@@ -420,7 +420,7 @@ fn raw_journal(lines: &[Line]) -> (String, usize) {
     for (place, line) in lines.iter().enumerate() {
         // An entry contains only strings, numbers, lists and string-keyed maps, so it always serializes.
         let text = escape_json(&serde_json::to_string(line).unwrap_or_default());
-        if raw.len() + text.len() > MOST_JOURNAL {
+        if raw.len() + text.len() > MAX_JOURNAL_BYTES {
             return (raw, lines.len() - place);
         }
         raw.push_str(&text);

@@ -26,8 +26,8 @@ fn at_all_widths(render: impl Fn(Style) -> String) -> String {
 }
 
 fn all_plans() -> [Plan; 7] {
-    use fixtures::{creation, held_upgrade, mixed, nothing_to_do, upgrade, upgrade_with_settle, whole_rollback};
-    [upgrade(), held_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
+    use fixtures::{creation, mixed, nothing_to_do, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
+    [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
 }
 
 /// The default view at all widths, then the verbose one.
@@ -46,7 +46,7 @@ fn plan_of_an_upgrade() {
 
 #[test]
 fn plan_held_before_the_point_of_no_return() {
-    assert_snapshot!(both_views(&fixtures::held_upgrade()));
+    assert_snapshot!(both_views(&fixtures::paused_upgrade()));
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn no_line_is_wider_than_the_page() {
 }
 
 #[test]
-fn colour_says_nothing_that_is_not_said_in_words() {
+fn color_adds_no_information() {
     for plan in all_plans() {
         let colored = plan_text(&plan, Style { width: 100, color: Color::On });
         assert!(colored.contains('\u{1b}'));
@@ -225,10 +225,10 @@ impl Shared {
 /// A clock that advances one second each time the elapsed time is read.
 fn steady_clock() -> Clock {
     let seconds = Arc::new(AtomicU64::new(0));
-    let seen = Arc::clone(&seconds);
+    let current = Arc::clone(&seconds);
     let start = OffsetDateTime::from_unix_timestamp(1_767_366_240).unwrap();
     Clock {
-        now: Box::new(move || start + Duration::from_secs(seen.load(Ordering::SeqCst))),
+        now: Box::new(move || start + Duration::from_secs(current.load(Ordering::SeqCst))),
         elapsed: Box::new(move || Duration::from_secs(seconds.fetch_add(1, Ordering::SeqCst))),
     }
 }
@@ -300,7 +300,7 @@ fn a_run_in_which_clients_stalled_too_long_in_a_pipe() {
 
 /// Only the live view shows it.
 #[test]
-fn the_strip_is_no_line_and_no_json() {
+fn the_strip_is_omitted_from_lines_and_json() {
     let member = MemberStrip {
         member: "m1".parse().unwrap(),
         letters: "..x".to_owned(),
@@ -323,7 +323,7 @@ fn an_interrupted_run_in_a_pipe() {
 }
 
 #[test]
-fn every_line_in_a_pipe_is_whole_and_has_its_time() {
+fn every_line_in_a_pipe_is_unwrapped_and_timestamped() {
     let text = reported(runs::failed(), Face::Lines, Color::Off);
     let (log, summary) = text.split_once("\n\n").unwrap();
     assert!(log.lines().all(|line| line.starts_with("2026-01-02T15:")), "{log}");
@@ -333,7 +333,7 @@ fn every_line_in_a_pipe_is_whole_and_has_its_time() {
 }
 
 #[test]
-fn a_run_as_json_is_one_object_a_line() {
+fn a_run_as_json_is_one_object_per_line() {
     let (events, ending) = runs::failed();
     let text = reported((events.clone(), ending), Face::Json, Color::On);
     let lines: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
@@ -359,8 +359,8 @@ fn a_summary_lists_what_was_kept_and_where() {
 }
 
 #[test]
-fn a_held_run_says_how_to_go_on() {
-    let mut summary = RunSummary::new(&fixtures::held_upgrade(), Again::default());
+fn a_paused_run_shows_how_to_continue() {
+    let mut summary = RunSummary::new(&fixtures::paused_upgrade(), Again::default());
     summary.end(&Ending::Held { before: crate::plan::model::StepId(6) }, Duration::from_secs(40));
     assert_snapshot!(summary_text(&summary, Style::plain(100)));
 }
@@ -399,7 +399,7 @@ fn lines_of(run: (Vec<Event>, Ending)) -> Vec<crate::journal::Line> {
 }
 
 #[test]
-fn runs_are_listed_with_how_they_ended() {
+fn runs_are_listed_with_their_outcome() {
     let plan = fixtures::upgrade();
     let (good, failed, interrupted) = (lines_of(runs::good()), lines_of(runs::failed()), lines_of(runs::interrupted()));
     let records = [
@@ -417,29 +417,31 @@ fn runs_are_listed_with_how_they_ended() {
     assert_snapshot!(json_line(&runs_json(&records[3..])));
     assert_snapshot!(runs_text(&[], Style::plain(100)));
     // A later run of the same cluster to the same version completes an unfinished one.
-    let told = |later: RunRecord| runs_text(&[records[2].clone(), later], Style::plain(100));
-    assert!(told(records[0].clone()).contains(&format!("interrupted by SIGINT\n  completed by run {}", records[0].id)));
+    let render = |later: RunRecord| runs_text(&[records[2].clone(), later], Style::plain(100));
+    assert!(
+        render(records[0].clone()).contains(&format!("interrupted by SIGINT\n  completed by run {}", records[0].id))
+    );
     for other in [
         records[1].clone(),
         RunRecord { cluster: Some("other".to_owned()), ..records[0].clone() },
         RunRecord { to: Some("3.1.20".to_owned()), ..records[0].clone() },
     ] {
-        assert!(!told(other).contains("completed by run"));
+        assert!(!render(other).contains("completed by run"));
     }
 }
 
 #[test]
-fn a_run_is_told_step_by_step() {
+fn a_run_is_shown_step_by_step() {
     let plan = fixtures::upgrade();
     let lines = lines_of(runs::failed());
     let record = RunRecord::new("20260102T150405Z-7f3a", Some(&plan), &lines, false);
-    let of_logs = |event| if let Event::UnexpectedLog(log) = event { Some(log) } else { None };
-    let unexpected: Vec<_> = runs::failed().0.into_iter().filter_map(of_logs).collect();
+    let log_event = |event| if let Event::UnexpectedLog(log) = event { Some(log) } else { None };
+    let unexpected: Vec<_> = runs::failed().0.into_iter().filter_map(log_event).collect();
     assert_snapshot!(history_text(&record, Some(&plan), (&lines, false), Some(&unexpected), Style::plain(100)));
 }
 
 #[test]
-fn a_run_that_never_ended_is_told_as_that() {
+fn a_run_without_an_end_is_shown_as_died() {
     let plan = fixtures::upgrade();
     let lines = lines_of(runs::good());
     let record = RunRecord::new("20260102T150405Z-7f3a", Some(&plan), &lines[..16], false);
@@ -499,7 +501,7 @@ fn backups_are_listed_verified_and_pruned() {
 }
 
 #[test]
-fn what_goes_is_shown_before_it_goes() {
+fn leftovers_are_listed_before_removal() {
     let left = |place: &str, path: &str, kept: Option<&str>| Left {
         place: place.to_owned(),
         path: path.to_owned(),
@@ -529,7 +531,7 @@ fn what_goes_is_shown_before_it_goes() {
 }
 
 #[test]
-fn the_holder_of_a_lock_is_shown_and_can_move_no_cursor() {
+fn the_lock_holder_is_shown_escaped() {
     use crate::state::{Holder, LockSeen};
     let holder = Holder {
         format: 1,
@@ -543,12 +545,12 @@ fn the_holder_of_a_lock_is_shown_and_can_move_no_cursor() {
         run: Some("20260102T150405Z-7f3a".to_owned()),
     };
     let now = OffsetDateTime::parse("2026-01-02T15:07:05Z", &time::format_description::well_known::Rfc3339).unwrap();
-    let seen = LockSeen::Left(holder.clone());
+    let status = LockSeen::Left(holder.clone());
     assert_snapshot!(format!(
         "{}\n{}",
-        unlock_text(&seen, now, Style::plain(100)),
-        left_by_text(&holder, Style::plain(100))
+        unlock_text(&status, now, Style::plain(100)),
+        stale_lock_text(&holder, Style::plain(100))
     ));
     assert_eq!(unlock_json(&LockSeen::Free, false)["state"], "free");
-    assert_eq!(unlock_json(&seen, true)["holder"]["pid"], 4711);
+    assert_eq!(unlock_json(&status, true)["holder"]["pid"], 4711);
 }

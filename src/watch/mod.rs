@@ -21,11 +21,11 @@ use tokio::sync::watch;
 
 use crate::drift::Drift;
 pub use crate::drift::change;
-use crate::drift::latest::LONGEST_LOOK;
+use crate::drift::latest::CHECK_TIMEOUT;
 pub use crate::drift::latest::{Counts, Last};
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Hinted, Span};
-use change::Told;
+use change::NotificationState;
 use send::Sender;
 
 #[cfg(test)]
@@ -34,7 +34,7 @@ pub use crate::drift::trouble::{RULES, Trouble};
 
 /// The result of one check.
 #[derive(Debug, Clone)]
-pub struct Look {
+pub struct CheckResult {
     /// `None` if the spec could not be read.
     pub cluster: Option<ClusterName>,
     /// Whom to notify. `None` if the spec could not be read, in which case the previous policy applies.
@@ -45,11 +45,11 @@ pub struct Look {
 
 /// The latest result, written by the check loop and read by the HTTP server.
 #[derive(Debug, Default)]
-struct Shown {
+struct Published {
     last: Mutex<Option<(Last, Instant)>>,
 }
 
-impl Shown {
+impl Published {
     fn last(&self) -> Option<(Last, Instant)> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -80,20 +80,20 @@ pub struct Options {
 /// Runs the service until `stop` has a value. The callback receives every check, for logging.
 pub async fn run(
     options: Options,
-    look: impl AsyncFn() -> Look,
-    tell: impl Fn(&Last, &[Trouble]),
+    check: impl AsyncFn() -> CheckResult,
+    on_check: impl Fn(&Last, &[Trouble]),
     mut stop: watch::Receiver<Option<String>>,
 ) -> Result<(), WatchError> {
-    let shown = Arc::new(Shown::default());
+    let published = Arc::new(Published::default());
     let server = match options.listen {
         Some(address) => {
             let listener = listen(address).await.map_err(|reason| WatchError::Listen { address, reason })?;
-            Some(tokio::spawn(serve::serve(listener, shown.clone(), options.every)))
+            Some(tokio::spawn(serve::serve(listener, published.clone(), options.every)))
         }
         None => None,
     };
     tokio::select! {
-        () = looks(options.every, &look, &tell, &shown) => {}
+        () = check_loop(options.every, &check, &on_check, &published) => {}
         // A dropped sender also stops the service.
         _ = stop.wait_for(Option::is_some) => {}
     }
@@ -114,31 +114,40 @@ async fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 }
 
 /// Runs checks one after another, forever.
-async fn looks(every: Span, look: &impl AsyncFn() -> Look, tell: &impl Fn(&Last, &[Trouble]), shown: &Shown) {
+async fn check_loop(
+    every: Span,
+    check: &impl AsyncFn() -> CheckResult,
+    on_check: &impl Fn(&Last, &[Trouble]),
+    published: &Published,
+) {
     let sender = Sender::default();
     let mut counts = Counts::default();
     let mut policy = DriftPolicy::default();
-    let mut told = Told::default();
+    let mut notified = NotificationState::default();
     loop {
-        let began = Instant::now();
-        let looked = tokio::time::timeout(LONGEST_LOOK, look()).await.unwrap_or_else(|_| Look {
+        let started = Instant::now();
+        let result = tokio::time::timeout(CHECK_TIMEOUT, check()).await.unwrap_or_else(|_| CheckResult {
             cluster: None,
             policy: None,
-            drift: Err(Trouble::late()),
+            drift: Err(Trouble::timed_out()),
         });
         counts.looks += 1;
-        counts.failed_looks += u64::from(looked.drift.is_err());
-        policy = looked.policy.unwrap_or(policy);
-        let cluster = looked.cluster.or_else(|| told.cluster.clone());
+        counts.failed_looks += u64::from(result.drift.is_err());
+        policy = result.policy.unwrap_or(policy);
+        let cluster = result.cluster.or_else(|| notified.cluster.clone());
         let at = OffsetDateTime::now_utc();
-        let mut last = Last { cluster, drift: looked.drift, took: began.elapsed(), at, counts };
+        let mut last = Last { cluster, drift: result.drift, took: started.elapsed(), at, counts };
         // Publish the result before notifying, because a recipient may open the page immediately.
-        *shown.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last.clone(), Instant::now()));
-        let problems = sender.tell(&policy, &mut told, &last, every, &mut counts).await;
+        *published.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last.clone(), Instant::now()));
+        let problems = sender.notify(&policy, &mut notified, &last, every, &mut counts).await;
         last.counts = counts;
-        tell(&last, &problems);
-        *shown.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last, Instant::now()));
-        let pause = schedule::pause(every, began.elapsed(), schedule::random());
+        on_check(&last, &problems);
+        *published.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last, Instant::now()));
+        let pause = schedule::pause(every, started.elapsed(), schedule::random());
         tokio::time::sleep(pause).await;
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::CheckResult as Look;

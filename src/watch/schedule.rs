@@ -8,14 +8,14 @@ use crate::units::Span;
 const JITTER_PERCENT: u32 = 10;
 
 /// The minimum pause between checks, however long the last one took.
-const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
+const MIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// Returns the pause after a check that lasted `took`. `random` is in `[0, 1)`.
 pub fn pause(every: Span, took: Duration, random: f64) -> Duration {
     let jitter = every.duration() * JITTER_PERCENT / 100;
     let earliest = every.duration().saturating_sub(jitter);
     let until = earliest + (2 * jitter).mul_f64(random.clamp(0.0, 1.0));
-    until.saturating_sub(took).max(SHORTEST_PAUSE)
+    until.saturating_sub(took).max(MIN_PAUSE)
 }
 
 /// Returns a uniform value in `[0, 1)`. Without system randomness it returns 0.5, which means no jitter.
@@ -29,7 +29,7 @@ pub fn random() -> f64 {
 
 /// Returns how long the service stays healthy without completing a check.
 pub fn stale_after(every: Span) -> Duration {
-    every.duration() * 2 + super::LONGEST_LOOK
+    every.duration() * 2 + super::CHECK_TIMEOUT
 }
 
 #[cfg(test)]
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn looks_come_a_tenth_sooner_or_later_than_asked_for() {
+    fn the_interval_has_ten_percent_jitter() {
         let every = Span::from_secs(900);
         assert_eq!(pause(every, Duration::ZERO, 0.0), Duration::from_secs(810));
         assert_eq!(pause(every, Duration::ZERO, 0.5), Duration::from_secs(900));
@@ -45,8 +45,8 @@ mod tests {
     }
 
     #[test]
-    fn a_look_that_took_long_is_followed_by_a_pause_all_the_same() {
-        assert_eq!(pause(Span::from_secs(10), Duration::from_secs(60), 0.5), SHORTEST_PAUSE);
+    fn a_slow_check_is_still_followed_by_a_pause() {
+        assert_eq!(pause(Span::from_secs(10), Duration::from_secs(60), 0.5), MIN_PAUSE);
     }
 
     #[test]

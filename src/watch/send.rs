@@ -10,15 +10,15 @@ use crate::drift::{Drift, Finding};
 use crate::spec::model::{DriftPolicy, NoticeUrl};
 use crate::units::Span;
 use crate::view::{Alert, alerts_json, change_json, json_line};
-use crate::watch::change::{Heard, Key, Told, change, heard, known};
+use crate::watch::change::{Key, NotificationState, Notified, change, heard, known};
 use crate::watch::{Counts, Last, Trouble, schedule};
 
 /// The total timeout of one attempt.
-const TRY_WITHIN: Duration = Duration::from_secs(10);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of attempts for one notification.
-const MOST_TRIES: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;
 /// The delay before the second attempt. It doubles before the third.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The path of Alertmanager's alerts API.
 const ALERTS: &str = "api/v2/alerts";
 
@@ -36,7 +36,7 @@ impl Sender {
         crate::crypto::install();
         let client = reqwest::Client::builder()
             .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
-            .timeout(TRY_WITHIN)
+            .timeout(ATTEMPT_TIMEOUT)
             .referer(false)
             // Send only to the URL in the spec.
             .redirect(reqwest::redirect::Policy::none())
@@ -52,68 +52,68 @@ impl Sender {
 
     /// Notifies the spec's recipients of changes, and returns any problems. A failed notification is retried after the
     /// next check.
-    pub async fn tell(
+    pub async fn notify(
         &self,
         policy: &DriftPolicy,
-        told: &mut Told,
+        notified: &mut NotificationState,
         last: &Last,
         every: Span,
         counts: &mut Counts,
     ) -> Vec<Trouble> {
         let Some(cluster) = last.cluster.clone() else { return Vec::new() };
-        if told.cluster.as_ref().is_some_and(|before| *before != cluster) {
-            *told = Told::default();
+        if notified.cluster.as_ref().is_some_and(|before| *before != cluster) {
+            *notified = NotificationState::default();
         }
-        told.cluster = Some(cluster.clone());
-        remember_since(told, last);
-        let looked = looked(last);
+        notified.cluster = Some(cluster.clone());
+        remember_since(notified, last);
+        let outcome = check_outcome(last);
         let mut problems = Vec::new();
         let mut count = |result: Result<(), String>| {
             counts.notices += 1;
             let Err(why) = result else { return true };
             counts.failed_notices += 1;
-            problems.push(Trouble::not_told(why));
+            problems.push(Trouble::not_delivered(why));
             false
         };
         if let Some(url) = &policy.webhook {
-            let change = change(&told.webhook, looked);
+            let change = change(&notified.webhook, outcome);
             if !change.is_none() {
-                let body = change_json(cluster.as_str(), last.at, looked.ok(), &change);
+                let body = change_json(cluster.as_str(), last.at, outcome.ok(), &change);
                 if count(self.post(url, None, &body, "the webhook").await) {
-                    told.webhook = heard(&told.webhook, looked);
+                    notified.webhook = heard(&notified.webhook, outcome);
                 }
             }
         }
         if let Some(url) = &policy.alertmanager
-            && let Some(body) = alerts(told, last, every)
+            && let Some(body) = alerts(notified, last, every)
             && count(self.post(url, Some(ALERTS), &body, "Alertmanager").await)
         {
-            told.alertmanager = heard(&told.alertmanager, looked);
+            notified.alertmanager = heard(&notified.alertmanager, outcome);
         }
         problems
     }
 
     /// Posts a notification, with retries. `whom` names the recipient in errors.
-    async fn post(&self, url: &NoticeUrl, below: Option<&str>, body: &Value, whom: &str) -> Result<(), String> {
-        let address = match below {
+    async fn post(&self, url: &NoticeUrl, subpath: Option<&str>, body: &Value, whom: &str) -> Result<(), String> {
+        let address = match subpath {
             Some(path) => format!("{}/{path}", url.0.trim_end_matches('/')),
             None => url.0.clone(),
         };
         let text = json_line(body);
         let client = self.client().map_err(|why| format!("cannot notify {whom}: {why}"))?;
-        let mut tries = 0;
+        let mut attempts = 0;
         loop {
-            tries += 1;
+            attempts += 1;
             let request = client.post(&address).header("content-type", "application/json").body(text.clone());
             let why = match request.send().await {
-                Ok(answer) if answer.status().is_success() => return Ok(()),
-                Ok(answer) => format!("it responded with {}", answer.status()),
+                Ok(response) if response.status().is_success() => return Ok(()),
+                Ok(response) => format!("it responded with {}", response.status()),
                 Err(error) => reason(error),
             };
-            if tries >= MOST_TRIES {
-                return Err(format!("cannot notify {whom}: {why} (after {tries} attempts)"));
+            if attempts >= MAX_ATTEMPTS {
+                return Err(format!("cannot notify {whom}: {why} (after {attempts} attempts)"));
             }
-            tokio::time::sleep(PAUSE * tries).await;
+            tokio::time::sleep(RETRY_DELAY * attempts).await;
         }
     }
 }
@@ -130,37 +130,38 @@ fn reason(error: reqwest::Error) -> String {
     text
 }
 
-fn looked(last: &Last) -> Result<&Drift, &str> {
+fn check_outcome(last: &Last) -> Result<&Drift, &str> {
     last.drift.as_ref().map_err(|trouble| trouble.seen.as_str())
 }
 
 /// Records when each finding was first observed.
-fn remember_since(told: &mut Told, last: &Last) {
+fn remember_since(notified: &mut NotificationState, last: &Last) {
     let Ok(drift) = &last.drift else { return };
     let at = last.at.format(&Rfc3339).unwrap_or_default();
-    let since = std::mem::take(&mut told.since);
-    let of = |finding: &Finding| {
+    let since = std::mem::take(&mut notified.since);
+    let entry = |finding: &Finding| {
         let key = Key::of(finding);
-        let seen = since.get(&key).cloned().unwrap_or_else(|| at.clone());
-        (key, seen)
+        let first_seen = since.get(&key).cloned().unwrap_or_else(|| at.clone());
+        (key, first_seen)
     };
     // Keep resolved findings until Alertmanager has been notified of them.
-    told.since = told.alertmanager.findings.values().chain(&drift.findings).map(of).collect();
+    notified.since = notified.alertmanager.findings.values().chain(&drift.findings).map(entry).collect();
 }
 
 /// Builds the alerts. Active ones are resent after every check, as Alertmanager expects, and resolved ones are sent
 /// once. Returns `None` if there are none.
-fn alerts(told: &Told, last: &Last, every: Span) -> Option<Value> {
-    let Told { alertmanager: heard @ Heard { findings: before, failed }, since, cluster, .. } = told;
+fn alerts(notified: &NotificationState, last: &Last, every: Span) -> Option<Value> {
+    let NotificationState { alertmanager: heard @ Notified { findings: before, failed }, since, cluster, .. } =
+        notified;
     let at = last.at.format(&Rfc3339).unwrap_or_default();
     let alert = |finding| Alert::Finding { finding, since: since.get(&Key::of(finding)).unwrap_or(&at) };
-    let (mut active, mut over): (Vec<Alert<'_>>, Vec<Alert<'_>>) = (Vec::new(), Vec::new());
+    let (mut active, mut resolved): (Vec<Alert<'_>>, Vec<Alert<'_>>) = (Vec::new(), Vec::new());
     let now = last.drift.as_ref().map(|drift| known(heard, drift)).unwrap_or_default();
     match &last.drift {
         Ok(_) => {
             active.extend(now.values().map(alert));
-            over.extend(before.iter().filter(|(key, _)| !now.contains_key(key)).map(|(_, finding)| alert(finding)));
-            over.extend(failed.as_ref().map(|why| Alert::Blind { why, since: &at }));
+            resolved.extend(before.iter().filter(|(key, _)| !now.contains_key(key)).map(|(_, finding)| alert(finding)));
+            resolved.extend(failed.as_ref().map(|why| Alert::Blind { why, since: &at }));
         }
         // After a failed check, earlier findings are not known to be resolved.
         Err(why) => {
@@ -168,9 +169,9 @@ fn alerts(told: &Told, last: &Last, every: Span) -> Option<Value> {
             active.push(Alert::Blind { why: &why.seen, since: &at });
         }
     }
-    if active.is_empty() && over.is_empty() {
+    if active.is_empty() && resolved.is_empty() {
         return None;
     }
-    let holds = time::Duration::try_from(schedule::stale_after(every)).unwrap_or(time::Duration::DAY);
-    Some(alerts_json(cluster.as_ref()?.as_str(), last.at, &active, &over, holds))
+    let valid_for = time::Duration::try_from(schedule::stale_after(every)).unwrap_or(time::Duration::DAY);
+    Some(alerts_json(cluster.as_ref()?.as_str(), last.at, &active, &resolved, valid_for))
 }

@@ -19,59 +19,59 @@ use tokio::task::{AbortHandle, JoinSet};
 
 use crate::units::Span;
 use crate::view::{page_html, watch_metrics};
-use crate::watch::{Shown, schedule};
+use crate::watch::{Published, schedule};
 
 /// At this limit, a new connection evicts the oldest one. Responses are immediate, so the oldest has not sent its
 /// request yet.
-const MOST_CONNECTIONS: usize = 32;
+const MAX_CONNECTIONS: usize = 32;
 /// The timeout for reading a request's headers.
-const HEADERS_WITHIN: Duration = Duration::from_secs(5);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The total lifetime of a connection, so that no client can hold one open.
-const CONNECTION_WITHIN: Duration = Duration::from_secs(30);
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum size of a request's headers.
-const MOST_HEADERS: usize = 16 * 1024;
+const MAX_HEADER_BYTES: usize = 16 * 1024;
 /// The delay after `accept` fails, such as with too many open files.
-const AFTER_FAILURE: Duration = Duration::from_millis(200);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(200);
 
-pub(super) async fn serve(listener: TcpListener, shown: Arc<Shown>, every: Span) {
+pub(super) async fn serve(listener: TcpListener, published: Arc<Published>, every: Span) {
     // Aborted together with this task.
     let mut connections = JoinSet::new();
-    let mut longest_first: VecDeque<AbortHandle> = VecDeque::with_capacity(MOST_CONNECTIONS);
+    let mut oldest_first: VecDeque<AbortHandle> = VecDeque::with_capacity(MAX_CONNECTIONS);
     loop {
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(AFTER_FAILURE).await;
+                tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                 continue;
             }
         };
-        longest_first.retain(|connection| !connection.is_finished());
-        if longest_first.len() >= MOST_CONNECTIONS
-            && let Some(longest) = longest_first.pop_front()
+        oldest_first.retain(|connection| !connection.is_finished());
+        if oldest_first.len() >= MAX_CONNECTIONS
+            && let Some(oldest) = oldest_first.pop_front()
         {
-            longest.abort();
+            oldest.abort();
         }
-        let shown = shown.clone();
-        longest_first.push_back(connections.spawn(async move {
+        let published = published.clone();
+        oldest_first.push_back(connections.spawn(async move {
             let answer = service_fn(|request: Request<Incoming>| {
-                let answer = answer(request.method(), request.uri().path(), &shown, every);
+                let answer = answer(request.method(), request.uri().path(), &published, every);
                 std::future::ready(Ok::<_, Infallible>(answer))
             });
             let connection = http1::Builder::new()
                 .timer(TokioTimer::new())
-                .header_read_timeout(HEADERS_WITHIN)
-                .max_buf_size(MOST_HEADERS)
+                .header_read_timeout(HEADER_TIMEOUT)
+                .max_buf_size(MAX_HEADER_BYTES)
                 .keep_alive(false)
                 .serve_connection(TokioIo::new(stream), answer);
             // A client that disconnects or times out is not an error.
-            let _ = tokio::time::timeout(CONNECTION_WITHIN, connection).await;
+            let _ = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await;
         }));
         while connections.try_join_next().is_some() {}
     }
 }
 
-fn answer(method: &Method, path: &str, shown: &Shown, every: Span) -> Response<Full<Bytes>> {
+fn answer(method: &Method, path: &str, published: &Published, every: Span) -> Response<Full<Bytes>> {
     if method != Method::GET && method != Method::HEAD {
         return text(
             StatusCode::METHOD_NOT_ALLOWED,
@@ -81,12 +81,12 @@ fn answer(method: &Method, path: &str, shown: &Shown, every: Span) -> Response<F
     }
     match path {
         "/metrics" => {
-            let last = shown.last().map(|(last, _)| last);
+            let last = published.last().map(|(last, _)| last);
             text(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", watch_metrics(last.as_ref()))
         }
-        "/healthz" => health(shown, every),
+        "/healthz" => health(published, every),
         "/" => {
-            let last = shown.last().map(|(last, _)| last);
+            let last = published.last().map(|(last, _)| last);
             text(StatusCode::OK, "text/html; charset=utf-8", page_html(last.as_ref(), every))
         }
         _ => text(StatusCode::NOT_FOUND, "text/plain; charset=utf-8", "/ /metrics /healthz\n".to_owned()),
@@ -95,15 +95,15 @@ fn answer(method: &Method, path: &str, shown: &Shown, every: Span) -> Response<F
 
 /// Reports the health of the service, not of the cluster: checks are running, whatever their result. The service is not
 /// ready until the first check finishes.
-fn health(shown: &Shown, every: Span) -> Response<Full<Bytes>> {
-    let (status, said) = match shown.last() {
+fn health(published: &Published, every: Span) -> Response<Full<Bytes>> {
+    let (status, body) = match published.last() {
         None => (StatusCode::SERVICE_UNAVAILABLE, "the first check is in progress\n".to_owned()),
         Some((_, at)) if at.elapsed() > schedule::stale_after(every) => {
             (StatusCode::SERVICE_UNAVAILABLE, format!("no check has finished for {} s\n", at.elapsed().as_secs()))
         }
         Some(_) => (StatusCode::OK, "ok\n".to_owned()),
     };
-    text(status, "text/plain; charset=utf-8", said)
+    text(status, "text/plain; charset=utf-8", body)
 }
 
 fn text(status: StatusCode, kind: &'static str, body: String) -> Response<Full<Bytes>> {

@@ -11,19 +11,19 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use super::*;
-use crate::drift::tests::told;
+use crate::drift::tests::scenario;
 use crate::plan::tests::builders::{Situation, healthy};
 use crate::spec::model::NoticeUrl;
 
-const WITHIN: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-fn look(situation: Situation, policy: &DriftPolicy) -> Look {
-    let drift = told(situation).drift();
-    Look { cluster: Some(drift.cluster.clone()), policy: Some(policy.clone()), drift: Ok(drift) }
+fn check_result(situation: Situation, policy: &DriftPolicy) -> CheckResult {
+    let drift = scenario(situation).drift();
+    CheckResult { cluster: Some(drift.cluster.clone()), policy: Some(policy.clone()), drift: Ok(drift) }
 }
 
-fn blind() -> Look {
-    Look { cluster: None, policy: None, drift: Err(Trouble::example("no host can be looked at <b>")) }
+fn failed_check() -> CheckResult {
+    CheckResult { cluster: None, policy: None, drift: Err(Trouble::example("no host can be looked at <b>")) }
 }
 
 /// Returns a port that was free a moment ago.
@@ -32,7 +32,7 @@ async fn free_address() -> SocketAddr {
 }
 
 /// Sends a raw request, and returns the response's head and body.
-async fn asked(address: SocketAddr, request: &str) -> String {
+async fn send_raw(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(request.as_bytes()).await.unwrap();
     let mut text = String::new();
@@ -41,7 +41,7 @@ async fn asked(address: SocketAddr, request: &str) -> String {
 }
 
 async fn get(address: SocketAddr, path: &str) -> String {
-    asked(address, &format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n")).await
+    send_raw(address, &format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n")).await
 }
 
 /// A notification receiver. It responds with the given statuses in order and then with 200, and records the path and
@@ -100,53 +100,57 @@ async fn request(stream: &mut TcpStream) -> (String, String) {
 
 /// Runs the given checks in order, repeating the last one until `until` returns true. Returns what was reported for
 /// each.
-async fn watched(
-    looks: Vec<Look>,
+async fn run_service(
+    checks: Vec<CheckResult>,
     listen: Option<SocketAddr>,
     until: impl AsyncFn(usize) -> bool,
 ) -> Vec<(Last, Vec<Trouble>)> {
     let (stop, stopped) = watch::channel(None);
-    let said = Mutex::new(Vec::new());
-    let looks = Mutex::new(VecDeque::from(looks));
+    let reported = Mutex::new(Vec::new());
+    let checks = Mutex::new(VecDeque::from(checks));
     let next = async || {
-        let mut looks = looks.lock().unwrap();
-        if looks.len() > 1 { looks.pop_front().unwrap() } else { looks[0].clone() }
+        let mut checks = checks.lock().unwrap();
+        if checks.len() > 1 { checks.pop_front().unwrap() } else { checks[0].clone() }
     };
-    let tell = |last: &Last, problems: &[Trouble]| said.lock().unwrap().push((last.clone(), problems.to_vec()));
+    let on_check = |last: &Last, problems: &[Trouble]| reported.lock().unwrap().push((last.clone(), problems.to_vec()));
     let options = Options { every: Span::from_millis(10), listen };
     let watching = async {
-        let deadline = Instant::now() + WITHIN;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
-            let number = said.lock().unwrap().len();
+            let number = reported.lock().unwrap().len();
             if until(number).await {
                 break;
             }
-            assert!(Instant::now() < deadline, "timed out after {WITHIN:?} and {number} checks");
+            assert!(Instant::now() < deadline, "timed out after {TIMEOUT:?} and {number} checks");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         stop.send(Some("SIGTERM".to_owned())).unwrap();
     };
-    let (ended, ()) = tokio::join!(run(options, next, tell, stopped), watching);
+    let (ended, ()) = tokio::join!(run(options, next, on_check, stopped), watching);
     ended.unwrap();
-    said.into_inner().unwrap()
+    reported.into_inner().unwrap()
 }
 
 #[tokio::test]
-async fn serves_what_the_last_look_saw_and_ends_when_asked_to() {
+async fn serves_the_latest_check_and_stops_on_a_signal() {
     let address = free_address().await;
     let answers = Mutex::new(Vec::new());
-    watched(vec![look(healthy("3.5.33").down("m3"), &DriftPolicy::default())], Some(address), async |looks| {
-        if looks == 0 {
-            return false;
-        }
-        let mut all = Vec::new();
-        for path in ["/metrics", "/healthz", "/", "/nothing"] {
-            all.push(get(address, path).await);
-        }
-        all.push(asked(address, "POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 0\r\n\r\n").await);
-        *answers.lock().unwrap() = all;
-        true
-    })
+    run_service(
+        vec![check_result(healthy("3.5.33").down("m3"), &DriftPolicy::default())],
+        Some(address),
+        async |checks| {
+            if checks == 0 {
+                return false;
+            }
+            let mut all = Vec::new();
+            for path in ["/metrics", "/healthz", "/", "/nothing"] {
+                all.push(get(address, path).await);
+            }
+            all.push(send_raw(address, "POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 0\r\n\r\n").await);
+            *answers.lock().unwrap() = all;
+            true
+        },
+    )
     .await;
     let answers = answers.into_inner().unwrap();
     assert!(answers[0].contains("\nquorate_drift_up{cluster=\"prod\"} 1\n"), "{}", answers[0]);
@@ -164,19 +168,19 @@ async fn serves_what_the_last_look_saw_and_ends_when_asked_to() {
 }
 
 #[tokio::test]
-async fn who_connects_and_asks_nothing_keeps_nobody_from_being_served() {
+async fn idle_connections_do_not_block_other_clients() {
     let address = free_address().await;
-    let silent = Mutex::new(Vec::new());
-    watched(vec![look(healthy("3.5.33"), &DriftPolicy::default())], Some(address), async |looks| {
-        if looks == 0 {
+    let idle = Mutex::new(Vec::new());
+    run_service(vec![check_result(healthy("3.5.33"), &DriftPolicy::default())], Some(address), async |checks| {
+        if checks == 0 {
             return false;
         }
         for _ in 0..200 {
             let connection = TcpStream::connect(address).await.unwrap();
-            silent.lock().unwrap().push(connection);
+            idle.lock().unwrap().push(connection);
         }
         // Must respond before the idle connections time out, which would take half a minute.
-        let answer = tokio::time::timeout(WITHIN, get(address, "/healthz")).await.unwrap();
+        let answer = tokio::time::timeout(TIMEOUT, get(address, "/healthz")).await.unwrap();
         assert!(answer.ends_with("ok\n"), "{answer}");
         true
     })
@@ -188,19 +192,28 @@ async fn an_address_that_is_taken_is_an_error() {
     let taken = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let options = Options { every: Span::from_secs(1), listen: Some(taken.local_addr().unwrap()) };
     let (_stop, stopped) = watch::channel(None);
-    let error = run(options, async || blind(), |_, _| (), stopped).await.unwrap_err();
+    let error = run(options, async || failed_check(), |_, _| (), stopped).await.unwrap_err();
     assert!(error.to_string().contains("cannot listen on"), "{error}");
 }
 
 #[tokio::test]
-async fn a_webhook_is_told_of_changes_only() {
+async fn a_webhook_is_notified_only_of_changes() {
     let hook = Listener::start(&[]).await;
     let policy = DriftPolicy { webhook: hook.url("/hook?token=secret"), ..DriftPolicy::default() };
-    let (well, down) = (look(healthy("3.5.33"), &policy), look(healthy("3.5.33").down("m3"), &policy));
-    let looks = vec![well.clone(), down.clone(), down, blind(), blind(), well.clone(), well];
-    watched(looks, None, async |looks| looks >= 8).await;
+    let (healthy_check, down) =
+        (check_result(healthy("3.5.33"), &policy), check_result(healthy("3.5.33").down("m3"), &policy));
+    let checks = vec![
+        healthy_check.clone(),
+        down.clone(),
+        down,
+        failed_check(),
+        failed_check(),
+        healthy_check.clone(),
+        healthy_check,
+    ];
+    run_service(checks, None, async |checks| checks >= 8).await;
     let got = hook.got();
-    let told: Vec<_> = got
+    let summaries: Vec<_> = got
         .iter()
         .map(|(path, body)| {
             assert_eq!(path, "/hook?token=secret");
@@ -212,7 +225,7 @@ async fn a_webhook_is_told_of_changes_only() {
             (number("appeared"), number("gone"), body["sight"].as_str().unwrap())
         })
         .collect();
-    assert_eq!(told, [(1, 0, "as-before"), (0, 0, "lost"), (0, 1, "back")]);
+    assert_eq!(summaries, [(1, 0, "as-before"), (0, 0, "lost"), (0, 1, "back")]);
     assert_eq!(got[0].1["appeared"][0]["check"], "member-running");
     assert!(
         got[0].1["text"].as_str().unwrap().contains("New: m3 on deploy@10.0.0.13: member-running."),
@@ -222,29 +235,38 @@ async fn a_webhook_is_told_of_changes_only() {
 }
 
 #[tokio::test]
-async fn what_does_not_get_through_is_told_after_the_next_look_and_the_url_is_never_said() {
+async fn a_failed_notification_is_retried_and_never_shows_the_url() {
     // All three attempts fail, and the first attempt after the next check succeeds.
     let hook = Listener::start(&[500, 500, 500]).await;
     let policy = DriftPolicy { webhook: hook.url("/?token=secret"), ..DriftPolicy::default() };
-    let said = watched(vec![look(healthy("3.5.33").down("m3"), &policy)], None, async |looks| looks >= 3).await;
+    let reported =
+        run_service(vec![check_result(healthy("3.5.33").down("m3"), &policy)], None, async |checks| checks >= 3).await;
     assert_eq!(hook.got().len(), 1);
     let problems: Vec<&str> =
-        said.iter().flat_map(|(_, problems)| problems).map(|problem| problem.seen.as_str()).collect();
+        reported.iter().flat_map(|(_, problems)| problems).map(|problem| problem.seen.as_str()).collect();
     assert_eq!(problems, ["cannot notify the webhook: it responded with 500 Internal Server Error (after 3 attempts)"]);
-    let counts = said.last().unwrap().0.counts;
+    let counts = reported.last().unwrap().0.counts;
     assert_eq!((counts.notices, counts.failed_notices), (2, 1));
-    let nobody = DriftPolicy { webhook: Some(NoticeUrl("http://127.0.0.1:1/?token=secret".to_owned())), ..policy };
-    let said = watched(vec![look(healthy("3.5.33").down("m3"), &nobody)], None, async |looks| looks >= 1).await;
-    let problem = &said[0].1[0].seen;
+    let unreachable = DriftPolicy { webhook: Some(NoticeUrl("http://127.0.0.1:1/?token=secret".to_owned())), ..policy };
+    let reported =
+        run_service(vec![check_result(healthy("3.5.33").down("m3"), &unreachable)], None, async |checks| checks >= 1)
+            .await;
+    let problem = &reported[0].1[0].seen;
     assert!(problem.contains("refused") && !problem.contains("secret"), "{problem}");
 }
 
 #[tokio::test]
-async fn an_alertmanager_hears_of_what_holds_and_of_its_end() {
+async fn alertmanager_receives_active_and_resolved_alerts() {
     let manager = Listener::start(&[]).await;
     let policy = DriftPolicy { alertmanager: manager.url("/alerts/"), ..DriftPolicy::default() };
-    let (well, down) = (look(healthy("3.5.33"), &policy), look(healthy("3.5.33").down("m3"), &policy));
-    watched(vec![well.clone(), down.clone(), down, blind(), well.clone(), well], None, async |looks| looks >= 7).await;
+    let (healthy_check, down) =
+        (check_result(healthy("3.5.33"), &policy), check_result(healthy("3.5.33").down("m3"), &policy));
+    run_service(
+        vec![healthy_check.clone(), down.clone(), down, failed_check(), healthy_check.clone(), healthy_check],
+        None,
+        async |checks| checks >= 7,
+    )
+    .await;
     let got = manager.got();
     assert!(got.iter().all(|(path, _)| path == "/alerts/api/v2/alerts"), "{got:?}");
     let alerts: Vec<Vec<(String, bool)>> = got
@@ -270,8 +292,8 @@ async fn an_alertmanager_hears_of_what_holds_and_of_its_end() {
             each.collect()
         })
         .collect();
-    let finding = |holds| ("QuorateDrift".to_owned(), holds);
-    let failed = |holds| ("QuorateLookFailed".to_owned(), holds);
+    let finding = |is_active| ("QuorateDrift".to_owned(), is_active);
+    let failed = |is_active| ("QuorateLookFailed".to_owned(), is_active);
     let wanted = [
         vec![finding(true)],
         vec![finding(true)],

@@ -1,7 +1,7 @@
 //! Black-box tests of the built program: arguments, exit codes and output streams.
 
-mod kept;
 mod plans;
+mod records;
 mod specs;
 
 use std::ffi::OsStr;
@@ -46,9 +46,9 @@ fn upgrade_plan() -> plan::model::Plan {
     plan::file::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/upgrade.plan")).unwrap()
 }
 
-struct Folder(tempfile::TempDir);
+struct TestDir(tempfile::TempDir);
 
-impl Folder {
+impl TestDir {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -65,29 +65,29 @@ impl Folder {
 }
 
 /// Returns a quorate command that runs in the directory, with a neutral environment.
-fn quorate(folder: &Folder) -> Command {
+fn quorate(dir: &TestDir) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    command.current_dir(folder.path()).stdin(Stdio::null());
+    command.current_dir(dir.path()).stdin(Stdio::null());
     for name in ["NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE", "COLUMNS", "QUORATE_LOG"] {
         command.env_remove(name);
     }
     command
 }
 
-fn run(folder: &Folder, args: &[&str]) -> Output {
-    let output = quorate(folder).args(args).output().unwrap();
+fn run(dir: &TestDir, args: &[&str]) -> Output {
+    let output = quorate(dir).args(args).output().unwrap();
     if args.iter().any(|arg| arg.trim_start_matches('-') == "json") {
-        hold_to_schemas(&output);
+        assert_matches_schemas(&output);
     }
     output
 }
 
 /// Checks every line of JSON against docs/reference/schema.
 #[track_caller]
-fn hold_to_schemas(output: &Output) {
+fn assert_matches_schemas(output: &Output) {
     for line in stdout(output).lines() {
         let value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-        assert_eq!(validate::fault(&value), None, "{line}");
+        assert_eq!(validate::violation_of(&value), None, "{line}");
     }
 }
 
@@ -106,8 +106,8 @@ fn assert_code(output: &Output, code: i32) {
 }
 
 #[test]
-fn help_and_version_are_no_errors() {
-    let folder = Folder::new();
+fn help_and_version_succeed() {
+    let dir = TestDir::new();
     let asks_for_help: [&[&str]; 8] = [
         &["--help"],
         &["-help"],
@@ -119,14 +119,14 @@ fn help_and_version_are_no_errors() {
         &["help", "backup", "list"],
     ];
     for args in asks_for_help.into_iter().chain([&["-version"][..], &["version"]]) {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 0);
         assert!(!output.stdout.is_empty() && output.stderr.is_empty(), "{args:?}");
         // Options are shown with one dash, as in the documentation.
         assert!(!stdout(&output).contains(" --"), "{args:?}: {}", stdout(&output));
     }
-    assert_eq!(stdout(&run(&folder, &["version"])), format!("quorate {}\n", env!("CARGO_PKG_VERSION")));
-    let json: serde_json::Value = serde_json::from_slice(&run(&folder, &["version", "-json"]).stdout).unwrap();
+    assert_eq!(stdout(&run(&dir, &["version"])), format!("quorate {}\n", env!("CARGO_PKG_VERSION")));
+    let json: serde_json::Value = serde_json::from_slice(&run(&dir, &["version", "-json"]).stdout).unwrap();
     assert_eq!((&json["type"], &json["plan_format"]), (&"version".into(), &plan::model::PLAN_FORMAT.into()));
 }
 
@@ -146,10 +146,10 @@ const ABSENT: &str = r#"cluster "test" {
 
 /// The signal codes need a run, so scripts in tests/real check them (18-approval, 20-locks, 51-controller-faults).
 #[test]
-fn commands_end_with_the_codes_of_the_table() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("cluster.hcl"), ABSENT).unwrap();
-    let mut seen = std::collections::BTreeSet::from([129, 130, 143]);
+fn commands_exit_with_the_documented_codes() {
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("cluster.hcl"), ABSENT).unwrap();
+    let mut covered = std::collections::BTreeSet::from([129, 130, 143]);
     for (args, code) in [
         (&["validate"][..], 0),
         (&["version"], 0),
@@ -160,16 +160,16 @@ fn commands_end_with_the_codes_of_the_table() {
         (&["drift"], 2),
         (&["fmt", "-check"], 3),
     ] {
-        assert_code(&run(&folder, args), code);
-        seen.insert(u8::try_from(code).unwrap());
+        assert_code(&run(&dir, args), code);
+        covered.insert(u8::try_from(code).unwrap());
     }
-    let told = quorate::cli::MEANINGS.iter().flat_map(|row| row.codes).copied().collect();
-    assert_eq!(seen, told);
+    let documented = quorate::cli::MEANINGS.iter().flat_map(|row| row.codes).copied().collect();
+    assert_eq!(covered, documented);
 }
 
 #[test]
 fn every_kind_of_name_is_explained() {
-    let folder = Folder::new();
+    let dir = TestDir::new();
     for (name, word) in [
         ("one-leader", "all members see one leader"),
         ("caught-up", "raft index"),
@@ -178,22 +178,21 @@ fn every_kind_of_name_is_explained() {
         ("leader-last", "Followers"),
         ("certificate-lasts", "checked by drift"),
     ] {
-        let output = run(&folder, &["explain", name]);
+        let output = run(&dir, &["explain", name]);
         assert_code(&output, 0);
         assert!(stdout(&output).to_lowercase().contains(&word.to_lowercase()), "{name}: {}", stdout(&output));
-        let json: serde_json::Value =
-            serde_json::from_slice(&run(&folder, &["explain", name, "-json"]).stdout).unwrap();
+        let json: serde_json::Value = serde_json::from_slice(&run(&dir, &["explain", name, "-json"]).stdout).unwrap();
         assert_eq!((&json["type"], &json["name"]), (&"explanation".into(), &name.into()));
     }
-    let all = stdout(&run(&folder, &["explain"]));
+    let all = stdout(&run(&dir, &["explain"]));
     assert!(all.contains("quorum-without-member") && all.contains("leftover-v2-entries-3.6"), "{all}");
-    let json: serde_json::Value = serde_json::from_slice(&run(&folder, &["explain", "-json"]).stdout).unwrap();
+    let json: serde_json::Value = serde_json::from_slice(&run(&dir, &["explain", "-json"]).stdout).unwrap();
     assert!(json["names"].as_array().unwrap().len() > 300);
 }
 
 #[test]
-fn wrong_usage_ends_with_1_and_a_hint() {
-    let folder = Folder::new();
+fn a_usage_error_exits_with_1_and_a_hint() {
+    let dir = TestDir::new();
     for (args, hint) in [
         (&[][..], "Usage"),
         (&["aply"], "apply"),
@@ -230,49 +229,49 @@ fn wrong_usage_ends_with_1_and_a_hint() {
         (&["fmt", "-", "x.hcl"], "standard input"),
         (&["validate", "-var", "secret"], "NAME=VALUE"),
     ] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 1);
         // With `-json`, the error is JSON on standard output.
-        let said = if args.contains(&"-json") { stdout(&output) } else { stderr(&output) };
+        let text = if args.contains(&"-json") { stdout(&output) } else { stderr(&output) };
         assert_eq!(output.stdout.is_empty(), !args.contains(&"-json"), "{args:?}: {}", stdout(&output));
-        assert!(said.contains(hint), "{args:?}: {said}");
+        assert!(text.contains(hint), "{args:?}: {text}");
     }
 }
 
 /// A check that reaches no host must not report "no drift" in any output format.
 #[test]
-fn where_no_host_can_be_looked_at_status_and_drift_are_errors() {
-    let folder = Folder::new();
+fn status_and_drift_fail_if_no_host_is_reachable() {
+    let dir = TestDir::new();
     let spec = "cluster \"prod\" {\n  version = \"3.5.33\"\n  connection \"ssh\" { port = 1 }\n  \
                 member \"m1\" { address = \"127.0.0.1\" }\n}\n";
-    std::fs::write(folder.path().join("a.hcl"), spec).unwrap();
+    std::fs::write(dir.path().join("a.hcl"), spec).unwrap();
     for args in [&["status"][..], &["drift"], &["drift", "-markdown"], &["drift", "-junit=drift.xml"]] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 1);
         assert!(output.stdout.is_empty(), "{}", stdout(&output));
-        let said = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(said.contains("cannot check any host of cluster prod: m1:") && said.contains("Fix:"), "{said}");
+        let text = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains("cannot check any host of cluster prod: m1:") && text.contains("Fix:"), "{text}");
     }
-    assert!(std::fs::read_to_string(folder.path().join("drift.xml")).unwrap().contains("errors=\"1\""));
-    let output = run(&folder, &["drift", "-json", "-prometheus=drift.prom"]);
+    assert!(std::fs::read_to_string(dir.path().join("drift.xml")).unwrap().contains("errors=\"1\""));
+    let output = run(&dir, &["drift", "-json", "-prometheus=drift.prom"]);
     assert_code(&output, 1);
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(json["type"], "error");
-    let metrics = std::fs::read_to_string(folder.path().join("drift.prom")).unwrap();
+    let metrics = std::fs::read_to_string(dir.path().join("drift.prom")).unwrap();
     assert!(metrics.contains("quorate_drift_up{cluster=\"prod\"} 0\n") && !metrics.contains("findings"), "{metrics}");
-    let output = run(&folder, &["drift", "-prometheus=/dev/null"]);
+    let output = run(&dir, &["drift", "-prometheus=/dev/null"]);
     assert_code(&output, 1);
     assert!(stderr(&output).contains("not a regular file"), "{}", stderr(&output));
 }
 
 #[test]
-fn a_text_that_could_not_be_written_is_no_success() {
-    let folder = Folder::new();
-    let file = folder.saved_plan().display().to_string();
-    std::fs::write(folder.path().join("a.hcl"), "a=1\n").unwrap();
+fn a_failed_write_to_stdout_is_an_error() {
+    let dir = TestDir::new();
+    let file = dir.saved_plan().display().to_string();
+    std::fs::write(dir.path().join("a.hcl"), "a=1\n").unwrap();
     for args in [&["show", &file][..], &["show", "-json", &file], &["version"], &["-h"], &["fmt", "-check", "-diff"]] {
         let full = std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
-        let output = quorate(&folder).args(args).stdout(full).output().unwrap();
+        let output = quorate(&dir).args(args).stdout(full).output().unwrap();
         assert_code(&output, 1);
         assert!(
             stderr(&output).contains("cannot write to standard output: No space left"),
@@ -281,8 +280,7 @@ fn a_text_that_could_not_be_written_is_no_success() {
         );
     }
     // A closed pipe is not an error.
-    let mut child =
-        quorate(&folder).args(["show", &file]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = quorate(&dir).args(["show", &file]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());
     let output = child.wait_with_output().unwrap();
     assert_code(&output, 0);
@@ -290,10 +288,10 @@ fn a_text_that_could_not_be_written_is_no_success() {
 }
 
 #[test]
-fn what_was_typed_is_quoted_without_its_escape_codes() {
-    let folder = Folder::new();
+fn escape_codes_in_arguments_are_escaped() {
+    let dir = TestDir::new();
     for args in [&["\u{1b}[2Jplan"][..], &["plan", "--\u{202e}x"], &["show", "\u{1b}]0;title\u{7}"]] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 1);
         let text = stderr(&output);
         assert!(text.contains("\\u{") && !text.chars().any(|c| c != '\n' && quorate::view::is_hidden(c)), "{text:?}");
@@ -301,19 +299,19 @@ fn what_was_typed_is_quoted_without_its_escape_codes() {
 }
 
 #[test]
-fn arguments_that_are_not_text_are_refused_or_used_but_never_a_panic() {
-    let folder = Folder::new();
+fn non_utf8_arguments_never_panic() {
+    let dir = TestDir::new();
     for odd in [&b"-var=\xff"[..], b"\xff", b"-out=\xff"] {
-        let output = quorate(&folder).arg("plan").arg(OsStr::from_bytes(odd)).output().unwrap();
+        let output = quorate(&dir).arg("plan").arg(OsStr::from_bytes(odd)).output().unwrap();
         assert_code(&output, 1);
     }
 }
 
 #[test]
-fn errors_are_json_where_json_was_asked_for() {
-    let folder = Folder::new();
+fn errors_are_json_with_the_json_flag() {
+    let dir = TestDir::new();
     for args in [&["plan", "-json"][..], &["validate", "-json"], &["show", "none.plan", "-json"], &["apply", "-json"]] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 1);
         assert!(output.stderr.is_empty(), "{args:?}: {}", stderr(&output));
         for line in stdout(&output).lines() {
@@ -324,13 +322,13 @@ fn errors_are_json_where_json_was_asked_for() {
 }
 
 #[test]
-fn chdir_moves_everything_there() {
-    let folder = Folder::new();
-    folder.saved_plan();
-    let above = Folder::new();
+fn chdir_changes_the_working_directory() {
+    let dir = TestDir::new();
+    dir.saved_plan();
+    let above = TestDir::new();
     for args in [
-        [format!("-chdir={}", folder.path().display()), "show".to_owned()],
-        ["show".to_owned(), format!("--chdir={}", folder.path().display())],
+        [format!("-chdir={}", dir.path().display()), "show".to_owned()],
+        ["show".to_owned(), format!("--chdir={}", dir.path().display())],
     ] {
         let output = quorate(&above).args(args).arg("prod.plan").output().unwrap();
         assert_code(&output, 0);
@@ -338,11 +336,11 @@ fn chdir_moves_everything_there() {
 }
 
 #[test]
-fn the_environment_says_how_it_looks() {
-    let folder = Folder::new();
-    folder.saved_plan();
+fn the_environment_controls_color_and_width() {
+    let dir = TestDir::new();
+    dir.saved_plan();
     let show = |name: &str, value: &str, args: &[&str]| {
-        let output = quorate(&folder).env(name, value).args(["show", "prod.plan"]).args(args).output().unwrap();
+        let output = quorate(&dir).env(name, value).args(["show", "prod.plan"]).args(args).output().unwrap();
         assert_code(&output, 0);
         stdout(&output)
     };
@@ -358,28 +356,28 @@ fn the_environment_says_how_it_looks() {
 }
 
 #[test]
-fn a_reader_that_is_gone_is_no_error() {
-    let folder = Folder::new();
-    folder.saved_plan();
+fn a_closed_pipe_is_not_an_error() {
+    let dir = TestDir::new();
+    dir.saved_plan();
     for args in [&["show", "prod.plan"][..], &["show", "prod.plan", "-json"], &["--help"], &["version"]] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
-        let output = quorate(&folder).args(args).stdout(writer).stderr(Stdio::piped()).output().unwrap();
+        let output = quorate(&dir).args(args).stdout(writer).stderr(Stdio::piped()).output().unwrap();
         assert_code(&output, 0);
         assert!(output.stderr.is_empty(), "{args:?}: {}", stderr(&output));
     }
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
-    let status = quorate(&folder).args(["show", "none"]).stdout(Stdio::null()).stderr(writer).status().unwrap();
+    let status = quorate(&dir).args(["show", "none"]).stdout(Stdio::null()).stderr(writer).status().unwrap();
     assert_eq!(status.code(), Some(1));
 }
 
 #[test]
-fn a_log_level_that_is_none_is_refused() {
-    let folder = Folder::new();
-    let output = quorate(&folder).env("QUORATE_LOG", "a=b=c").arg("version").output().unwrap();
+fn an_invalid_log_level_is_refused() {
+    let dir = TestDir::new();
+    let output = quorate(&dir).env("QUORATE_LOG", "a=b=c").arg("version").output().unwrap();
     assert_code(&output, 1);
     assert!(stderr(&output).contains("QUORATE_LOG"));
-    let output = quorate(&folder).env("QUORATE_LOG", "debug").arg("version").output().unwrap();
+    let output = quorate(&dir).env("QUORATE_LOG", "debug").arg("version").output().unwrap();
     assert_code(&output, 0);
 }

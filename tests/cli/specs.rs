@@ -4,10 +4,10 @@ use super::*;
 
 #[test]
 fn only_files_are_formatted() {
-    let folder = Folder::new();
-    let link = folder.path().join("full.hcl");
+    let dir = TestDir::new();
+    let link = dir.path().join("full.hcl");
     std::os::unix::fs::symlink("/dev/full", &link).unwrap();
-    let output = run(&folder, &["fmt", "full.hcl"]);
+    let output = run(&dir, &["fmt", "full.hcl"]);
     assert_code(&output, 1);
     assert!(stderr(&output).contains("is not a regular file"), "{}", stderr(&output));
     assert!(link.is_symlink());
@@ -15,44 +15,43 @@ fn only_files_are_formatted() {
 
 #[test]
 fn a_spec_is_validated_with_its_variables() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("main.hcl"), SPEC).unwrap();
-    let output = run(&folder, &["validate", "-var", "etcd_version=3.2.32"]);
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("main.hcl"), SPEC).unwrap();
+    let output = run(&dir, &["validate", "-var", "etcd_version=3.2.32"]);
     assert_code(&output, 0);
     assert_eq!(stdout(&output), "The spec is valid.\n");
-    let output =
-        quorate(&folder).env("QUORATE_VAR_etcd_version", "3.2.32").args(["validate", "-json"]).output().unwrap();
+    let output = quorate(&dir).env("QUORATE_VAR_etcd_version", "3.2.32").args(["validate", "-json"]).output().unwrap();
     assert_code(&output, 0);
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((&json["type"], &json["valid"]), (&"diagnostics".into(), &true.into()));
 
     // As in Terraform, an unset variable is not a validation error.
-    let without = run(&folder, &["validate"]);
+    let without = run(&dir, &["validate"]);
     assert_code(&without, 0);
     assert!(stdout(&without).contains("What is made of it was not checked."), "{}", stdout(&without));
 
     for args in [&["validate", "-var=etcd_version=latest"][..], &["validate", "-var", "nonsense"]] {
-        assert_code(&run(&folder, args), 1);
+        assert_code(&run(&dir, args), 1);
     }
-    let output = run(&folder, &["validate", "-json", "-var=etcd_version=latest"]);
+    let output = run(&dir, &["validate", "-json", "-var=etcd_version=latest"]);
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((&json["valid"], &json["error_count"]), (&false.into(), &1.into()));
     assert_eq!(json["diagnostics"][0]["labels"][0]["file"], "main.hcl");
     assert_eq!(json["diagnostics"][0]["rule"], "spec-value");
-    let said = stderr(&run(&folder, &["validate", "-var=etcd_version=latest"]));
-    assert!(said.ends_with("Details: quorate explain spec-value\n"), "{said}");
-    let said = stderr(&run(&folder, &["validate", "-var=etcd_version=3.2"]));
-    assert!(said.contains("\"3.2.32\""), "{said}");
-    let said = stderr(&run(&folder, &["apply", "-var", "password", "hunter2"]));
-    assert!(said.contains("NAME=VALUE") && !said.contains("hunter2"), "{said}");
+    let text = stderr(&run(&dir, &["validate", "-var=etcd_version=latest"]));
+    assert!(text.ends_with("Details: quorate explain spec-value\n"), "{text}");
+    let text = stderr(&run(&dir, &["validate", "-var=etcd_version=3.2"]));
+    assert!(text.contains("\"3.2.32\""), "{text}");
+    let text = stderr(&run(&dir, &["apply", "-var", "password", "hunter2"]));
+    assert!(text.contains("NAME=VALUE") && !text.contains("hunter2"), "{text}");
 }
 
 /// Every error ends with a pointer to a rule, and `explain` describes that rule.
 #[test]
 fn every_error_names_a_rule_that_explain_knows() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("main.hcl"), LOCAL_SPEC).unwrap();
-    std::fs::write(folder.path().join("odd.plan"), "{}").unwrap();
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("main.hcl"), LOCAL_SPEC).unwrap();
+    std::fs::write(dir.path().join("odd.plan"), "{}").unwrap();
     for (args, rule) in [
         (&["plan", "-no-such-option"][..], "command-line"),
         (&["validate", "-var=nonsense"], "command-line"),
@@ -68,66 +67,66 @@ fn every_error_names_a_rule_that_explain_knows() {
         (&["clean"], "approved"),
         (&["fmt", "none.hcl"], "file-usable"),
     ] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 1);
-        let said = stderr(&output);
-        assert!(said.contains(&format!("Details: quorate explain {rule}\n")), "{args:?}: {said}");
-        assert!(said.contains("Fix: ") || said.contains("do: "), "{args:?}: {said}");
-        assert_code(&run(&folder, &["explain", rule]), 0);
+        let text = stderr(&output);
+        assert!(text.contains(&format!("Details: quorate explain {rule}\n")), "{args:?}: {text}");
+        assert!(text.contains("Fix: ") || text.contains("do: "), "{args:?}: {text}");
+        assert_code(&run(&dir, &["explain", rule]), 0);
     }
 }
 
 #[test]
 fn a_spec_with_escape_codes_is_quoted_without_them() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("main.hcl"), "cluster \"pr\u{1b}[2Jod\u{202e}\" {\n  versoin = 1\n}\n").unwrap();
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("main.hcl"), "cluster \"pr\u{1b}[2Jod\u{202e}\" {\n  versoin = 1\n}\n").unwrap();
     for args in [&["validate"][..], &["validate", "-json"], &["fmt", "-check"]] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         let text = stdout(&output) + &stderr(&output);
         assert!(!text.chars().any(|c| c != '\n' && quorate::view::is_hidden(c)), "{text:?}");
     }
-    assert_code(&run(&folder, &["validate"]), 1);
+    assert_code(&run(&dir, &["validate"]), 1);
 }
 
 #[test]
 fn specs_are_formatted_in_place_or_checked() {
-    let folder = Folder::new();
-    let (odd, neat) = (SPEC.replace("  version = ", "      version=   "), SPEC.trim_start());
-    let path = folder.path().join("main.hcl");
-    let below = folder.path().join("modules");
-    std::fs::create_dir(&below).unwrap();
-    for file in [path.clone(), below.join("more.hcl"), folder.path().join("notes.txt")] {
-        std::fs::write(file, odd.trim_start()).unwrap();
+    let dir = TestDir::new();
+    let (unformatted, formatted) = (SPEC.replace("  version = ", "      version=   "), SPEC.trim_start());
+    let path = dir.path().join("main.hcl");
+    let subdir = dir.path().join("modules");
+    std::fs::create_dir(&subdir).unwrap();
+    for file in [path.clone(), subdir.join("more.hcl"), dir.path().join("notes.txt")] {
+        std::fs::write(file, unformatted.trim_start()).unwrap();
     }
 
-    let output = run(&folder, &["fmt", "-check", "-diff"]);
+    let output = run(&dir, &["fmt", "-check", "-diff"]);
     assert_code(&output, 3);
     assert!(stdout(&output).starts_with("main.hcl\n--- main.hcl\n"), "{}", stdout(&output));
     assert!(stdout(&output).contains("+  version = var.etcd_version"), "{}", stdout(&output));
-    assert_eq!(std::fs::read_to_string(&path).unwrap(), odd.trim_start());
+    assert_eq!(std::fs::read_to_string(&path).unwrap(), unformatted.trim_start());
 
-    let output = run(&folder, &["fmt"]);
+    let output = run(&dir, &["fmt"]);
     assert_code(&output, 0);
     assert_eq!(stdout(&output), "main.hcl\n");
-    assert_eq!(std::fs::read_to_string(&path).unwrap(), neat);
-    assert_code(&run(&folder, &["fmt", "-check"]), 0);
-    std::fs::write(folder.path().join("modules/other.hcl"), "a=1\n").unwrap();
-    let unwritten = |more: &str| stdout(&run(&folder, &["fmt", "-write=false", more, "modules/other.hcl"]));
+    assert_eq!(std::fs::read_to_string(&path).unwrap(), formatted);
+    assert_code(&run(&dir, &["fmt", "-check"]), 0);
+    std::fs::write(dir.path().join("modules/other.hcl"), "a=1\n").unwrap();
+    let unwritten = |more: &str| stdout(&run(&dir, &["fmt", "-write=false", more, "modules/other.hcl"]));
     assert_eq!(unwritten("-list=true"), "modules/other.hcl\n");
     assert_eq!(unwritten("-list=false"), "a = 1\n");
-    std::fs::remove_file(folder.path().join("modules/other.hcl")).unwrap();
-    assert_code(&run(&folder, &["fmt", "-check", "-recursive"]), 3);
-    assert_eq!(stdout(&run(&folder, &["fmt", "-recursive", "."])), "modules/more.hcl\n");
-    assert_eq!(std::fs::read_to_string(folder.path().join("notes.txt")).unwrap(), odd.trim_start());
+    std::fs::remove_file(dir.path().join("modules/other.hcl")).unwrap();
+    assert_code(&run(&dir, &["fmt", "-check", "-recursive"]), 3);
+    assert_eq!(stdout(&run(&dir, &["fmt", "-recursive", "."])), "modules/more.hcl\n");
+    assert_eq!(std::fs::read_to_string(dir.path().join("notes.txt")).unwrap(), unformatted.trim_start());
 }
 
 #[test]
 fn a_file_that_cannot_be_formatted_does_not_hide_the_others() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("a.hcl"), "cluster {").unwrap();
-    std::fs::write(folder.path().join("b.hcl"), b"x = \"\xff\"").unwrap();
-    std::fs::write(folder.path().join("c.hcl"), "a={}").unwrap();
-    let output = run(&folder, &["fmt"]);
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("a.hcl"), "cluster {").unwrap();
+    std::fs::write(dir.path().join("b.hcl"), b"x = \"\xff\"").unwrap();
+    std::fs::write(dir.path().join("c.hcl"), "a={}").unwrap();
+    let output = run(&dir, &["fmt"]);
     assert_code(&output, 1);
     assert!(stderr(&output).contains("a.hcl") && stderr(&output).contains("b.hcl"), "{}", stderr(&output));
     assert_eq!(stdout(&output), "c.hcl\n");
@@ -136,48 +135,48 @@ fn a_file_that_cannot_be_formatted_does_not_hide_the_others() {
 #[test]
 fn standard_input_is_formatted_to_standard_output() {
     use std::io::Write as _;
-    let folder = Folder::new();
-    let mut child = quorate(&folder).args(["fmt", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let dir = TestDir::new();
+    let mut child = quorate(&dir).args(["fmt", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(b"a=1\n").unwrap();
     assert_eq!(stdout(&child.wait_with_output().unwrap()), "a = 1\n");
 }
 
 #[test]
-fn of_two_clusters_one_must_be_named() {
-    let folder = Folder::new();
+fn several_clusters_require_the_cluster_option() {
+    let dir = TestDir::new();
     let cluster = |name: &str| {
         format!(
             "cluster \"{name}\" {{\n  version = \"3.2.32\"\n  member \"m1\" {{\n    address = \"{name}.example.com\"\n  }}\n}}\n"
         )
     };
-    std::fs::write(folder.path().join("main.hcl"), cluster("prod") + &cluster("staging")).unwrap();
-    for (args, told) in [
+    std::fs::write(dir.path().join("main.hcl"), cluster("prod") + &cluster("staging")).unwrap();
+    for (args, expected) in [
         (&["plan"][..], "prod, staging"),
         (&["backup"], "prod, staging"),
         (&["apply", "-auto-approve"], "prod, staging"),
         (&["plan", "-cluster=stagin"], "did you mean \"staging\"?"),
     ] {
-        let output = run(&folder, args);
+        let output = run(&dir, args);
         assert_code(&output, 1);
         let text = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains(told), "{args:?}: {text}");
+        assert!(text.contains(expected), "{args:?}: {text}");
     }
 }
 
 /// The examples that users copy are valid and formatted.
 #[test]
-fn every_example_is_a_valid_spec_in_the_usual_form() {
+fn every_example_is_valid_and_formatted() {
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
-    let folder = Folder::new();
+    let dir = TestDir::new();
     let mut names = Vec::new();
     for entry in std::fs::read_dir(&examples).unwrap() {
         let entry = entry.unwrap();
         let chdir = format!("-chdir={}", entry.path().display());
-        let output = run(&folder, &[&chdir, "validate"]);
+        let output = run(&dir, &[&chdir, "validate"]);
         assert_code(&output, 0);
         assert_eq!(stdout(&output), "The spec is valid.\n", "{chdir}");
         assert!(stderr(&output).is_empty(), "{chdir}: {}", stderr(&output));
-        let output = run(&folder, &[&chdir, "fmt", "-check", "-diff"]);
+        let output = run(&dir, &[&chdir, "fmt", "-check", "-diff"]);
         assert_code(&output, 0);
         names.push(entry.file_name());
     }
@@ -186,61 +185,61 @@ fn every_example_is_a_valid_spec_in_the_usual_form() {
 }
 
 /// Plans a spec with one absent member and a custom modules directory.
-fn with_modules(folder: &Folder, modules: &str) -> Output {
+fn with_modules(dir: &TestDir, modules: &str) -> Output {
     let spec = format!(
         "quorate {{\n  modules = \"{modules}\"\n}}\ncluster \"c\" {{\n  version = \"3.2.32\"\n  connection \"local\" {{}}\n  \
          runtime \"process\" {{ dir = \"members\" }}\n  release {{ url = \"file:///nowhere/${{version}}\" }}\n  member \"m1\" {{\n    \
          address = \"127.0.0.1\"\n  }}\n}}\n"
     );
-    std::fs::write(folder.path().join("main.hcl"), spec).unwrap();
-    run(folder, &["plan"])
+    std::fs::write(dir.path().join("main.hcl"), spec).unwrap();
+    run(dir, &["plan"])
 }
 
 #[test]
-fn knowledge_of_the_users_own_is_what_plans_are_made_from() {
-    let folder = Folder::new();
-    let etcd = folder.path().join("own/etcd");
+fn plans_use_custom_knowledge() {
+    let dir = TestDir::new();
+    let etcd = dir.path().join("own/etcd");
     std::fs::create_dir_all(&etcd).unwrap();
     let built_in = include_str!("../../modules/etcd/releases.hcl");
     let defect = "minor \"3.2\" {\n  defect \"found-by-us\" {\n    in = \"3.2.32\"\n    use_instead = \"3.2.31\"\n    weight = \"refuse\"\n    what = \"It ate our \
                   homework.\"\n    sources = [\"observed 3.2.32\"]\n  }\n";
     assert!(built_in.contains("minor \"3.2\" {\n"));
     std::fs::write(etcd.join("releases.hcl"), built_in.replacen("minor \"3.2\" {\n", defect, 1)).unwrap();
-    let output = with_modules(&folder, "./own");
+    let output = with_modules(&dir, "./own");
     assert_eq!(output.status.code(), Some(1));
-    let said = stdout(&output) + &stderr(&output);
-    assert!(said.contains("release-known") && said.contains("It ate our homework"), "{said}");
+    let text = stdout(&output) + &stderr(&output);
+    assert!(text.contains("release-known") && text.contains("It ate our homework"), "{text}");
 
     // Without the custom defect, the only problem is the missing release.
     std::fs::remove_file(etcd.join("releases.hcl")).unwrap();
-    let output = with_modules(&folder, "./own");
-    let said = stdout(&output) + &stderr(&output);
-    assert!(said.contains("release-available") && !said.contains("release-known"), "{said}");
+    let output = with_modules(&dir, "./own");
+    let text = stdout(&output) + &stderr(&output);
+    assert!(text.contains("release-available") && !text.contains("release-known"), "{text}");
 }
 
 #[test]
-fn a_folder_of_modules_that_is_wrong_is_named_with_what_to_do() {
-    let folder = Folder::new();
-    let output = with_modules(&folder, "./nowhere");
+fn an_invalid_modules_directory_is_reported_with_a_hint() {
+    let dir = TestDir::new();
+    let output = with_modules(&dir, "./nowhere");
     assert_eq!(output.status.code(), Some(1));
-    let said = stderr(&output);
-    assert!(said.contains("nowhere") && said.contains("do: "), "{said}");
+    let text = stderr(&output);
+    assert!(text.contains("nowhere") && text.contains("do: "), "{text}");
 
-    std::fs::create_dir_all(folder.path().join("own/etcd")).unwrap();
-    std::fs::write(folder.path().join("own/etcd/mine.hcl"), "flag \"x\" {\n}\n").unwrap();
-    let said = stderr(&with_modules(&folder, "own"));
-    assert!(said.contains("mine.hcl") && said.contains("Fix: "), "{said}");
+    std::fs::create_dir_all(dir.path().join("own/etcd")).unwrap();
+    std::fs::write(dir.path().join("own/etcd/mine.hcl"), "flag \"x\" {\n}\n").unwrap();
+    let text = stderr(&with_modules(&dir, "own"));
+    assert!(text.contains("mine.hcl") && text.contains("Fix: "), "{text}");
 
     // The path is one level too deep, so none of its files would be read.
-    let said = stderr(&with_modules(&folder, "own/etcd"));
-    assert!(said.contains("own/etcd") && said.contains("subdirectory") && said.contains("Fix: "), "{said}");
+    let text = stderr(&with_modules(&dir, "own/etcd"));
+    assert!(text.contains("own/etcd") && text.contains("subdirectory") && text.contains("Fix: "), "{text}");
 }
 
 #[test]
-fn of_a_variable_file_no_value_is_shown() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("main.hcl"), SPEC.trim_start()).unwrap();
-    let path = folder.path().join("s.auto.hclvars");
+fn fmt_never_shows_the_values_of_a_variable_file() {
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("main.hcl"), SPEC.trim_start()).unwrap();
+    let path = dir.path().join("s.auto.hclvars");
     let lines = [
         "pw=\"Hunter2SECRET\"",
         "pw = \"Hunter2SECRET",
@@ -250,60 +249,63 @@ fn of_a_variable_file_no_value_is_shown() {
     ];
     for line in lines {
         std::fs::write(&path, format!("{line}\n")).unwrap();
-        let output = run(&folder, &["fmt", "-check", "-diff"]);
-        let said = stdout(&output) + &stderr(&output);
-        assert!(said.contains("s.auto.hclvars") && !said.contains("Hunter2"), "{line}: {said}");
+        let output = run(&dir, &["fmt", "-check", "-diff"]);
+        let text = stdout(&output) + &stderr(&output);
+        assert!(text.contains("s.auto.hclvars") && !text.contains("Hunter2"), "{line}: {text}");
     }
 }
 
 #[test]
-fn options_are_held_against_the_declared_version() {
-    let folder = Folder::new();
-    let said = |option: &str| {
+fn options_are_checked_against_the_declared_version() {
+    let dir = TestDir::new();
+    let validate_with = |option: &str| {
         let settings = format!("  settings = {{ {option} = \"true\" }}\n}}\n");
         let spec =
             format!("cluster \"p\" {{\n  version = \"3.7.1\"\n  member \"m\" {{ address = \"10.0.0.1\" }}\n{settings}");
-        std::fs::write(folder.path().join("main.hcl"), spec).unwrap();
-        let output = run(&folder, &["validate"]);
+        std::fs::write(dir.path().join("main.hcl"), spec).unwrap();
+        let output = run(&dir, &["validate"]);
         stdout(&output) + &stderr(&output)
     };
-    let gone = said("experimental-initial-corrupt-check");
-    assert!(gone.contains("3.7.1 does not know this option") && gone.contains("InitialCorruptCheck=true"), "{gone}");
-    let unknown = said("of-our-own-build");
+    let removed = validate_with("experimental-initial-corrupt-check");
+    assert!(
+        removed.contains("3.7.1 does not know this option") && removed.contains("InitialCorruptCheck=true"),
+        "{removed}"
+    );
+    let unknown = validate_with("of-our-own-build");
     assert!(unknown.contains("A member that is made with it does"), "{unknown}");
 }
 
 /// Covers `-var-file=<(sops -d secrets.hclvars)`. A command reads its values more than once.
 #[test]
 fn variable_values_come_through_a_pipe() {
-    let folder = Folder::new();
-    std::fs::write(folder.path().join("main.hcl"), SPEC).unwrap();
-    let pipe = folder.path().join("values");
+    let dir = TestDir::new();
+    std::fs::write(dir.path().join("main.hcl"), SPEC).unwrap();
+    let pipe = dir.path().join("values");
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let writer = std::thread::spawn(move || std::fs::write(pipe, "etcd_version = \"latest\"\n"));
-    let said = stderr(&run(&folder, &["plan", "-var-file=values"]));
+    let text = stderr(&run(&dir, &["plan", "-var-file=values"]));
     writer.join().unwrap().unwrap();
-    assert!(said.contains("\"latest\" is not a fixed version"), "{said}");
+    assert!(text.contains("\"latest\" is not a fixed version"), "{text}");
 }
 
 #[test]
-fn a_value_that_etcd_refuses_is_told_by_validate() {
-    let folder = Folder::new();
+fn validate_reports_a_value_that_etcd_rejects() {
+    let dir = TestDir::new();
     let settings = "  settings = {\n    \"log-level\" = \"warning\"\n    \"logger\" = \"zap\"\n  }\n";
     let spec = SPEC.replacen("\n  member", &format!("\n{settings}  member"), 1);
-    std::fs::write(folder.path().join("main.hcl"), spec).unwrap();
-    let said = stderr(&run(&folder, &["validate", "-var=etcd_version=3.5.33"]));
-    assert!(said.contains("Value that etcd refuses") && said.contains("warn, not warning"), "{said}");
+    std::fs::write(dir.path().join("main.hcl"), spec).unwrap();
+    let text = stderr(&run(&dir, &["validate", "-var=etcd_version=3.5.33"]));
+    assert!(text.contains("Value that etcd refuses") && text.contains("warn, not warning"), "{text}");
 
     // Adopted members may run a custom build, with an option that no known version has.
     let settings = "  settings = {\n    \"db-limit\" = \"5\"\n  }\n";
     let spec = SPEC.replacen("\n  member", &format!("\n{settings}  member"), 1);
-    std::fs::write(folder.path().join("main.hcl"), &spec).unwrap();
-    assert_code(&run(&folder, &["validate", "-var=etcd_version=3.5.33"]), 1);
+    std::fs::write(dir.path().join("main.hcl"), &spec).unwrap();
+    assert_code(&run(&dir, &["validate", "-var=etcd_version=3.5.33"]), 1);
     let adopted = spec.replacen("  settings", "  runtime \"systemd\" { adopt = true }\n  settings", 1);
-    std::fs::write(folder.path().join("main.hcl"), adopted).unwrap();
-    let output = run(&folder, &["validate", "-var=etcd_version=3.5.33"]);
+    std::fs::write(dir.path().join("main.hcl"), adopted).unwrap();
+    let output = run(&dir, &["validate", "-var=etcd_version=3.5.33"]);
     assert_code(&output, 0);
-    let said = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(said.contains("only where members run with it already"), "{said}");
+    let text = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains("only where members run with it already"), "{text}");
 }

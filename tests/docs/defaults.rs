@@ -38,17 +38,17 @@ fn rows() -> Vec<Row> {
 
 /// Returns the cluster that a spec with this block declares.
 fn declared(block: &str) -> String {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let member = if block.starts_with("member") { "" } else { "  member \"m1\" { address = \"10.0.0.11\" }\n" };
     let spec = format!("cluster \"prod\" {{\n  version = \"3.5.33\"\n{member}  {block}\n}}\n");
-    fs::write(folder.path().join("cluster.hcl"), &spec).unwrap();
-    let loaded = load(folder.path(), &Inputs::default()).unwrap_or_else(|error| panic!("{error}\n{spec}"));
+    fs::write(dir.path().join("cluster.hcl"), &spec).unwrap();
+    let loaded = load(dir.path(), &Inputs::default()).unwrap_or_else(|error| panic!("{error}\n{spec}"));
     // Make the paths independent of the temporary directory.
-    format!("{:?}", loaded.spec.clusters[0]).replace(folder.path().to_str().unwrap(), ".")
+    format!("{:?}", loaded.spec.clusters[0]).replace(dir.path().to_str().unwrap(), ".")
 }
 
 #[test]
-fn who_writes_a_default_down_declares_the_same_as_who_leaves_it_out() {
+fn setting_a_default_equals_omitting_it() {
     let rows = rows();
     assert!(rows.len() > 18, "found only {} defaults; the parser may be broken", rows.len());
     for Row { block, attribute, default } in rows {

@@ -7,25 +7,25 @@ use crate::pages::{Code, pages};
 /// Splits a line into words like a shell, stopping at a pipe, a redirection or `&&`.
 fn words(line: &str) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
-    let mut begun = false;
+    let mut in_word = false;
     for letter in line.chars() {
         match (quote, letter) {
             (Some(open), letter) if letter == open => quote = None,
-            (None, '\'' | '"') => (quote, begun) = (Some(letter), true),
-            (None, '#') if !begun => break,
+            (None, '\'' | '"') => (quote, in_word) = (Some(letter), true),
+            (None, '#') if !in_word => break,
             (None, ' ') => {
-                if begun {
+                if in_word {
                     words.push(std::mem::take(&mut word));
                 }
-                begun = false;
+                in_word = false;
             }
             (_, letter) => {
                 word.push(letter);
-                begun = true;
+                in_word = true;
             }
         }
     }
-    if begun {
+    if in_word {
         words.push(word);
     }
     let ends = |word: &String| word.starts_with(['|', '>', '<', '&', '…']) || word == "2>&1" || word == "||";
@@ -78,7 +78,7 @@ fn is_only_named(code: &Code, error: &clap::Error) -> bool {
     !code.block && error.kind() == clap::error::ErrorKind::MissingRequiredArgument
 }
 
-fn fault(line: &str) -> Option<clap::Error> {
+fn problem(line: &str) -> Option<clap::Error> {
     let words: Vec<OsString> = words(line).into_iter().map(OsString::from).collect();
     let parsed = quorate::cli::definition().try_get_matches_from(quorate::cli::with_double_dashes(words));
     parsed.err().filter(clap::Error::use_stderr)
@@ -91,26 +91,26 @@ fn names_no_command(line: &str) -> bool {
 }
 
 #[test]
-fn every_command_line_in_the_documents_is_understood() {
-    let (mut wrong, mut seen) = (Vec::new(), 0);
+fn every_documented_command_line_parses() {
+    let (mut problems, mut checked) = (Vec::new(), 0);
     for page in pages() {
         for code in page.code() {
             for line in lines(&code).into_iter().filter(|line| !is_synopsis(line) && !names_no_command(line)) {
-                seen += 1;
-                let why = fault(&line).filter(|error| !is_only_named(&code, error));
-                wrong.extend(why.map(|why| format!("{}:{}: {line}\n{why}", page.name, code.line)));
+                checked += 1;
+                let why = problem(&line).filter(|error| !is_only_named(&code, error));
+                problems.extend(why.map(|why| format!("{}:{}: {line}\n{why}", page.name, code.line)));
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    assert!(seen > 150, "found only {seen} command lines; the parser may be broken");
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
+    assert!(checked > 150, "found only {checked} command lines; the parser may be broken");
 }
 
 #[test]
-fn a_wrong_line_is_found() {
-    assert!(fault("quorate plann").is_some());
-    assert!(fault("quorate plan -outt=x").is_some());
-    assert!(fault("quorate plan -var 'a=b c' -out x | tee y").is_none());
+fn an_invalid_line_is_detected() {
+    assert!(problem("quorate plann").is_some());
+    assert!(problem("quorate plan -outt=x").is_some());
+    assert!(problem("quorate plan -var 'a=b c' -out x | tee y").is_none());
     assert_eq!(calls("source <(quorate completion bash)").len(), 1);
     assert_eq!(calls("    $ quorate drift && quorate apply").len(), 2);
     assert!(calls("the quorate binary").is_empty());

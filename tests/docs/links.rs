@@ -5,28 +5,28 @@ use std::path::{Component, Path, PathBuf};
 use crate::pages::{Page, pages, root};
 
 /// Normalizes `docs/how-to/../spec.md` to `docs/spec.md`. Returns `None` if the path leaves the repository.
-fn tidy(path: &Path) -> Option<PathBuf> {
-    let mut tidy = PathBuf::new();
+fn normalized(path: &Path) -> Option<PathBuf> {
+    let mut normalized = PathBuf::new();
     for part in path.components() {
         match part {
-            Component::ParentDir if !tidy.pop() => return None,
-            Component::Normal(name) => tidy.push(name),
+            Component::ParentDir if !normalized.pop() => return None,
+            Component::Normal(name) => normalized.push(name),
             _ => {}
         }
     }
-    Some(tidy)
+    Some(normalized)
 }
 
-fn is_of_the_web(link: &str) -> bool {
+fn is_external(link: &str) -> bool {
     ["https://", "http://", "mailto:"].iter().any(|scheme| link.starts_with(scheme))
 }
 
 /// Returns the problem with a link on this page, if any.
-fn fault(link: &str, page: &Page, all: &[Page]) -> Option<String> {
+fn problem(link: &str, page: &Page, all: &[Page]) -> Option<String> {
     let (path, anchor) = link.split_once('#').map_or((link, None), |(path, anchor)| (path, Some(anchor)));
     let target = match path {
         "" => PathBuf::from(&page.name),
-        path => match tidy(&Path::new(&page.name).parent()?.join(path)) {
+        path => match normalized(&Path::new(&page.name).parent()?.join(path)) {
             Some(target) => target,
             None => return Some("points outside the repository".to_owned()),
         },
@@ -42,26 +42,28 @@ fn fault(link: &str, page: &Page, all: &[Page]) -> Option<String> {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_resolves() {
     let all = pages();
-    let mut wrong = Vec::new();
-    let mut seen = 0;
+    let mut problems = Vec::new();
+    let mut checked = 0;
     for page in &all {
-        for (line, link) in page.links().into_iter().filter(|(_, link)| !is_of_the_web(link)) {
-            seen += 1;
-            wrong.extend(fault(&link, page, &all).map(|why| format!("{}:{line}: {link}: {why}", page.name)));
+        for (line, link) in page.links().into_iter().filter(|(_, link)| !is_external(link)) {
+            checked += 1;
+            problems.extend(problem(&link, page, &all).map(|why| format!("{}:{line}: {link}: {why}", page.name)));
         }
     }
-    assert!(wrong.is_empty(), "broken links:\n{}", wrong.join("\n"));
-    assert!(seen > 80, "found only {seen} links; the parser may be broken");
+    assert!(problems.is_empty(), "broken links:\n{}", problems.join("\n"));
+    assert!(checked > 80, "found only {checked} links; the parser may be broken");
 }
 
 #[test]
-fn a_link_that_leads_nowhere_is_found() {
+fn a_broken_link_is_detected() {
     let page = |name: &str, text: &str| Page { name: name.to_owned(), text: text.to_owned() };
     let all = [page("docs/a.md", "# Here\n"), page("README.md", "# Top\n")];
-    let wrong = |link: &str| fault(link, &all[0], &all).is_some();
-    assert!(!wrong("../README.md#top") && !wrong("../Cargo.toml"));
-    assert!(wrong("../README.md#bottom") && wrong("CHANGELOG.md") && wrong("#there") && wrong("../../x"));
-    assert!(wrong("../Cargo.toml#here"));
+    let is_broken = |link: &str| problem(link, &all[0], &all).is_some();
+    assert!(!is_broken("../README.md#top") && !is_broken("../Cargo.toml"));
+    assert!(
+        is_broken("../README.md#bottom") && is_broken("CHANGELOG.md") && is_broken("#there") && is_broken("../../x")
+    );
+    assert!(is_broken("../Cargo.toml#here"));
 }

@@ -31,18 +31,18 @@ pub fn pages() -> Vec<Page> {
     for name in ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "tests/README.md"] {
         paths.push(root().join(name));
     }
-    for folder in ["docs", "examples"] {
-        markdown_below(&root().join(folder), &mut paths);
+    for dir in ["docs", "examples"] {
+        collect_markdown(&root().join(dir), &mut paths);
     }
     paths.into_iter().map(|path| Page::read(&path)).collect()
 }
 
-fn markdown_below(folder: &Path, into: &mut Vec<PathBuf>) {
-    let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+fn collect_markdown(dir: &Path, into: &mut Vec<PathBuf>) {
+    let entries = fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
     for entry in entries {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            markdown_below(&path, into);
+            collect_markdown(&path, into);
         } else if path.extension().is_some_and(|extension| extension == "md") {
             into.push(path);
         }
@@ -85,8 +85,8 @@ impl Page {
                 Event::Start(Tag::Heading { .. }) => heading = Some(String::new()),
                 Event::End(TagEnd::Heading(_)) => {
                     let name = anchor(&heading.take().unwrap_or_default());
-                    let twins = anchors.iter().filter(|other| **other == name).count();
-                    anchors.push(if twins == 0 { name } else { format!("{name}-{twins}") });
+                    let duplicates = anchors.iter().filter(|other| **other == name).count();
+                    anchors.push(if duplicates == 0 { name } else { format!("{name}-{duplicates}") });
                 }
                 Event::Text(text) | Event::Code(text) => {
                     if let Some(heading) = &mut heading {
@@ -139,7 +139,7 @@ fn anchor(heading: &str) -> String {
 }
 
 #[test]
-fn headings_are_called_as_github_calls_them() {
+fn anchors_match_github() {
     let text = "# `plan`, again\n\n## How to add …\n\n## Twice\n\n## Twice\n".to_owned();
     let page = Page { name: "page.md".to_owned(), text };
     assert_eq!(page.anchors(), ["plan-again", "how-to-add-", "twice", "twice-1"]);

@@ -10,13 +10,14 @@ const CLUSTER: &str = "cluster \"prod\" {\n  @\n}\n";
 const VERSION: &str = "version = \"3.5.33\"\n";
 const MEMBERS: &str = "member \"m1\" { address = \"10.0.0.11\" }\n";
 /// The top-level blocks.
-const OUTERMOST: [&str; 4] = ["variable ", "locals ", "quorate ", "cluster "];
+const TOP_LEVEL_BLOCKS: [&str; 4] = ["variable ", "locals ", "quorate ", "cluster "];
 
 /// Builds a complete spec from a fragment, by dropping `…` lines and adding whatever is missing.
-fn whole(piece: &str) -> String {
+fn complete_spec(piece: &str) -> String {
     let piece: String = piece.lines().filter(|line| line.trim() != "…").map(|line| format!("{line}\n")).collect();
     let begins = |word: &str| piece.lines().any(|line| line.starts_with(word));
-    let mut text = if OUTERMOST.iter().any(|word| begins(word)) { piece.clone() } else { CLUSTER.replace('@', &piece) };
+    let mut text =
+        if TOP_LEVEL_BLOCKS.iter().any(|word| begins(word)) { piece.clone() } else { CLUSTER.replace('@', &piece) };
     if !text.lines().any(|line| line.starts_with("cluster ")) {
         text.push_str(&CLUSTER.replace('@', ""));
     }
@@ -50,11 +51,11 @@ fn variables(text: &str) -> Vec<String> {
 }
 
 /// Returns the validation output if there are errors or warnings.
-fn fault(spec: &str, folder: &Path) -> Option<String> {
-    std::fs::write(folder.join("cluster.hcl"), spec).unwrap();
-    std::fs::create_dir_all(folder.join("modules/etcd")).unwrap();
+fn problem(spec: &str, dir: &Path) -> Option<String> {
+    std::fs::write(dir.join("cluster.hcl"), spec).unwrap();
+    std::fs::create_dir_all(dir.join("modules/etcd")).unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
-        .current_dir(folder)
+        .current_dir(dir)
         .stdin(Stdio::null())
         .env("QUORATE_VAR_etcd_password", "x")
         .args(["validate", "-no-color"])
@@ -70,31 +71,31 @@ fn hcl(page: &Page) -> Vec<Code> {
 
 #[test]
 fn every_spec_in_the_documents_is_valid() {
-    let folder = tempfile::tempdir().unwrap();
-    let (mut wrong, mut seen) = (Vec::new(), 0);
+    let dir = tempfile::tempdir().unwrap();
+    let (mut problems, mut checked) = (Vec::new(), 0);
     for page in pages() {
         for code in hcl(&page) {
-            seen += 1;
-            if let Some(why) = fault(&whole(&code.text), folder.path()) {
-                wrong.push(format!("{}:{}: {why}\n{}", page.name, code.line, whole(&code.text)));
+            checked += 1;
+            if let Some(why) = problem(&complete_spec(&code.text), dir.path()) {
+                problems.push(format!("{}:{}: {why}\n{}", page.name, code.line, complete_spec(&code.text)));
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
-    assert!(seen > 12, "found only {seen} specs; the parser may be broken");
+    assert!(problems.is_empty(), "{}", problems.join("\n\n"));
+    assert!(checked > 12, "found only {checked} specs; the parser may be broken");
 }
 
 #[test]
 fn every_example_is_valid() {
-    let mut seen = 0;
+    let mut checked = 0;
     for entry in std::fs::read_dir(crate::pages::root().join("examples")).unwrap() {
         let spec = entry.unwrap().path().join("cluster.hcl");
         let Ok(text) = std::fs::read_to_string(&spec) else { continue };
-        let folder = tempfile::tempdir().unwrap();
-        assert_eq!(fault(&text, folder.path()), None, "{}", spec.display());
-        seen += 1;
+        let dir = tempfile::tempdir().unwrap();
+        assert_eq!(problem(&text, dir.path()), None, "{}", spec.display());
+        checked += 1;
     }
-    assert!(seen > 3);
+    assert!(checked > 3);
 }
 
 /// A spec in a block that is not marked as `hcl` would never be validated.
@@ -102,22 +103,22 @@ fn every_example_is_valid() {
 fn no_spec_in_the_documents_goes_unmarked() {
     let blocks =
         ["cluster", "member", "connection", "runtime", "release", "client", "rollout", "backup", "drift", "variable"];
-    let is_begin = |line: &str| {
+    let opens_block = |line: &str| {
         let line = line.trim();
         let first = line.split(' ').next().unwrap_or_default();
         line.ends_with('{') && blocks.contains(&first)
     };
     for page in pages() {
         for code in page.code().into_iter().filter(|code| code.block && !code.language.starts_with("hcl")) {
-            let line = code.text.lines().find(|line| is_begin(line));
+            let line = code.text.lines().find(|line| opens_block(line));
             assert_eq!(line, None, "{}:{}: mark it as ```hcl", page.name, code.line);
         }
     }
 }
 
 #[test]
-fn facts_in_the_documents_are_as_the_knowledge_has_them() {
-    let mut seen = 0;
+fn documented_facts_exist_in_the_knowledge() {
+    let mut checked = 0;
     for page in pages() {
         for code in page.code().into_iter().filter(|code| code.language == "hcl fact") {
             let body: hcl_edit::structure::Body =
@@ -126,16 +127,16 @@ fn facts_in_the_documents_are_as_the_knowledge_has_them() {
                 let label = block.labels.first().unwrap().as_str();
                 let knowledge = quorate::knowledge::Knowledge::load(None).unwrap();
                 assert!(knowledge.explain(label).is_some(), "{}:{}: unknown fact {label}", page.name, code.line);
-                seen += 1;
+                checked += 1;
             }
         }
     }
-    assert!(seen > 0);
+    assert!(checked > 0);
 }
 
 #[test]
-fn a_wrong_piece_is_found() {
-    let folder = tempfile::tempdir().unwrap();
-    assert!(fault(&whole("rollout { no_such = 1 }\n"), folder.path()).is_some());
-    assert_eq!(fault(&whole("rollout { soak = \"1s\" }\n"), folder.path()), None);
+fn an_invalid_fragment_is_detected() {
+    let dir = tempfile::tempdir().unwrap();
+    assert!(problem(&complete_spec("rollout { no_such = 1 }\n"), dir.path()).is_some());
+    assert_eq!(problem(&complete_spec("rollout { soak = \"1s\" }\n"), dir.path()), None);
 }

@@ -12,13 +12,13 @@ static COMPILED: Mutex<BTreeMap<String, (boon::Schemas, boon::SchemaIndex)>> = M
 
 /// Validates an object against the schema that its `type` names, and returns any violation.
 #[allow(dead_code, reason = "not every crate that includes this file has such objects")]
-pub fn fault(value: &Value) -> Option<String> {
+pub fn violation_of(value: &Value) -> Option<String> {
     let Some(name) = value.get("type").and_then(Value::as_str) else { return Some("it has no type".to_owned()) };
-    fault_by(name, value)
+    violation_by(name, value)
 }
 
 /// Validates an object against the named schema, and returns any violation.
-pub fn fault_by(name: &str, value: &Value) -> Option<String> {
+pub fn violation_by(name: &str, value: &Value) -> Option<String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/reference/schema/{name}.json"));
     let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
     if !compiled.contains_key(name) {

@@ -22,7 +22,7 @@ fn main() -> ExitCode {
         };
         if std::path::Path::new(&file).ends_with("manifest.json") {
             let whole: Value = serde_json::from_str(&text).unwrap_or_default();
-            if let Some(why) = validate::fault_by("backup-manifest", &whole) {
+            if let Some(why) = validate::violation_by("backup-manifest", &whole) {
                 faults += 1;
                 eprintln!("{name}: {why}\n{text}");
             }
@@ -35,7 +35,7 @@ fn main() -> ExitCode {
         let mut seen = 0;
         for (line, value) in objects {
             seen += 1;
-            if let Some(why) = validate::fault(&value) {
+            if let Some(why) = validate::violation_of(&value) {
                 faults += 1;
                 eprintln!("{name}:{line}: {why}\n{value}");
             }

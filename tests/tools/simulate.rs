@@ -18,7 +18,7 @@ use std::time::Instant;
 use quorate::sim::{Mutation, Report, Trial, Work};
 
 /// The command-line options.
-struct Asked {
+struct Options {
     from: u64,
     seeds: u64,
     one: Option<u64>,
@@ -45,7 +45,7 @@ struct Total {
 }
 
 fn main() -> ExitCode {
-    let asked = match asked(std::env::args().skip(1)) {
+    let asked = match options(std::env::args().skip(1)) {
         Ok(asked) => asked,
         Err(why) => {
             eprintln!("{why}");
@@ -53,39 +53,46 @@ fn main() -> ExitCode {
         }
     };
     if let Some(seed) = asked.one {
-        return tell(Trial { mutation: asked.mutation, work: asked.work, ..Trial::new(seed) });
+        return print_history(Trial { mutation: asked.mutation, work: asked.work, ..Trial::new(seed) });
     }
     if asked.mutations { mutations(&asked) } else { many(&asked) }
 }
 
-fn asked(mut arguments: impl Iterator<Item = String>) -> Result<Asked, String> {
-    let mut asked =
-        Asked { from: 0, seeds: 10_000, one: None, threads: 1, mutation: None, mutations: false, work: Work::Upgrade };
+fn options(mut arguments: impl Iterator<Item = String>) -> Result<Options, String> {
+    let mut options = Options {
+        from: 0,
+        seeds: 10_000,
+        one: None,
+        threads: 1,
+        mutation: None,
+        mutations: false,
+        work: Work::Upgrade,
+    };
     while let Some(flag) = arguments.next() {
         let mut value = || arguments.next().ok_or(format!("{flag} needs a value"));
         let number = |text: String| text.parse::<u64>().map_err(|_| format!("{text} is not a number"));
         match flag.as_str() {
-            "--from" => asked.from = number(value()?)?,
-            "--seeds" => asked.seeds = number(value()?)?,
-            "--seed" => asked.one = Some(number(value()?)?),
-            "--threads" => asked.threads = usize::try_from(number(value()?)?).unwrap_or(1).max(1),
-            "--mutations" => asked.mutations = true,
-            "--climbs" => asked.work = Work::Climb,
-            "--rollbacks" => asked.work = Work::Rollback,
-            "--restores" => asked.work = Work::Restore,
-            "--descents" => asked.work = Work::Descent,
+            "--from" => options.from = number(value()?)?,
+            "--seeds" => options.seeds = number(value()?)?,
+            "--seed" => options.one = Some(number(value()?)?),
+            "--threads" => options.threads = usize::try_from(number(value()?)?).unwrap_or(1).max(1),
+            "--mutations" => options.mutations = true,
+            "--climbs" => options.work = Work::Climb,
+            "--rollbacks" => options.work = Work::Rollback,
+            "--restores" => options.work = Work::Restore,
+            "--descents" => options.work = Work::Descent,
             "--mutation" => {
                 let name = value()?;
                 let found = Mutation::ALL.iter().find(|mutation| mutation.name() == name);
-                asked.mutation = Some(*found.ok_or(format!("unknown mutation {name}"))?);
+                options.mutation = Some(*found.ok_or(format!("unknown mutation {name}"))?);
             }
             other => return Err(format!("unknown option {other}")),
         }
     }
-    Ok(asked)
+    Ok(options)
 }
 
-fn tell(trial: Trial) -> ExitCode {
+fn print_history(trial: Trial) -> ExitCode {
     let seed = trial.seed;
     let report = Trial { history: true, ..trial }.run();
     for line in &report.history {
@@ -100,13 +107,13 @@ fn tell(trial: Trial) -> ExitCode {
     }
 }
 
-fn many(asked: &Asked) -> ExitCode {
-    let begun = Instant::now();
-    let next = AtomicU64::new(asked.from);
-    let end = asked.from + asked.seeds;
+fn many(options: &Options) -> ExitCode {
+    let started = Instant::now();
+    let next = AtomicU64::new(options.from);
+    let end = options.from + options.seeds;
     let total = Mutex::new(Total::default());
     std::thread::scope(|scope| {
-        for _ in 0..asked.threads {
+        for _ in 0..options.threads {
             scope.spawn(|| {
                 let mut own = Total::default();
                 loop {
@@ -114,7 +121,7 @@ fn many(asked: &Asked) -> ExitCode {
                     if seed >= end {
                         break;
                     }
-                    let trial = Trial { mutation: asked.mutation, work: asked.work, ..Trial::new(seed) };
+                    let trial = Trial { mutation: options.mutation, work: options.work, ..Trial::new(seed) };
                     own.add(seed, &trial.run());
                 }
                 if let Ok(mut total) = total.lock() {
@@ -124,12 +131,12 @@ fn many(asked: &Asked) -> ExitCode {
         }
     });
     let Ok(total) = total.into_inner() else { return ExitCode::FAILURE };
-    let seconds = begun.elapsed().as_secs_f64();
+    let seconds = started.elapsed().as_secs_f64();
     println!(
         "{} seeds in {seconds:.1} s on {} threads: {:.0} per second per thread",
         total.seeds,
-        asked.threads,
-        total.seeds as f64 / seconds / asked.threads as f64
+        options.threads,
+        total.seeds as f64 / seconds / options.threads as f64
     );
     println!(
         "{} runs of `apply`, {} controller crashes, {} effects, {} entries, {} faults, {} member rollbacks, {} rungs \
@@ -191,22 +198,23 @@ impl Total {
 }
 
 /// Prints the first seed that detects each mutation, and the invariant that it violates.
-fn mutations(asked: &Asked) -> ExitCode {
+fn mutations(options: &Options) -> ExitCode {
     let mut all_found = true;
     for mutation in Mutation::ALL {
-        let broken = (asked.from..asked.from + asked.seeds).find_map(|seed| {
+        let broken = (options.from..options.from + options.seeds).find_map(|seed| {
             let report = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(seed) }.run();
             report.broken.map(|broken| (seed, broken))
         });
         match broken {
             Some((seed, broken)) => {
-                let meant = if mutation.found_by().contains(&broken.promise) { "" } else { " (UNEXPECTED INVARIANT)" };
-                let tried = seed - asked.from + 1;
-                println!("{:22} seed {tried:>6}  {}{meant}: {}", mutation.name(), broken.promise, broken.what);
+                let mismatch =
+                    if mutation.found_by().contains(&broken.promise) { "" } else { " (UNEXPECTED INVARIANT)" };
+                let tried = seed - options.from + 1;
+                println!("{:22} seed {tried:>6}  {}{mismatch}: {}", mutation.name(), broken.promise, broken.what);
             }
             None => {
                 all_found = false;
-                println!("{:22} NOT FOUND in {} seeds: {}", mutation.name(), asked.seeds, mutation.what());
+                println!("{:22} NOT FOUND in {} seeds: {}", mutation.name(), options.seeds, mutation.what());
             }
         }
     }

@@ -70,8 +70,8 @@ fn try_unpack(bytes: &[u8], limits: Limits) -> (tempfile::TempDir, Result<BTreeM
     file.write_all(bytes).unwrap();
     file.rewind().unwrap();
     let result = unpack(file, TOP, &Platform::linux("amd64"), &into, limits).map_err(|refusal| match refusal {
-        Refusal::Content(reason) => reason,
-        Refusal::Local(error) => panic!("{error}"),
+        UnpackError::Content(reason) => reason,
+        UnpackError::Local(error) => panic!("{error}"),
     });
     (dir, result)
 }
@@ -85,7 +85,7 @@ fn refusal(tar: &Tar) -> String {
 }
 
 #[test]
-fn takes_the_programs_and_nothing_else() {
+fn extracts_only_the_programs() {
     let (dir, result) = try_unpack(&Tar::good().gzip(), Limits::default());
     let found = result.unwrap();
     assert_eq!(found.keys().map(String::as_str).collect::<Vec<_>>(), ["etcd", "etcdctl", "etcdutl"]);
@@ -105,7 +105,7 @@ fn an_older_release_has_no_etcdutl() {
 }
 
 #[test]
-fn paths_that_lead_out_are_refused() {
+fn paths_outside_the_directory_are_refused() {
     for path in ["/etc/passwd", "../evil", &format!("{TOP}/../../evil"), &format!("{TOP}/../{TOP}/etcd"), ".."] {
         let reason = refusal(Tar::good().add(path, EntryType::Regular, b"evil"));
         assert!(reason.contains("a path outside its directory"), "{path}: {reason}");
@@ -153,7 +153,7 @@ fn another_version_or_platform_inside_is_refused() {
 }
 
 #[test]
-fn what_is_missing_or_there_twice_is_named() {
+fn missing_and_duplicate_programs_are_reported() {
     assert_eq!(refusal(&Tar(Vec::new())), "it does not contain etcd");
     let mut tar = Tar(Vec::new());
     assert_eq!(
@@ -198,7 +198,7 @@ fn size_bombs_are_stopped_early() {
 }
 
 #[test]
-fn an_archive_that_was_cut_or_changed_is_never_taken() {
+fn a_truncated_or_modified_archive_is_never_accepted() {
     let good = Tar::good().gzip();
     for cut in (0..good.len()).step_by(97).chain([good.len() - 1, good.len() - 8]) {
         assert!(try_unpack(&good[..cut], Limits::default()).1.is_err(), "truncated at {cut}");
@@ -224,19 +224,19 @@ fn an_archive_that_was_cut_or_changed_is_never_taken() {
 }
 
 #[test]
-fn a_folder_is_taken_as_it_is() {
+fn programs_are_copied_from_a_directory() {
     let dir = tempfile::tempdir().unwrap();
     let (from, into) = (dir.path().join("from"), dir.path().join("into"));
-    for folder in [&from, &into] {
-        std::fs::create_dir(folder).unwrap();
+    for path in [&from, &into] {
+        std::fs::create_dir(path).unwrap();
     }
     let take = || {
         let _ = std::fs::remove_dir_all(&into);
         std::fs::create_dir(&into).unwrap();
-        match take_folder(&from, &Platform::linux("amd64"), &into, Limits::default()) {
+        match copy_from_dir(&from, &Platform::linux("amd64"), &into, Limits::default()) {
             Ok(found) => Ok(found.len()),
-            Err(Refusal::Content(reason)) => Err(reason),
-            Err(Refusal::Local(error)) => panic!("{error}"),
+            Err(UnpackError::Content(reason)) => Err(reason),
+            Err(UnpackError::Local(error)) => panic!("{error}"),
         }
     };
     assert_eq!(take(), Err("it does not contain etcd".into()));

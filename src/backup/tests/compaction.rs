@@ -1,7 +1,7 @@
 //! Tests comparisons while the live cluster compacts, and with a follower.
 
 use super::super::*;
-use super::{Api, Scene, write};
+use super::{Api, Fixture, write};
 use crate::etcd::testing::{RealMember, release};
 use crate::etcd::{Comparison, KeyMismatch, SnapshotDb, compare_copy, compare_members};
 
@@ -13,17 +13,17 @@ async fn compact_all(client: &Client) {
 
 async fn survives_constant_compaction(live: &str, compare: V3Compare) {
     let live = release(live);
-    let scene = Scene::new(&live, &live, &[]).await;
+    let fixture = Fixture::new(&live, &live, &[]).await;
     for number in 0..100 {
-        write(&scene.client, Api::V3, "key", number).await;
+        write(&fixture.client, Api::V3, "key", number).await;
     }
-    let client = scene.client.clone();
+    let client = fixture.client.clone();
     let compactor = tokio::spawn(async move {
         loop {
             compact_all(&client).await;
         }
     });
-    let taken = scene.take("b1", |request| request.v3 = Some(V3Part { not_older_than: None, compare })).await;
+    let taken = fixture.take("b1", |request| request.v3 = Some(V3Part { not_older_than: None, compare })).await;
     compactor.abort();
     let v3 = taken.unwrap().manifest.v3.unwrap();
     assert!(v3.revision > Revision(100) && v3.keys.is_none_or(|keys| keys.keys == 100));
@@ -74,14 +74,14 @@ async fn differences_are_found_after_the_revision_was_compacted() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn a_follower_with_other_data_is_recorded_and_does_not_cost_the_backup() {
+async fn diverged_follower_is_recorded_and_does_not_fail_the_backup() {
     let etcd = release("3.2.32");
-    let (scene, other) = (Scene::new(&etcd, &etcd, &[]).await, RealMember::start(&etcd, &[]).await);
+    let (fixture, other) = (Fixture::new(&etcd, &etcd, &[]).await, RealMember::start(&etcd, &[]).await);
     let (name, client) = ("m2".parse().unwrap(), other.client());
-    write(&scene.client, Api::V3, "key", 1).await;
+    write(&fixture.client, Api::V3, "key", 1).await;
     write(&client, Api::V3, "key", 2).await;
     let follower = LiveMember { name: &name, client: &client };
-    let taken = scene.take_with_follower("b1", Some(follower), |_| {}).await.unwrap();
+    let taken = fixture.take_with_follower("b1", Some(follower), |_| {}).await.unwrap();
     let checks: Vec<_> = taken.manifest.checks.iter().map(ToString::to_string).collect();
     assert!(checks[2].starts_with("comparison with follower m2: failed, so m1 was used"), "{checks:?}");
     assert!(checks[3].ends_with("matches the live cluster"), "{checks:?}");
@@ -91,12 +91,12 @@ async fn a_follower_with_other_data_is_recorded_and_does_not_cost_the_backup() {
 #[ignore = "needs etcd"]
 async fn the_revision_of_a_snapshot_counts_compacted_deletions() {
     let etcd = release("3.1.20");
-    let scene = Scene::new(&etcd, &etcd, &[]).await;
-    let last_record = scene.client.put(b"kept", b"").await.unwrap();
-    scene.client.put(b"gone", b"").await.unwrap();
-    let current = scene.client.delete(b"gone").await.unwrap();
-    scene.client.compact(current).await.unwrap();
-    let taken = scene.take("b1", |_| {}).await.unwrap();
+    let fixture = Fixture::new(&etcd, &etcd, &[]).await;
+    let last_record = fixture.client.put(b"kept", b"").await.unwrap();
+    fixture.client.put(b"gone", b"").await.unwrap();
+    let current = fixture.client.delete(b"gone").await.unwrap();
+    fixture.client.compact(current).await.unwrap();
+    let taken = fixture.take("b1", |_| {}).await.unwrap();
     let revisions = SnapshotDb::read(&taken.path.join("snapshot.db"), SnapshotDb::revisions).await.unwrap();
     assert_eq!((revisions.current, revisions.last_record), (current, last_record));
 }

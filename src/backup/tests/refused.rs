@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::super::*;
-use super::{Api, Scene, write};
+use super::{Api, Fixture, write};
 use crate::etcd::testing::{dialer, release};
 use crate::etcd::{Client, Dialer, Endpoint, EtcdError};
 use crate::host::ByteStream;
@@ -18,21 +18,21 @@ use crate::units::Hinted;
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn what_cannot_be_is_refused_and_leaves_nothing() {
+async fn invalid_requests_are_refused_and_leave_nothing() {
     let (live, tools) = (release("3.1.20"), release("3.2.32"));
-    let mut scene = Scene::new(&live, &tools, &[]).await;
-    write(&scene.client, Api::V3, "key", 1).await;
+    let mut fixture = Fixture::new(&live, &tools, &[]).await;
+    write(&fixture.client, Api::V3, "key", 1).await;
     let newer = V3Part { not_older_than: Some(Revision(1000)), compare: V3Compare::Digest };
-    let error = scene.take("b1", |request| request.v3 = Some(newer)).await.unwrap_err();
+    let error = fixture.take("b1", |request| request.v3 = Some(newer)).await.unwrap_err();
     assert!(error.to_string().contains("at revision 2, but the backup must include revision 1000"), "{error}");
 
-    let error = scene.take("b1", |request| request.source.cluster_id = ClusterId(7)).await.unwrap_err();
+    let error = fixture.take("b1", |request| request.source.cluster_id = ClusterId(7)).await.unwrap_err();
     assert!(matches!(&error, BackupError::AnotherCluster { expected: ClusterId(7), .. }), "{error}");
 
     let nowhere = V2Part { data_dir: "/nowhere", wal_dir: None };
-    let error = scene.take("b1", |request| request.v2 = Some(nowhere)).await.unwrap_err();
+    let error = fixture.take("b1", |request| request.v2 = Some(nowhere)).await.unwrap_err();
     assert!(matches!(&error, BackupError::Tool { command, .. } if command == "etcdctl backup"), "{error}");
-    let error = scene
+    let error = fixture
         .take("b1", |request| {
             request.v2 = Some(nowhere);
             request.tools.host_etcdctl = None;
@@ -41,26 +41,26 @@ async fn what_cannot_be_is_refused_and_leaves_nothing() {
         .unwrap_err();
     assert!(matches!(&error, BackupError::NoHostTool { .. }), "{error}");
 
-    let fake = scene.root.path().join("fake");
+    let fake = fixture.root.path().join("fake");
     std::fs::create_dir(&fake).unwrap();
     std::fs::write(fake.join("etcd"), [0x7f, b'E', b'L', b'F', 9, 9, 9]).unwrap();
     std::fs::set_permissions(fake.join("etcd"), std::fs::Permissions::from_mode(0o755)).unwrap();
-    scene.release_dir = fake;
-    let error = scene.take("b1", |_| {}).await.unwrap_err();
+    fixture.release_dir = fake;
+    let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::CannotRun { .. }), "{error}");
     assert!(error.advised().pack().contains("verify = \"hash\""), "{error}");
-    scene.release_dir = live;
-    let error = scene.take("b1", |_| {}).await.unwrap_err();
+    fixture.release_dir = live;
+    let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::WrongRelease { .. }), "{error}");
-    scene.nothing_is_left();
+    fixture.assert_nothing_is_left();
 }
 
 /// Returns a release whose `etcdctl` restores a different snapshot than it is given.
-fn release_that_restores(scene: &Scene, other: &Path) -> PathBuf {
-    let dir = scene.root.path().join("crooked");
+fn release_that_restores(fixture: &Fixture, other: &Path) -> PathBuf {
+    let dir = fixture.root.path().join("crooked");
     std::fs::create_dir(&dir).unwrap();
-    std::os::unix::fs::symlink(scene.release_dir.join("etcd"), dir.join("etcd")).unwrap();
-    let real = scene.release_dir.join("etcdctl");
+    std::os::unix::fs::symlink(fixture.release_dir.join("etcd"), dir.join("etcd")).unwrap();
+    let real = fixture.release_dir.join("etcdctl");
     let script =
         format!("#!/bin/sh\nshift 3\nexec '{}' snapshot restore '{}' \"$@\"\n", real.display(), other.display());
     std::fs::write(dir.join("etcdctl"), script).unwrap();
@@ -70,72 +70,72 @@ fn release_that_restores(scene: &Scene, other: &Path) -> PathBuf {
 
 /// Returns a cluster whose test restore uses another cluster's backup, with the same number of revisions and keys but
 /// one different value.
-async fn exchanged(live: &Path, tools: &Path) -> (Scene, Scene) {
-    let other = Scene::new(live, tools, &[]).await;
-    let mut scene = Scene::new(live, tools, &[]).await;
+async fn with_swapped_snapshot(live: &Path, tools: &Path) -> (Fixture, Fixture) {
+    let other = Fixture::new(live, tools, &[]).await;
+    let mut fixture = Fixture::new(live, tools, &[]).await;
     for number in 0..10 {
-        write(&scene.client, Api::V3, "key", number).await;
+        write(&fixture.client, Api::V3, "key", number).await;
         write(&other.client, Api::V3, "key", number + u64::from(number == 9)).await;
     }
-    let stolen = other.take("other", |request| request.verify = Verify::Hash).await.unwrap();
-    scene.release_dir = release_that_restores(&scene, &stolen.path.join("snapshot.db"));
-    (scene, other)
+    let other_backup = other.take("other", |request| request.verify = Verify::Hash).await.unwrap();
+    fixture.release_dir = release_that_restores(&fixture, &other_backup.path.join("snapshot.db"));
+    (fixture, other)
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn a_copy_whose_hash_differs_is_refused_with_both_values() {
     let release = release("3.4.23");
-    let (scene, _other) = exchanged(&release, &release).await;
+    let (fixture, _other) = with_swapped_snapshot(&release, &release).await;
     let by_hash = V3Part { not_older_than: None, compare: V3Compare::HashKv };
-    let error = scene.take("b1", |request| request.v3 = Some(by_hash)).await.unwrap_err();
+    let error = fixture.take("b1", |request| request.v3 = Some(by_hash)).await.unwrap_err();
     assert!(matches!(&error, BackupError::Differs { what: "HashKV", .. }), "{error}");
-    scene.nothing_is_left();
+    fixture.assert_nothing_is_left();
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn a_copy_that_differs_is_refused_with_both_values() {
     let (live, tools) = (release("3.1.20"), release("3.2.32"));
-    let (scene, _other) = exchanged(&live, &tools).await;
-    let error = scene.take("b1", |_| {}).await.unwrap_err();
+    let (fixture, _other) = with_swapped_snapshot(&live, &tools).await;
+    let error = fixture.take("b1", |_| {}).await.unwrap_err();
     let text = error.to_string();
     assert!(matches!(&error, BackupError::Differs { what: "keys", .. }), "{text}");
     assert!(text.contains("restored 10 keys, digest") && text.contains("live 10 keys, digest"), "{text}");
-    scene.nothing_is_left();
+    fixture.assert_nothing_is_left();
     // A copy that is merely older.
-    write(&scene.client, Api::V3, "key", 11).await;
-    let error = scene.take("b1", |_| {}).await.unwrap_err();
+    write(&fixture.client, Api::V3, "key", 11).await;
+    let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::Differs { what: "revision", .. }), "{error}");
-    scene.nothing_is_left();
+    fixture.assert_nothing_is_left();
 }
 
 /// The fault to inject into a member's response after a number of bytes.
 #[derive(Clone, Copy)]
-enum Mischief {
+enum InjectedFault {
     Flip,
     Cut,
 }
 
 struct Mangled {
     stream: Box<dyn ByteStream>,
-    seen: usize,
+    received: usize,
     at: usize,
-    mischief: Mischief,
+    fault: InjectedFault,
 }
 
 impl AsyncRead for Mangled {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<std::io::Result<()>> {
         let before = into.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, into))?;
-        let came = into.filled().len() - before;
-        let at = self.at.wrapping_sub(self.seen);
-        match self.mischief {
-            Mischief::Flip if at < came => into.filled_mut()[before + at] ^= 0x10,
-            Mischief::Cut if self.seen + came > self.at => into.set_filled(before),
+        let count = into.filled().len() - before;
+        let at = self.at.wrapping_sub(self.received);
+        match self.fault {
+            InjectedFault::Flip if at < count => into.filled_mut()[before + at] ^= 0x10,
+            InjectedFault::Cut if self.received + count > self.at => into.set_filled(before),
             _ => {}
         }
-        self.seen += came;
+        self.received += count;
         Poll::Ready(Ok(()))
     }
 }
@@ -154,13 +154,13 @@ impl AsyncWrite for Mangled {
     }
 }
 
-fn mangling(port: u16, at: usize, mischief: Mischief) -> Client {
-    let straight = dialer(port);
+fn mangling(port: u16, at: usize, fault: InjectedFault) -> Client {
+    let direct = dialer(port);
     let dial: Dialer = Arc::new(move || {
-        let dialing = straight();
+        let dialing = direct();
         Box::pin(async move {
             let stream = dialing.await?;
-            Ok(Box::new(Mangled { stream, seen: 0, at, mischief }) as Box<dyn ByteStream>)
+            Ok(Box::new(Mangled { stream, received: 0, at, fault }) as Box<dyn ByteStream>)
         })
     });
     Client::new(Endpoint {
@@ -175,21 +175,21 @@ fn mangling(port: u16, at: usize, mischief: Mischief) -> Client {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn a_flipped_byte_and_a_cut_stream_are_refused() {
+async fn flipped_byte_and_truncated_stream_are_refused() {
     let (live, tools) = (release("3.1.20"), release("3.2.32"));
-    let mut scene = Scene::new(&live, &tools, &[]).await;
+    let mut fixture = Fixture::new(&live, &tools, &[]).await;
     let value = vec![b'x'; 200_000];
-    scene.client.put(b"key", &value).await.unwrap();
-    let port = scene.member.place.client_port;
+    fixture.client.put(b"key", &value).await.unwrap();
+    let port = fixture.member.setup.client_port;
     // This offset is in the middle of the value, which is most of the file, and well after the requests that precede
     // the snapshot.
-    scene.client = mangling(port, 100_000, Mischief::Flip);
-    let error = scene.take("b1", |_| {}).await.unwrap_err();
+    fixture.client = mangling(port, 100_000, InjectedFault::Flip);
+    let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::Etcd(EtcdError::Snapshot { .. })), "{error}");
     assert!(error.to_string().contains("the digest that etcd sent is"), "{error}");
-    scene.nothing_is_left();
-    scene.client = mangling(port, 100_000, Mischief::Cut);
-    let error = scene.take("b1", |_| {}).await.unwrap_err();
+    fixture.assert_nothing_is_left();
+    fixture.client = mangling(port, 100_000, InjectedFault::Cut);
+    let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::Etcd(EtcdError::Broken { .. })), "{error}");
-    scene.nothing_is_left();
+    fixture.assert_nothing_is_left();
 }

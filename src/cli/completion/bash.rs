@@ -6,14 +6,14 @@ pub fn script(places: &[Place]) -> String {
     include_str!("script.bash")
         .replace("@TAKES_VALUE@", &names_of(places, |_| true).join(" | "))
         .replace("@FILES@", &names_of(places, |value| *value == Value::File).join(" | "))
-        .replace("@FOLDERS@", &names_of(places, |value| *value == Value::Folder).join(" | "))
-        .replace("@ASKED@", &names_of(places, |value| *value == Value::Asked).join(" | "))
-        .replace("@DEEPER@", &deeper(places))
+        .replace("@FOLDERS@", &names_of(places, |value| *value == Value::Directory).join(" | "))
+        .replace("@ASKED@", &names_of(places, |value| *value == Value::Dynamic).join(" | "))
+        .replace("@DEEPER@", &subcommand_patterns(places))
         .replace("@PLACES@\n", &places.iter().map(|place| arm(place, places)).collect::<String>())
 }
 
 /// Returns the `case` patterns that descend into a subcommand. Top-level commands start with a space.
-fn deeper(places: &[Place]) -> String {
+fn subcommand_patterns(places: &[Place]) -> String {
     let paths = places.iter().filter(|place| !place.path.is_empty()).map(|place| &place.path);
     let pattern = |path: &String| if path.contains(' ') { format!("'{path}'") } else { format!("' {path}'") };
     paths.map(pattern).collect::<Vec<_>>().join(" | ")
@@ -34,15 +34,15 @@ fn arm(place: &Place, places: &[Place]) -> String {
 fn arguments(value: &Value, places: &[Place]) -> String {
     match value {
         Value::File => "files".to_owned(),
-        Value::Folder => "folders".to_owned(),
+        Value::Directory => "folders".to_owned(),
         Value::OneOf(choices) => choices.join(" "),
         Value::Commands => {
             let top = places.iter().find(|place| place.path.is_empty());
             let names = top.into_iter().flat_map(|place| &place.commands).map(|(name, _)| name.as_str());
             names.collect::<Vec<_>>().join(" ")
         }
-        Value::Asked => "asked".to_owned(),
-        Value::AskedOrFolder => "asked-or-folders".to_owned(),
+        Value::Dynamic => "asked".to_owned(),
+        Value::DynamicOrDirectory => "asked-or-folders".to_owned(),
         Value::Free => String::new(),
     }
 }

@@ -9,25 +9,25 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::path::{Path, PathBuf};
 
-use crate::cli::args::{self, BackupCommand, Command, Declared, Parsed, RunsCommand};
+use crate::cli::args::{self, BackupCommand, Command, Parsed, RunsCommand, SpecOptions};
 use crate::cli::argv::with_double_dashes;
 use crate::cli::backup::ALL;
 use crate::cli::context::{VariableInput, environment};
 use crate::cli::{explain, specs};
-use crate::session::Shelves;
+use crate::session::StoredIds;
 use crate::spec::cluster_names;
 
 /// The name of the hidden command.
 pub const WORD: &str = "__candidates";
 /// The maximum number of candidates. For IDs, the newest are kept.
-const MOST: usize = 1000;
+const MAX_CANDIDATES: usize = 1000;
 /// The maximum length of a candidate, in bytes.
-const LONGEST: usize = 100;
+const MAX_NAME_BYTES: usize = 100;
 /// The maximum number of input words, far more than a user would type.
-const MOST_WORDS: usize = 1000;
+const MAX_WORDS: usize = 1000;
 
 /// Returns the words to complete, if quorate was called for completion.
-pub fn asked(argv: &[OsString]) -> Option<&[OsString]> {
+pub fn requested_line(argv: &[OsString]) -> Option<&[OsString]> {
     let [_, word, line @ ..] = argv else { return None };
     (word == WORD).then_some(line)
 }
@@ -41,8 +41,8 @@ pub fn text(line: &[OsString]) -> String {
 fn offered(line: &[OsString], here: &Path) -> Vec<String> {
     let home = std::env::var_os("HOME");
     let mut argv = vec![OsString::from("quorate")];
-    argv.extend(whole_words(line, home.as_deref()));
-    let mut names = match without_cluster(&mut argv) {
+    argv.extend(rejoin_words(line, home.as_deref()));
+    let mut names = match pop_cluster_option(&mut argv) {
         true => clusters(argv, here),
         false => {
             // A placeholder for the word being completed, so that a required argument is not missing.
@@ -50,14 +50,14 @@ fn offered(line: &[OsString], here: &Path) -> Vec<String> {
             args::parse(&with_double_dashes(argv)).ok().and_then(|parsed| names_for(&parsed, here)).unwrap_or_default()
         }
     };
-    names.retain(|name| is_harmless(name));
-    names.truncate(MOST);
+    names.retain(|name| is_shell_safe(name));
+    names.truncate(MAX_CANDIDATES);
     names
 }
 
 /// Removes a trailing `-cluster`, and returns whether its value is being completed. It can appear twice: as its own
 /// word, and as the prefix of the word under the cursor.
-fn without_cluster(argv: &mut Vec<OsString>) -> bool {
+fn pop_cluster_option(argv: &mut Vec<OsString>) -> bool {
     let length = argv.len();
     while argv
         .last()
@@ -82,7 +82,7 @@ fn dir_of(parsed: &Parsed, here: &Path) -> PathBuf {
 /// Returns the IDs or names that the command accepts, if it takes any.
 fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
     let dir = dir_of(parsed, here);
-    let shelves = |declared: &Declared| shelves(declared, parsed, &dir);
+    let shelves = |declared: &SpecOptions| stored_ids(declared, parsed, &dir);
     match &parsed.command {
         Command::Runs(runs) => match &runs.what {
             Some(RunsCommand::Show(args)) => Some(shelves(&args.declared)?.run_ids()),
@@ -97,7 +97,7 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
             }
             Some(BackupCommand::List(_) | BackupCommand::Prune(_)) | None => None,
         },
-        Command::Explain(args) => explain::names(args.modules.as_ref().map(|folder| dir.join(folder)).as_deref()).ok(),
+        Command::Explain(args) => explain::names(args.modules.as_ref().map(|subdir| dir.join(subdir)).as_deref()).ok(),
         Command::Plan(_)
         | Command::Apply(_)
         | Command::Status(_)
@@ -116,32 +116,34 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
     }
 }
 
-fn shelves(declared: &Declared, parsed: &Parsed, dir: &Path) -> Option<Shelves> {
+fn stored_ids(declared: &SpecOptions, parsed: &Parsed, dir: &Path) -> Option<StoredIds> {
     let given = parsed.inputs.iter().map(|input| match input {
         VariableInput::File(path) => VariableInput::File(dir.join(path)),
         other => other.clone(),
     });
     let inputs = specs::inputs_of(&given.collect::<Vec<_>>(), environment()).ok()?;
-    Some(Shelves::of_spec(dir, &inputs, declared.cluster.as_deref()))
+    Some(StoredIds::of_spec(dir, &inputs, declared.cluster.as_deref()))
 }
 
 /// Returns whether every shell reads the name as one literal word, because bash expands its candidates. A leading dash
 /// would make it an option.
-fn is_harmless(name: &str) -> bool {
+fn is_shell_safe(name: &str) -> bool {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '.' | '_');
-    name.len() <= LONGEST && name.starts_with(|first: char| first.is_ascii_alphanumeric()) && name.chars().all(is_plain)
+    name.len() <= MAX_NAME_BYTES
+        && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && name.chars().all(is_plain)
 }
 
 /// Returns the words as quorate would receive them: unquoted, and rejoined where bash splits them at `=`.
-fn whole_words(line: &[OsString], home: Option<&OsStr>) -> Vec<OsString> {
+fn rejoin_words(line: &[OsString], home: Option<&OsStr>) -> Vec<OsString> {
     let mut words: Vec<Vec<u8>> = Vec::new();
-    let mut goes_on = false;
-    for word in line.iter().take(MOST_WORDS).map(|word| word.as_bytes()) {
+    let mut joins_next = false;
+    for word in line.iter().take(MAX_WORDS).map(|word| word.as_bytes()) {
         match words.last_mut() {
-            Some(last) if goes_on || word == b"=" => last.extend_from_slice(word),
+            Some(last) if joins_next || word == b"=" => last.extend_from_slice(word),
             _ => words.push(word.to_owned()),
         }
-        goes_on = word == b"=";
+        joins_next = word == b"=";
     }
     words.iter().map(|word| OsString::from_vec(unquoted(word, home.map(OsStr::as_bytes)))).collect()
 }
@@ -190,9 +192,9 @@ mod tests {
         }
 
         fn with(self, state: &str) -> Self {
-            for (folder, id) in [("runs", "r"), ("backups", "b")] {
+            for (subdir, id) in [("runs", "r"), ("backups", "b")] {
                 for number in 1..=3 {
-                    let dir = self.path().join(state).join(folder).join(format!("{id}{number}"));
+                    let dir = self.path().join(state).join(subdir).join(format!("{id}{number}"));
                     fs::create_dir_all(&dir).unwrap();
                     fs::write(dir.join("manifest.json"), "{}").unwrap();
                 }
@@ -207,7 +209,7 @@ mod tests {
         }
     }
 
-    fn usual() -> Place {
+    fn default_place() -> Place {
         Place::new(&spec("")).with(".quorate")
     }
 
@@ -219,8 +221,8 @@ mod tests {
     }
 
     #[test]
-    fn each_command_is_offered_what_it_takes() {
-        let place = usual();
+    fn each_command_is_offered_its_own_ids() {
+        let place = default_place();
         for (line, ids) in [
             ("runs show", "r3 r2 r1"),
             ("report -out=x.html", "r3 r2 r1"),
@@ -233,8 +235,8 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_can_stand_nothing_is_offered() {
-        let place = usual();
+    fn nothing_is_offered_where_no_id_fits() {
+        let place = default_place();
         for line in
             ["", "plan", "runs", "runs show r1", "backup", "backup list", "runs show -no-such", "-chdir", "nonsense"]
         {
@@ -243,12 +245,12 @@ mod tests {
     }
 
     #[test]
-    fn chdir_leads_to_another_folder_however_it_is_written() {
-        let place = usual();
-        let there = place.path().join("my place");
-        fs::create_dir(&there).unwrap();
-        fs::rename(place.path().join("prod.hcl"), there.join("prod.hcl")).unwrap();
-        fs::rename(place.path().join(".quorate"), there.join(".quorate")).unwrap();
+    fn chdir_is_honored_in_any_spelling() {
+        let place = default_place();
+        let other_dir = place.path().join("my place");
+        fs::create_dir(&other_dir).unwrap();
+        fs::rename(place.path().join("prod.hcl"), other_dir.join("prod.hcl")).unwrap();
+        fs::rename(place.path().join(".quorate"), other_dir.join(".quorate")).unwrap();
         assert_eq!(place.offers("runs show"), "");
         let offers = |words: &[&str]| {
             let words: Vec<OsString> = words.iter().map(OsString::from).collect();
@@ -265,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn the_spec_says_where_they_are_kept() {
+    fn the_spec_sets_the_state_directory() {
         let text = "variable \"kept\" {}\nquorate {\n  state \"local\" {\n    path = var.kept\n  }\n}";
         let place = Place::new(&spec(text)).with("elsewhere");
         assert_eq!(place.offers("runs show"), "", "the state path is unset");
@@ -277,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn clusters_of_the_spec_are_offered_wherever_one_is_chosen() {
+    fn the_cluster_option_offers_the_declared_clusters() {
         let other = "variable \"version\" {}\ncluster \"test-2\" {\n  version = var.version\n}";
         let place = Place::new(&spec(other));
         for line in
@@ -298,14 +300,14 @@ mod tests {
 
     /// Runs can still be completed while the user is fixing the spec.
     #[test]
-    fn a_spec_that_does_not_hold_has_its_state_in_the_usual_place() {
+    fn an_invalid_spec_uses_the_default_state_directory() {
         let place = Place::new("cluster {").with(".quorate");
         assert_eq!(place.offers("runs show"), "r3 r2 r1");
         assert_eq!(place.offers("backup verify"), "all b3 b2 b1");
     }
 
     #[test]
-    fn nothing_is_made_where_nothing_is_kept() {
+    fn completion_does_not_create_the_state_directory() {
         let place = Place::new(&spec(""));
         assert_eq!(place.offers("runs show"), "");
         assert_eq!(place.offers("restore"), "");
@@ -313,33 +315,33 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_means_something_to_a_shell_is_not_offered() {
-        let place = usual();
+    fn names_with_shell_metacharacters_are_not_offered() {
+        let place = default_place();
         for name in ["$(touch x)", "-all", "a b", "a;b", "`id`", "\u{1b}[2J", "\u{202e}r", "~", "*", &"9".repeat(101)] {
-            for folder in ["runs", "backups"] {
-                let dir = place.path().join(".quorate").join(folder).join(name);
+            for subdir in ["runs", "backups"] {
+                let dir = place.path().join(".quorate").join(subdir).join(name);
                 fs::create_dir(&dir).unwrap();
                 fs::write(dir.join("manifest.json"), "{}").unwrap();
             }
-            assert!(!is_harmless(name), "{name}");
+            assert!(!is_shell_safe(name), "{name}");
         }
         assert_eq!(place.offers("runs show"), "r3 r2 r1");
         assert_eq!(place.offers("restore"), "b3 b2 b1");
     }
 
     #[test]
-    fn of_too_many_the_newest_are_offered() {
-        let place = usual();
+    fn the_limit_keeps_the_newest_ids() {
+        let place = default_place();
         for number in 0..1100 {
             fs::create_dir(place.path().join(format!(".quorate/runs/s{number:04}"))).unwrap();
         }
         let offered = place.offers("runs show");
-        assert_eq!((offered.split(' ').count(), &offered[..11]), (MOST, "s1099 s1098"));
+        assert_eq!((offered.split(' ').count(), &offered[..11]), (MAX_CANDIDATES, "s1099 s1098"));
     }
 
     #[test]
-    fn what_is_no_folder_of_a_backup_is_none() {
-        let place = usual();
+    fn stray_files_and_incomplete_backups_are_not_offered() {
+        let place = default_place();
         fs::remove_file(place.path().join(".quorate/backups/b2/manifest.json")).unwrap();
         fs::write(place.path().join(".quorate/runs/r9"), "").unwrap();
         assert_eq!(place.offers("restore"), "b3 b1");
@@ -357,7 +359,7 @@ mod tests {
     #[test]
     fn words_are_read_as_a_shell_reads_them() {
         let home = Some(&b"/home/a"[..]);
-        for (typed, read) in [
+        for (read_answer, read) in [
             ("plain", "plain"),
             ("'a b'", "a b"),
             ("\"a 'b\"", "a 'b"),
@@ -371,15 +373,15 @@ mod tests {
             ("'open", "open"),
             ("end\\", "end"),
         ] {
-            assert_eq!(String::from_utf8(unquoted(typed.as_bytes(), home)).unwrap(), read, "{typed}");
+            assert_eq!(String::from_utf8(unquoted(read_answer.as_bytes(), home)).unwrap(), read, "{read_answer}");
         }
     }
 
     #[test]
     fn only_the_first_word_asks_for_candidates() {
         let argv = |line: &str| line.split(' ').map(OsString::from).collect::<Vec<_>>();
-        assert_eq!(asked(&argv("quorate __candidates runs show")), Some(&argv("runs show")[..]));
-        assert_eq!(asked(&argv("quorate explain __candidates")), None);
-        assert_eq!(asked(&argv("quorate")), None);
+        assert_eq!(requested_line(&argv("quorate __candidates runs show")), Some(&argv("runs show")[..]));
+        assert_eq!(requested_line(&argv("quorate explain __candidates")), None);
+        assert_eq!(requested_line(&argv("quorate")), None);
     }
 }

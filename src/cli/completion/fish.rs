@@ -20,14 +20,14 @@ fn lines(place: &Place, places: &[Place]) -> String {
         let _ = writeln!(lines, "{here} -a {name} -d {}", quoted(about));
     }
     for option in &place.options {
-        let value = option.value.as_ref().map(|value| of_option(&option.name, value)).unwrap_or_default();
+        let value = option.value.as_ref().map(|value| option_value_flags(&option.name, value)).unwrap_or_default();
         let _ = writeln!(lines, "{here} -o {}{value} -d {}", option.name, quoted(&option.about));
     }
     match &place.argument {
         Some(Value::File) => {
             let _ = writeln!(lines, "{here} -F");
         }
-        Some(Value::Folder) => {
+        Some(Value::Directory) => {
             let _ = writeln!(lines, "{here} -a '(__fish_complete_directories)'");
         }
         Some(Value::OneOf(choices)) => {
@@ -39,10 +39,10 @@ fn lines(place: &Place, places: &[Place]) -> String {
                 let _ = writeln!(lines, "{here} -a {name} -d {}", quoted(about));
             }
         }
-        Some(Value::Asked) => {
+        Some(Value::Dynamic) => {
             let _ = writeln!(lines, "{here} -k -a '(__quorate_asked)'");
         }
-        Some(Value::AskedOrFolder) => {
+        Some(Value::DynamicOrDirectory) => {
             let _ = writeln!(lines, "{here} -k -a '(__quorate_asked)'");
             let _ = writeln!(lines, "{here} -a '(__fish_complete_directories)'");
         }
@@ -51,13 +51,13 @@ fn lines(place: &Place, places: &[Place]) -> String {
     lines
 }
 
-fn of_option(name: &str, value: &Value) -> String {
+fn option_value_flags(name: &str, value: &Value) -> String {
     match value {
         Value::File => " -r -F".to_owned(),
-        Value::Folder => " -x -a '(__fish_complete_directories)'".to_owned(),
+        Value::Directory => " -x -a '(__fish_complete_directories)'".to_owned(),
         Value::OneOf(choices) => format!(" -x -a {}", quoted(&choices.join(" "))),
-        Value::Asked => format!(" -x -k -a '(__quorate_asked -{name})'"),
-        Value::Commands | Value::AskedOrFolder | Value::Free => " -x".to_owned(),
+        Value::Dynamic => format!(" -x -k -a '(__quorate_asked -{name})'"),
+        Value::Commands | Value::DynamicOrDirectory | Value::Free => " -x".to_owned(),
     }
 }
 

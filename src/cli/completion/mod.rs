@@ -19,7 +19,7 @@ mod candidates;
 mod fish;
 mod zsh;
 
-pub use candidates::asked;
+pub use candidates::requested_line;
 
 pub fn run(args: &CompletionArgs, screen: &Screen) -> Exit {
     screen.out.write(&script(args.shell));
@@ -27,7 +27,7 @@ pub fn run(args: &CompletionArgs, screen: &Screen) -> Exit {
 }
 
 /// Prints the candidates for the next word. Never reports an error to the shell.
-pub fn answer(line: &[OsString]) -> Exit {
+pub fn print_candidates(line: &[OsString]) -> Exit {
     Output::stdout().write(&candidates::text(line));
     Exit::Success
 }
@@ -62,14 +62,14 @@ struct Choice {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Value {
     File,
-    Folder,
+    Directory,
     OneOf(Vec<String>),
     /// A command name, optionally followed by a subcommand.
     Commands,
     /// An ID or a name, listed by calling quorate.
-    Asked,
+    Dynamic,
     /// An ID, a name or a directory.
-    AskedOrFolder,
+    DynamicOrDirectory,
     /// Free text, with nothing to offer.
     Free,
 }
@@ -96,7 +96,7 @@ fn add(command: &Command, path: &str, places: &mut Vec<Place>) {
                 Some(Value::OneOf(command.get_subcommands().map(|inner| inner.get_name().to_owned()).collect()))
             }
             // Other arguments called NAME are free text, so the value name alone is not enough.
-            (false, "explain") => Some(Value::Asked),
+            (false, "explain") => Some(Value::Dynamic),
             (false, _) => command.get_positionals().next().map(value),
         },
     });
@@ -129,13 +129,13 @@ fn value(arg: &Arg) -> Value {
         return Value::OneOf(choices.iter().map(|choice| choice.get_name().to_owned()).collect());
     }
     if arg.get_id() == CLUSTER {
-        return Value::Asked;
+        return Value::Dynamic;
     }
     match arg.get_value_names().and_then(|names| names.first()).map(clap::builder::Str::as_str) {
         Some("FILE" | "PLANFILE") => Value::File,
-        Some("DIR") => Value::Folder,
-        Some("ID") => Value::Asked,
-        Some("BACKUP") => Value::AskedOrFolder,
+        Some("DIR") => Value::Directory,
+        Some("ID") => Value::Dynamic,
+        Some("BACKUP") => Value::DynamicOrDirectory,
         Some("COMMAND") => Value::Commands,
         _ => Value::Free,
     }
@@ -171,12 +171,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_option_means_the_same_wherever_it_stands() {
+    fn an_option_takes_the_same_value_in_every_command() {
         let places = places();
         for option in places.iter().flat_map(|place| &place.options) {
             let known = options_with_values(&places).into_iter().find(|(name, _)| *name == option.name);
             let known = known.map(|(_, value)| value);
-            let is_path = |value: Option<&Value>| matches!(value, Some(Value::File | Value::Folder));
+            let is_path = |value: Option<&Value>| matches!(value, Some(Value::File | Value::Directory));
             let (a_file, here) = (known == Some(&Value::File), option.value.as_ref());
             assert!(known == here || a_file && is_path(here), "-{}: {known:?}, {here:?}", option.name);
         }
@@ -197,18 +197,22 @@ mod tests {
     }
 
     #[test]
-    fn values_are_known_by_the_names_that_the_help_gives_them() {
+    fn values_are_classified_by_their_value_name() {
         let places = places();
-        let of = |name: &str| options_with_values(&places).into_iter().find(|(known, _)| *known == name).unwrap().1;
-        assert_eq!((of("out"), of("chdir"), of("cluster")), (&Value::File, &Value::Folder, &Value::Asked));
-        assert_eq!(of("name"), &Value::Free);
+        let value_of =
+            |name: &str| options_with_values(&places).into_iter().find(|(known, _)| *known == name).unwrap().1;
+        assert_eq!(
+            (value_of("out"), value_of("chdir"), value_of("cluster")),
+            (&Value::File, &Value::Directory, &Value::Dynamic)
+        );
+        assert_eq!(value_of("name"), &Value::Free);
         let at = |path: &str| places.iter().find(|place| place.path == path).unwrap();
         assert_eq!(at("help").argument, Some(Value::Commands));
         assert_eq!(at("show").argument, Some(Value::File));
-        for asked in ["runs show", "report", "backup verify", "explain"] {
-            assert_eq!(at(asked).argument, Some(Value::Asked), "{asked}");
+        for command_path in ["runs show", "report", "backup verify", "explain"] {
+            assert_eq!(at(command_path).argument, Some(Value::Dynamic), "{command_path}");
         }
-        assert_eq!(at("restore").argument, Some(Value::AskedOrFolder));
+        assert_eq!(at("restore").argument, Some(Value::DynamicOrDirectory));
         assert!(matches!(&at("completion").argument, Some(Value::OneOf(shells)) if shells.len() == 3));
         assert!(at("backup").commands.iter().any(|(name, _)| name == "verify"));
     }

@@ -60,7 +60,7 @@ fn spec(option: &Choice) -> String {
             quoted(&format!("*-{}=[{about}]:{}", option.name, action(value)))
         }
         // Pass the option explicitly: it may be part of the current word, which is not passed on.
-        Some(Value::Asked) => quoted(&format!("-{0}=[{about}]:name: _quorate_asked -{0}", option.name)),
+        Some(Value::Dynamic) => quoted(&format!("-{0}=[{about}]:name: _quorate_asked -{0}", option.name)),
         Some(value) => quoted(&format!("-{}=[{about}]:{}", option.name, action(value))),
         None => quoted(&format!("-{}[{about}]", option.name)),
     }
@@ -69,11 +69,11 @@ fn spec(option: &Choice) -> String {
 fn action(value: &Value) -> String {
     match value {
         Value::File => "file:_files".to_owned(),
-        Value::Folder => "directory:_files -/".to_owned(),
+        Value::Directory => "directory:_files -/".to_owned(),
         Value::OneOf(choices) => format!("which:({})", choices.join(" ")),
         Value::Commands => "command:{_describe -t commands command commands}".to_owned(),
-        Value::Asked => "name: _quorate_asked".to_owned(),
-        Value::AskedOrFolder => "name: _quorate_asked_or_folders".to_owned(),
+        Value::Dynamic => "name: _quorate_asked".to_owned(),
+        Value::DynamicOrDirectory => "name: _quorate_asked_or_folders".to_owned(),
         Value::Free => "value: ".to_owned(),
     }
 }

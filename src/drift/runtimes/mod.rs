@@ -5,11 +5,11 @@ mod systemd;
 
 use crate::drift::judge::Judged;
 use crate::drift::{Check, Input};
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::SurveyedMember;
 use crate::spec::model::Runtime;
 
 /// The results for one member, in the order in which they are reported.
-pub(super) fn checks(input: &Input<'_>, member: &Surveyed<'_>) -> Vec<(Check, Judged)> {
+pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     match &input.cluster.runtime_of(&member.view.name) {
         Runtime::Systemd(systemd) => systemd::checks(systemd, input, member),
         Runtime::Process(_) => process::checks(member),

@@ -1,19 +1,19 @@
 //! Drift checks of a member that runs as a plain process.
 
 use crate::drift::Check;
-use crate::drift::host::{facts, silent};
-use crate::drift::judge::{Judged, Words, one};
-use crate::plan::survey::{Standing, Surveyed};
+use crate::drift::host::{facts, no_response_reason};
+use crate::drift::judge::{FindingText, Judged, one};
+use crate::plan::survey::{MemberState, SurveyedMember};
 
-pub(super) fn checks(member: &Surveyed<'_>) -> Vec<(Check, Judged)> {
+pub(super) fn checks(member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![(Check::MemberInFolder, in_folder(member))]
 }
 
-fn in_folder(member: &Surveyed<'_>) -> Judged {
+fn in_folder(member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
-    let Standing::Serving { running, .. } = member.standing else { return Err(silent(member)) };
+    let MemberState::Serving { running, .. } = member.standing else { return Err(no_response_reason(member)) };
     one(running.is_none().then(|| {
-        Words::new(
+        FindingText::new(
             format!("the member is run from {}", facts.binary.path),
             "it responds, but no such process is running",
         )

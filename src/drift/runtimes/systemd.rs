@@ -1,72 +1,75 @@
 //! Drift checks of a member's systemd unit.
 
-use crate::drift::host::{after_runs, host, silent};
-use crate::drift::judge::{Judged, Words, one};
-use crate::drift::{Check, Input, as_left};
+use crate::drift::host::{host, no_response_reason, require_usable_baseline};
+use crate::drift::judge::{FindingText, Judged, one};
+use crate::drift::{Check, Input, baseline};
 use crate::observe::inventory::UnitFacts;
-use crate::plan::survey::{Standing, Surveyed};
+use crate::plan::survey::{MemberState, SurveyedMember};
 use crate::spec::model::Systemd;
 use crate::units::whole_second;
 
-pub(super) fn checks(systemd: &Systemd, input: &Input<'_>, member: &Surveyed<'_>) -> Vec<(Check, Judged)> {
+pub(super) fn checks(systemd: &Systemd, input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![
         (Check::UnitLoaded, unit_loaded(member)),
         (Check::UnitReloaded, unit_reloaded(member)),
         (Check::UnitEnabled, unit_enabled(member)),
         (Check::MemberInUnit, in_unit(systemd, member)),
-        (Check::UnitUnchanged, after_runs(input).and_then(|()| unit_unchanged(input, member))),
+        (Check::UnitUnchanged, require_usable_baseline(input).and_then(|()| unit_unchanged(input, member))),
     ]
 }
 
-fn unit<'a>(member: &Surveyed<'a>) -> Result<&'a UnitFacts, String> {
+fn unit<'a>(member: &SurveyedMember<'a>) -> Result<&'a UnitFacts, String> {
     host(member)?.unit.as_ref().ok_or_else(|| "systemd on its host does not respond".to_owned())
 }
 
-fn unit_loaded(member: &Surveyed<'_>) -> Judged {
+fn unit_loaded(member: &SurveyedMember<'_>) -> Judged {
     let host = host(member)?;
     if !host.systemd {
         let found = format!("{} does not run systemd", host.hostname);
-        return one(Some(Words::new("the member's unit must be able to start", found)));
+        return one(Some(FindingText::new("the member's unit must be able to start", found)));
     }
     let unit = unit(member)?;
     one((unit.load_state != "loaded")
-        .then(|| Words::new(format!("{} can be started", unit.name), format!("it is {}", unit.load_state))))
+        .then(|| FindingText::new(format!("{} can be started", unit.name), format!("it is {}", unit.load_state))))
 }
 
-fn unit_reloaded(member: &Surveyed<'_>) -> Judged {
+fn unit_reloaded(member: &SurveyedMember<'_>) -> Judged {
     let unit = unit(member)?;
     one(unit.need_daemon_reload.then(|| {
-        Words::new(
+        FindingText::new(
             format!("systemd has loaded the current {}", unit.name),
             "it changed on disk and has not been reloaded",
         )
     }))
 }
 
-fn unit_enabled(member: &Surveyed<'_>) -> Judged {
+fn unit_enabled(member: &SurveyedMember<'_>) -> Judged {
     let unit = unit(member)?;
     one((unit.file_state == "disabled").then(|| {
-        Words::new(format!("{} is enabled", unit.name), "it is disabled, so the member will not start after a reboot")
+        FindingText::new(
+            format!("{} is enabled", unit.name),
+            "it is disabled, so the member will not start after a reboot",
+        )
     }))
 }
 
-fn in_unit(systemd: &Systemd, member: &Surveyed<'_>) -> Judged {
+fn in_unit(systemd: &Systemd, member: &SurveyedMember<'_>) -> Judged {
     // A unit that is declared by an alias runs under its real name.
     let own = unit(member)?.name.as_str();
-    let Standing::Serving { running, .. } = member.standing else { return Err(silent(member)) };
-    let runs_it = running.and_then(|process| process.unit.as_deref());
-    if runs_it.is_some_and(|unit| unit == systemd.unit || unit == own) {
+    let MemberState::Serving { running, .. } = member.standing else { return Err(no_response_reason(member)) };
+    let owning_unit = running.and_then(|process| process.unit.as_deref());
+    if owning_unit.is_some_and(|unit| unit == systemd.unit || unit == own) {
         return Ok(Vec::new());
     }
     let found = match running {
         Some(process) => format!("pid {} belongs to {}", process.pid, process.owner()),
         None => "it responds, but the unit has no running process".to_owned(),
     };
-    one(Some(Words::new(format!("the member is run by {}", systemd.unit), found)))
+    one(Some(FindingText::new(format!("the member is run by {}", systemd.unit), found)))
 }
 
-fn unit_unchanged(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
-    let before = as_left::known(input, member)?;
+fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
+    let before = baseline::known(input, member)?;
     let unit = member.host().and_then(|host| host.unit.as_ref()).ok_or("systemd on its host does not respond")?;
     let (Some(then), Some(now)) = (before.unit_sha256, unit.sha256) else {
         return Err("its unit file cannot be read".to_owned());
@@ -74,6 +77,10 @@ fn unit_unchanged(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     one((then != now).then(|| {
         let declared = format!("{} as of {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
         let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
-        Words::new(declared, found).todo(format!("see `systemctl cat {}` on its host; {}", unit.name, as_left::HOW))
+        FindingText::new(declared, found).todo(format!(
+            "see `systemctl cat {}` on its host; {}",
+            unit.name,
+            baseline::REVERT_OR_ACCEPT_HINT
+        ))
     }))
 }

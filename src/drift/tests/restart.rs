@@ -1,6 +1,6 @@
 //! Drift reports what makes the planner refuse to restart a member.
 
-use crate::drift::tests::{Told, told};
+use crate::drift::tests::{DriftScenario, scenario};
 use crate::drift::{Check, Outcome};
 use crate::observe::inventory::{DeniedFile, NextStart, OptionSource, Permission};
 use crate::plan::tests::builders::*;
@@ -25,7 +25,7 @@ fn every_refusal_of_a_restart_is_a_finding() {
         owner: "root".to_owned(),
         mode: "700".to_owned(),
     };
-    let stopped = || cluster().down("m1").cut_off();
+    let stopped = || cluster().down("m1").interrupted();
     for (rule, situation) in [
         ("no-forced-cluster", cluster().option_from("m1", "force-new-cluster", "true", OptionSource::Environment)),
         ("log-there", stopped().facts("m1", |facts| facts.data_dir.lacks_log = true)),
@@ -44,36 +44,36 @@ fn every_refusal_of_a_restart_is_a_finding() {
         let refusals = restart.every_facts(|facts| facts.files.clear()).plan().unwrap_err();
         assert!(refusals.iter().any(|refusal| refusal.rule == rule), "{rule}: {refusals:#?}");
 
-        let findings = told(situation).drift().findings;
-        let of_rule = findings.iter().filter(|finding| finding.check.name() == rule || finding.subject == rule);
-        let members: Vec<_> = of_rule.map(|finding| finding.member.clone()).collect();
+        let findings = scenario(situation).drift().findings;
+        let matching = findings.iter().filter(|finding| finding.check.name() == rule || finding.subject == rule);
+        let members: Vec<_> = matching.map(|finding| finding.member.clone()).collect();
         assert_eq!(members, [Some(name("m1"))], "{rule}: {findings:#?}");
     }
 }
 
 #[test]
-fn what_only_the_next_version_rejects_is_no_finding() {
+fn an_option_that_only_the_next_version_rejects_is_not_a_finding() {
     let situation = healthy("3.5.33").started_with("--enable-v2=true").to("3.6.14");
-    told(situation).finds(&[Check::VersionAsDeclared; 3]);
+    scenario(situation).assert_findings(&[Check::VersionAsDeclared; 3]);
 }
 
 #[test]
-fn a_single_member_is_no_finding() {
-    told(of_members("3.5.33", 1)).finds(&[]);
+fn a_single_member_is_not_a_finding() {
+    scenario(with_members("3.5.33", 1)).assert_findings(&[]);
 }
 
 #[test]
 fn an_ignored_check_is_not_reported_under_another_name() {
-    let mut observed = told(healthy("3.5.33").unit("m1", |unit| unit.need_daemon_reload = true));
+    let mut observed = scenario(healthy("3.5.33").unit("m1", |unit| unit.need_daemon_reload = true));
     observed.policy.ignore = ["unit-reloaded".to_owned()].into();
-    observed.finds(&[]);
+    observed.assert_findings(&[]);
 }
 
 #[test]
-fn advice_to_apply_names_what_makes_apply_refuse() {
+fn a_hint_to_apply_names_the_blocking_finding() {
     let forced = healthy("3.5.33").option("m1", "force-new-cluster", "true");
-    let observed = Told { situation: forced, ..told(healthy("3.5.33")) };
-    let findings = observed.finds(&[Check::NoForcedCluster, Check::OptionsUnchanged]);
+    let observed = DriftScenario { situation: forced, ..scenario(healthy("3.5.33")) };
+    let findings = observed.assert_findings(&[Check::NoForcedCluster, Check::OptionsUnchanged]);
     assert!(findings[1].todo.starts_with("Resolve no-forced-cluster first"), "{findings:?}");
 }
 
@@ -81,12 +81,12 @@ fn advice_to_apply_names_what_makes_apply_refuse() {
 fn checks_that_need_root_neither_pass_nor_fail_without_it() {
     let as_root = healthy("3.5.33").option_from("m1", "snapshot-count", "5000", OptionSource::Environment);
     let as_user = as_root.clone().every_host(|host| (host.unprivileged, host.store_read_only) = (true, true));
-    let observed = told(as_user.every_facts(|facts| facts.environment_unread = true));
-    observed.finds(&[]);
+    let observed = scenario(as_user.every_facts(|facts| facts.environment_unread = true));
+    observed.assert_findings(&[]);
     for check in [Check::NoForcedCluster, Check::DataAtNextStart, Check::StartPermitted, Check::MemberRestartable] {
-        let made = observed.drift().checks.into_iter().find(|made| made.check == check).unwrap();
-        assert!(matches!(made.outcome, Outcome::NotMade { .. }), "{made:?}");
+        let result = observed.drift().checks.into_iter().find(|result| result.check == check).unwrap();
+        assert!(matches!(result.outcome, Outcome::NotMade { .. }), "{result:?}");
     }
     // Options that become visible with root were not changed.
-    Told { situation: as_root, ..observed }.finds(&[]);
+    DriftScenario { situation: as_root, ..observed }.assert_findings(&[]);
 }

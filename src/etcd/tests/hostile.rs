@@ -12,10 +12,10 @@ use crate::units::Revision;
 const SHORT: Duration = Duration::from_millis(300);
 
 /// Returns a client for a server that reads one request's headers and responds with these bytes.
-async fn answered_with(answer: &'static [u8]) -> Client {
+async fn responding_with(response: &'static [u8]) -> Client {
     let port = serve(move |mut stream: TcpStream| async move {
         read_head(&mut stream).await;
-        let _ = stream.write_all(answer).await;
+        let _ = stream.write_all(response).await;
         let _ = stream.shutdown().await;
     })
     .await;
@@ -24,16 +24,16 @@ async fn answered_with(answer: &'static [u8]) -> Client {
 
 async fn read_head(stream: &mut TcpStream) {
     let mut seen = Vec::new();
-    let mut piece = [0; 1024];
-    while let Ok(count) = stream.read(&mut piece).await {
-        seen.extend_from_slice(&piece[..count]);
+    let mut chunk = [0; 1024];
+    while let Ok(count) = stream.read(&mut chunk).await {
+        seen.extend_from_slice(&chunk[..count]);
         if count == 0 || seen.windows(4).any(|end| end == b"\r\n\r\n") {
             return;
         }
     }
 }
 
-fn of_version(result: Result<crate::etcd::VersionAnswer, EtcdError>) -> EtcdError {
+fn version_error(result: Result<crate::etcd::VersionAnswer, EtcdError>) -> EtcdError {
     let error = result.unwrap_err();
     let text = error.to_string();
     assert!(text.contains("m1 (test)"), "{text}");
@@ -46,7 +46,7 @@ async fn nothing_listens() {
     // Bind and drop the listener. The port is not reassigned right away.
     let port = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
     let client = client(port, None, Duration::from_secs(5));
-    let error = of_version(client.version().await);
+    let error = version_error(client.version().await);
     assert!(matches!(&error, EtcdError::Dial { .. }) && error.is_unreachable(), "{error}");
     assert!(client.status().await.unwrap_err().is_unreachable());
 }
@@ -54,61 +54,61 @@ async fn nothing_listens() {
 #[tokio::test]
 async fn html_in_place_of_json() {
     let client =
-        answered_with(b"HTTP/1.1 200 OK\r\nContent-Length: 31\r\n\r\n<html>\x1b[31mWelcome to nginx</html>").await;
-    let error = of_version(client.version().await);
+        responding_with(b"HTTP/1.1 200 OK\r\nContent-Length: 31\r\n\r\n<html>\x1b[31mWelcome to nginx</html>").await;
+    let error = version_error(client.version().await);
     assert!(matches!(&error, EtcdError::Malformed { seen, .. } if seen.contains(r"<html>\u{1b}[31m")), "{error}");
 }
 
 #[tokio::test]
 async fn bad_utf8() {
-    let client = answered_with(b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n\xff\xfe\xfd\xfc").await;
-    assert!(matches!(of_version(client.version().await), EtcdError::Malformed { .. }));
+    let client = responding_with(b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n\xff\xfe\xfd\xfc").await;
+    assert!(matches!(version_error(client.version().await), EtcdError::Malformed { .. }));
 }
 
 #[tokio::test]
 async fn a_proxy_without_a_backend() {
-    let client = answered_with(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 11\r\n\r\n<h1>no</h1>").await;
+    let client = responding_with(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 11\r\n\r\n<h1>no</h1>").await;
     let error = client.health().await.unwrap_err();
     assert!(matches!(&error, EtcdError::HttpStatus { status: 503, .. }), "{error}");
 }
 
 #[tokio::test]
-async fn an_unhealthy_member_is_no_error() {
+async fn unhealthy_member_is_not_an_error() {
     let client =
-        answered_with(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 19\r\n\r\n{\"health\": \"false\"}").await;
+        responding_with(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 19\r\n\r\n{\"health\": \"false\"}").await;
     assert!(matches!(client.health().await.unwrap(), crate::etcd::Health::Unhealthy { .. }));
 }
 
 #[tokio::test]
 async fn no_http_at_all() {
-    let client = answered_with(b"SSH-2.0-OpenSSH_9.2\r\n").await;
-    let error = of_version(client.version().await);
+    let client = responding_with(b"SSH-2.0-OpenSSH_9.2\r\n").await;
+    let error = version_error(client.version().await);
     assert!(matches!(&error, EtcdError::Malformed { expected: "an HTTP/1.1 response", .. }), "{error}");
 }
 
 #[tokio::test]
-async fn cut_in_the_middle() {
-    let client = answered_with(b"HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n{\"etcdserver\":").await;
-    let error = of_version(client.version().await);
+async fn truncated_body() {
+    let client = responding_with(b"HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n{\"etcdserver\":").await;
+    let error = version_error(client.version().await);
     assert!(matches!(&error, EtcdError::Broken { .. }), "{error}");
 }
 
 #[tokio::test]
-async fn an_endless_body_is_given_up_at_the_limit() {
+async fn endless_body_hits_the_limit() {
     let port = serve(|mut stream: TcpStream| async move {
         read_head(&mut stream).await;
         let _ = stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await;
-        let piece = vec![b' '; 64 * 1024];
-        while stream.write_all(&piece).await.is_ok() {}
+        let chunk = vec![b' '; 64 * 1024];
+        while stream.write_all(&chunk).await.is_ok() {}
     })
     .await;
     let client = client(port, None, Duration::from_secs(20));
-    let error = of_version(client.version().await);
+    let error = version_error(client.version().await);
     assert!(matches!(&error, EtcdError::TooLarge { .. }), "{error}");
 }
 
 #[tokio::test]
-async fn a_byte_now_and_then_meets_the_deadline() {
+async fn trickling_body_hits_the_deadline() {
     let port = serve(|mut stream: TcpStream| async move {
         read_head(&mut stream).await;
         let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 5000\r\n\r\n").await;
@@ -122,27 +122,27 @@ async fn a_byte_now_and_then_meets_the_deadline() {
     })
     .await;
     let client = client(port, None, SHORT);
-    assert!(matches!(of_version(client.version().await), EtcdError::Deadline { .. }));
+    assert!(matches!(version_error(client.version().await), EtcdError::Deadline { .. }));
     let stalled = client.v2_tree(Consistency::Serializable).await.unwrap_err();
     assert!(matches!(&stalled, EtcdError::Malformed { .. } | EtcdError::Stalled { .. }), "{stalled}");
 }
 
 #[tokio::test]
-async fn silence_meets_the_deadline() {
+async fn silent_server_hits_the_deadline() {
     let port = serve(|mut stream: TcpStream| async move {
         let mut sink = Vec::new();
         let _ = stream.read_to_end(&mut sink).await;
     })
     .await;
     let client = client(port, None, SHORT);
-    assert!(matches!(of_version(client.version().await), EtcdError::Deadline { .. }));
+    assert!(matches!(version_error(client.version().await), EtcdError::Deadline { .. }));
     assert!(matches!(client.status().await.unwrap_err(), EtcdError::Deadline { .. }));
     let error = client.snapshot(&mut tokio::io::sink(), &|_, _| {}).await.unwrap_err();
     assert!(matches!(&error, EtcdError::Deadline { .. }), "{error}");
 }
 
 #[tokio::test]
-async fn a_stalled_tree_is_given_up() {
+async fn stalled_tree_is_abandoned() {
     let port = serve(|mut stream: TcpStream| async move {
         read_head(&mut stream).await;
         let _ = stream
@@ -157,25 +157,25 @@ async fn a_stalled_tree_is_given_up() {
 }
 
 #[tokio::test]
-async fn a_tree_that_is_no_tree() {
-    let client = answered_with(b"HTTP/1.1 200 OK\r\nX-Etcd-Index: 5\r\nContent-Length: 6\r\n\r\n<html>").await;
+async fn malformed_tree() {
+    let client = responding_with(b"HTTP/1.1 200 OK\r\nX-Etcd-Index: 5\r\nContent-Length: 6\r\n\r\n<html>").await;
     let error = client.v2_tree(Consistency::Serializable).await.unwrap_err();
     assert!(matches!(&error, EtcdError::Malformed { .. }), "{error}");
 }
 
 #[tokio::test]
-async fn v2_that_is_off_is_told_from_a_missing_key() {
-    let off = answered_with(b"HTTP/1.1 404 Not Found\r\nContent-Length: 19\r\n\r\n404 page not found\n").await;
+async fn disabled_v2_is_distinguished_from_a_missing_key() {
+    let off = responding_with(b"HTTP/1.1 404 Not Found\r\nContent-Length: 19\r\n\r\n404 page not found\n").await;
     assert!(off.v2_members().await.unwrap_err().is_unsupported());
-    let off = answered_with(b"HTTP/1.1 404 Not Found\r\nContent-Length: 19\r\n\r\n404 page not found\n").await;
+    let off = responding_with(b"HTTP/1.1 404 Not Found\r\nContent-Length: 19\r\n\r\n404 page not found\n").await;
     assert!(off.v2_tree(Consistency::Linearizable).await.unwrap_err().is_unsupported());
-    let refused = answered_with(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 63\r\n\r\n{\"message\":\"Insufficient credentials\",\"x\":\"0123456789012345678\"}").await;
+    let refused = responding_with(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 63\r\n\r\n{\"message\":\"Insufficient credentials\",\"x\":\"0123456789012345678\"}").await;
     assert!(matches!(refused.v2_members().await.unwrap_err(), EtcdError::Denied { .. }));
 }
 
 #[tokio::test]
-async fn grpc_to_something_that_speaks_no_http2() {
-    let client = answered_with(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n").await;
+async fn grpc_to_a_server_without_http2() {
+    let client = responding_with(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n").await;
     let error = client.status().await.unwrap_err();
     assert!(matches!(&error, EtcdError::Broken { .. }), "{error}");
     assert!(!error.is_unsupported());
@@ -232,10 +232,10 @@ async fn closing_really_closes() {
     let port = serve(move |mut stream: TcpStream| {
         let ended = ended.clone();
         async move {
-            let mut piece = [0; 4096];
+            let mut chunk = [0; 4096];
             // An HTTP/2 client starts with its preface, and an HTTP/1 client with a request.
-            let count = stream.read(&mut piece).await.unwrap_or(0);
-            if !piece[..count].starts_with(b"PRI ") {
+            let count = stream.read(&mut chunk).await.unwrap_or(0);
+            if !chunk[..count].starts_with(b"PRI ") {
                 let _ =
                     stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 23\r\n\r\n{\"etcdserver\":\"3.2.32\"}").await;
             }
@@ -267,7 +267,7 @@ async fn closing_really_closes() {
 
 /// Over SSH a dial always succeeds, and only the first read shows that nothing is listening.
 #[tokio::test]
-async fn a_refusal_that_comes_late_is_still_a_refusal() {
+async fn late_refusal_is_still_a_dial_error() {
     let dial: crate::etcd::Dialer =
         std::sync::Arc::new(|| Box::pin(async { Ok(Box::new(Refused) as Box<dyn crate::host::ByteStream>) }));
     let endpoint = crate::etcd::Endpoint {

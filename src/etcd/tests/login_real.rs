@@ -24,7 +24,7 @@ fn etcdctl(release: &std::path::Path, port: u16, args: &[&str], stdin: &str) {
 }
 
 /// Makes every request that needs the root role. The snapshot comes first, so that it has to trigger the login.
-async fn may_do_all(client: &Client, hash_kv: bool) {
+async fn check_root_requests(client: &Client, hash_kv: bool) {
     client.may_take_snapshots().await.unwrap();
     client.snapshot(&mut tokio::io::sink(), &|_, _| {}).await.unwrap();
     let revision = client.linearizable_read().await.unwrap();
@@ -49,7 +49,7 @@ enum Snapshots {
 async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
     let release = release(version);
     let mut member = RealMember::start(&release, &[]).await;
-    let port = member.place.client_port;
+    let port = member.setup.client_port;
     let as_user = |user: &str, password: &str| {
         let login = Login { user: user.to_owned(), password: password.to_owned() };
         let (dial, deadline) = (crate::etcd::testing::dialer(port), Duration::from_secs(10));
@@ -76,19 +76,19 @@ async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
     }
     // This client was already in use before authentication was enabled.
     assert_eq!(root.get(b"a").await.unwrap().unwrap().value, b"1");
-    may_do_all(&as_user("root", "the-password"), hash_kv).await;
+    check_root_requests(&as_user("root", "the-password"), hash_kv).await;
 
-    let nobody = member.client();
-    assert_eq!(nobody.auth_state().await.unwrap(), AuthState::On);
+    let anonymous = member.client();
+    assert_eq!(anonymous.auth_state().await.unwrap(), AuthState::On);
     let denial = |error: EtcdError| match error {
         EtcdError::Denied { denial, .. } => denial,
         other => panic!("{other}"),
     };
-    let denied = denial(nobody.count_keys(Consistency::Serializable).await.unwrap_err());
+    let denied = denial(anonymous.count_keys(Consistency::Serializable).await.unwrap_err());
     match snapshots {
         Snapshots::ToRoot => {
             assert_eq!(denied, Denial::NoUser);
-            assert_eq!(denial(nobody.may_take_snapshots().await.unwrap_err()), Denial::NoUser);
+            assert_eq!(denial(anonymous.may_take_snapshots().await.unwrap_err()), Denial::NoUser);
         }
         Snapshots::ToEverybody => assert_eq!(denied, Denial::NotPermitted),
     }
@@ -103,7 +103,7 @@ async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
 
     // A restart makes the member forget all tokens.
     member.kill();
-    member.start_again().await;
+    member.restart().await;
     eventually("the same client again", Duration::from_secs(30), || root.get(b"a")).await;
 }
 

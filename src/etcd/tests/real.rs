@@ -29,7 +29,7 @@ async fn speaks_v2(version: &str) {
     let listed = client.v2_members().await.unwrap();
     assert_eq!((listed.member_id, listed.cluster_id), (after.member_id, after.cluster_id));
     assert_eq!(listed.members[0].name, "m1");
-    assert_eq!(listed.members[0].client_urls, [format!("http://127.0.0.1:{}", member.place.client_port)]);
+    assert_eq!(listed.members[0].client_urls, [format!("http://127.0.0.1:{}", member.setup.client_port)]);
 
     let tree = client.v2_tree(Consistency::Linearizable).await.unwrap();
     assert_eq!((tree.keys(), tree.directories()), (50, 1));
@@ -89,8 +89,8 @@ async fn a_2_x_member_has_no_v3() {
 #[ignore = "needs etcd"]
 async fn from_3_4_on_v2_is_off() {
     let release = release("3.4.23");
-    let client_of = RealMember::start(&release, &[]).await;
-    let client = client_of.client();
+    let member = RealMember::start(&release, &[]).await;
+    let client = member.client();
     for error in [
         client.v2_members().await.unwrap_err(),
         client.v2_count().await.unwrap_err(),
@@ -102,21 +102,27 @@ async fn from_3_4_on_v2_is_off() {
 }
 
 /// The API features that differ between versions.
-struct Has {
+struct ApiFeatures {
     hash_kv: bool,
     applied_index: bool,
     downgrade: bool,
 }
 
-async fn speaks_v3(version: &str, has: Has) {
+async fn speaks_v3(version: &str, has: ApiFeatures) {
     let release = release(version);
     let member = RealMember::start(&release, &[]).await;
     let client = member.client();
     let version: Version = version.parse().unwrap();
-    let told = client.version().await.unwrap();
-    assert_eq!(told.server, version);
+    let reported = client.version().await.unwrap();
+    assert_eq!(reported.server, version);
     let cluster = eventually("cluster version", Duration::from_secs(30), || async {
-        client.version().await.unwrap().cluster.filter(|told| told.minor() == version.minor()).ok_or("not decided")
+        client
+            .version()
+            .await
+            .unwrap()
+            .cluster
+            .filter(|reported| reported.minor() == version.minor())
+            .ok_or("not decided")
     })
     .await;
     assert_eq!(cluster.minor(), version.minor());
@@ -136,7 +142,7 @@ async fn speaks_v3(version: &str, has: Has) {
     let listed = client.member_list().await.unwrap();
     assert_eq!((listed.cluster_id, listed.member_id), (status.cluster_id, status.member_id));
     assert_eq!(listed.members[0].name, "m1");
-    assert_eq!(listed.members[0].peer_urls, [format!("http://127.0.0.1:{}", member.place.peer_port)]);
+    assert_eq!(listed.members[0].peer_urls, [format!("http://127.0.0.1:{}", member.setup.peer_port)]);
     assert_eq!(client.alarms().await.unwrap(), []);
     let index = client.status().await.unwrap().raft_index;
     client.raft_noop().await.unwrap();
@@ -208,49 +214,49 @@ async fn snapshots(client: &Client) {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_0() {
-    speaks_v3("3.0.17", Has { hash_kv: false, applied_index: false, downgrade: false }).await;
+    speaks_v3("3.0.17", ApiFeatures { hash_kv: false, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_1() {
-    speaks_v3("3.1.20", Has { hash_kv: false, applied_index: false, downgrade: false }).await;
+    speaks_v3("3.1.20", ApiFeatures { hash_kv: false, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_2() {
-    speaks_v3("3.2.32", Has { hash_kv: false, applied_index: false, downgrade: false }).await;
+    speaks_v3("3.2.32", ApiFeatures { hash_kv: false, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_3() {
-    speaks_v3("3.3.27", Has { hash_kv: true, applied_index: false, downgrade: false }).await;
+    speaks_v3("3.3.27", ApiFeatures { hash_kv: true, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_4() {
-    speaks_v3("3.4.23", Has { hash_kv: true, applied_index: true, downgrade: false }).await;
+    speaks_v3("3.4.23", ApiFeatures { hash_kv: true, applied_index: true, downgrade: false }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_5() {
-    speaks_v3("3.5.33", Has { hash_kv: true, applied_index: true, downgrade: true }).await;
+    speaks_v3("3.5.33", ApiFeatures { hash_kv: true, applied_index: true, downgrade: true }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_6() {
-    speaks_v3("3.6.14", Has { hash_kv: true, applied_index: true, downgrade: true }).await;
+    speaks_v3("3.6.14", ApiFeatures { hash_kv: true, applied_index: true, downgrade: true }).await;
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn speaks_v3_to_3_7() {
-    speaks_v3("3.7.1", Has { hash_kv: true, applied_index: true, downgrade: true }).await;
+    speaks_v3("3.7.1", ApiFeatures { hash_kv: true, applied_index: true, downgrade: true }).await;
 }
 
 #[tokio::test]
@@ -268,7 +274,7 @@ async fn a_digest_is_read_in_pages_that_fit() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn a_member_that_dies_and_comes_back_is_found_again() {
+async fn client_reconnects_after_a_restart() {
     let release = release("3.2.32");
     let mut member = RealMember::start(&release, &[]).await;
     let client = member.client();
@@ -278,7 +284,7 @@ async fn a_member_that_dies_and_comes_back_is_found_again() {
     let down = client.status().await.unwrap_err();
     assert!(down.is_unreachable(), "{down}");
     assert!(client.version().await.unwrap_err().is_unreachable());
-    member.start_again().await;
+    member.restart().await;
     assert_eq!(client.get(b"a").await.unwrap().unwrap().value, b"1");
     client.version().await.unwrap();
 }
@@ -300,7 +306,7 @@ async fn speaks_tls(version: &str, has_v3: bool) {
         server_name: "127.0.0.1".to_owned(),
         shown_pem: None,
     };
-    let with = |tls| client(member.place.client_port, Some(tls), Duration::from_secs(5));
+    let with = |tls| client(member.setup.client_port, Some(tls), Duration::from_secs(5));
     let good = with(access.clone());
     eventually("healthy", Duration::from_secs(60), || async {
         let health = good.health().await.map_err(|error| error.to_string())?;
@@ -316,7 +322,7 @@ async fn speaks_tls(version: &str, has_v3: bool) {
     for error in [anonymous.version().await.unwrap_err(), anonymous.status().await.unwrap_err()] {
         assert!(error.to_string().contains("no client certificate was sent"), "{error}");
     }
-    let plain = client(member.place.client_port, None, Duration::from_secs(5));
+    let plain = client(member.setup.client_port, None, Duration::from_secs(5));
     assert!(plain.version().await.is_err());
 }
 

@@ -19,7 +19,7 @@ macro_rules! pem {
     };
 }
 
-const ANSWER: &[u8] =
+const RESPONSE: &[u8] =
     b"HTTP/1.1 200 OK\r\nContent-Length: 45\r\n\r\n{\"etcdserver\":\"3.2.32\",\"etcdcluster\":\"3.2.0\"}";
 
 async fn server(cert: &'static str, key: &'static str, client_ca: Option<&'static str>) -> u16 {
@@ -58,7 +58,7 @@ async fn server_of(
             let Ok(mut stream) = acceptor.accept(stream).await else { return };
             let mut head = [0; 4096];
             let _ = stream.read(&mut head).await;
-            let _ = stream.write_all(ANSWER).await;
+            let _ = stream.write_all(RESPONSE).await;
             let _ = stream.shutdown().await;
         }
     })
@@ -102,8 +102,8 @@ async fn each_wrong_server_certificate_is_named() {
     let port = server(pem!("expired.pem"), pem!("expired.key"), None).await;
     assert!(fault(&to(port, access("127.0.0.1"))).await.contains("has expired"));
     let port = server(pem!("server.pem"), pem!("server.key"), None).await;
-    let stranger = TlsAccess { ca_pem: Some(pem!("other-ca.pem").to_owned()), ..access("127.0.0.1") };
-    assert!(fault(&to(port, stranger)).await.contains("not signed by the trusted CA"));
+    let foreign = TlsAccess { ca_pem: Some(pem!("other-ca.pem").to_owned()), ..access("127.0.0.1") };
+    assert!(fault(&to(port, foreign)).await.contains("not signed by the trusted CA"));
 }
 
 #[tokio::test]
@@ -117,14 +117,14 @@ async fn client_certificates() {
     let good = to(port, with(pem!("client.pem"), pem!("client.key")));
     assert_eq!(good.version().await.unwrap().server.to_string(), "3.2.32");
     assert!(fault(&to(port, access("127.0.0.1"))).await.contains("no client certificate was sent"));
-    let stranger = to(port, with(pem!("stranger.pem"), pem!("stranger.key")));
-    assert!(fault(&stranger).await.contains("refused the client certificate"));
+    let foreign = to(port, with(pem!("stranger.pem"), pem!("stranger.key")));
+    assert!(fault(&foreign).await.contains("refused the client certificate"));
     let mixed = to(port, with(pem!("client.pem"), pem!("stranger.key")));
     assert!(fault(&mixed).await.contains("matches the key"));
 }
 
 #[tokio::test]
-async fn certificates_that_etcd_takes_are_taken() {
+async fn certificates_that_etcd_accepts_are_accepted() {
     // A self-signed certificate.
     let port = server(pem!("itself.pem"), pem!("itself.key"), None).await;
     let trusting = |ca: &str, name| TlsAccess { ca_pem: Some(ca.to_owned()), ..access(name) };
@@ -143,30 +143,30 @@ async fn certificates_that_etcd_takes_are_taken() {
 }
 
 #[tokio::test]
-async fn a_certificate_that_was_read_on_the_members_host_is_known() {
-    let shown = |pem: &str| TlsAccess { shown_pem: Some(pem.to_owned()), ..access("127.0.0.1") };
+async fn certificate_read_from_the_members_host_is_trusted() {
+    let on_host = |pem: &str| TlsAccess { shown_pem: Some(pem.to_owned()), ..access("127.0.0.1") };
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
         for (cert, key) in [(pem!("version1.pem"), pem!("version1.key")), (pem!("cn-only.pem"), pem!("cn-only.key"))] {
             let port = server_of(&[version], cert, key, None).await;
-            assert_eq!(to(port, shown(cert)).version().await.unwrap().server.to_string(), "3.2.32");
-            fault(&to(port, shown(pem!("server.pem")))).await;
+            assert_eq!(to(port, on_host(cert)).version().await.unwrap().server.to_string(), "3.2.32");
+            fault(&to(port, on_host(pem!("server.pem")))).await;
         }
         // A server that has the certificate but not its key.
         let port = server_of(&[version], pem!("version1.pem"), pem!("server.key"), None).await;
-        fault(&to(port, shown(pem!("version1.pem")))).await;
+        fault(&to(port, on_host(pem!("version1.pem")))).await;
     }
     // A self-signed certificate, as etcd generates with --auto-tls.
     let port = server(pem!("itself.pem"), pem!("itself.key"), None).await;
-    assert!(to(port, TlsAccess { ca_pem: None, ..shown(pem!("itself.pem")) }).version().await.is_ok());
+    assert!(to(port, TlsAccess { ca_pem: None, ..on_host(pem!("itself.pem")) }).version().await.is_ok());
     // Certificates that an older client would also refuse.
     let port = server(pem!("expired.pem"), pem!("expired.key"), None).await;
-    assert!(fault(&to(port, shown(pem!("expired.pem")))).await.contains("has expired"));
+    assert!(fault(&to(port, on_host(pem!("expired.pem")))).await.contains("has expired"));
     let port = server(pem!("other-name.pem"), pem!("other-name.key"), None).await;
-    assert!(fault(&to(port, shown(pem!("other-name.pem")))).await.contains("not valid for"));
+    assert!(fault(&to(port, on_host(pem!("other-name.pem")))).await.contains("not valid for"));
 }
 
 #[tokio::test]
-async fn what_cannot_be_used_is_said_before_anything_is_sent() {
+async fn unusable_tls_material_is_reported_before_sending() {
     let port = server(pem!("server.pem"), pem!("server.key"), None).await;
     let cases = [
         (TlsAccess { ca_pem: None, ..access("127.0.0.1") }, "no CA certificate to verify it with"),

@@ -8,7 +8,7 @@ const PARTS: u32 = 16;
 const PARTS_BITS: u32 = PARTS.ilog2();
 
 /// Longer latencies are clamped to this. No request has such a long timeout.
-const LONGEST_US: u64 = 1 << 36;
+const MAX_US: u64 = 1 << 36;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Histogram {
@@ -19,7 +19,7 @@ pub struct Histogram {
 
 impl Histogram {
     pub fn add(&mut self, took: Duration) {
-        let us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX).min(LONGEST_US);
+        let us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX).min(MAX_US);
         *self.counts.entry(bucket(us)).or_default() += 1;
         self.total += 1;
     }
@@ -27,10 +27,10 @@ impl Histogram {
     /// Returns the given percentile, rounded up to the end of its bucket, or `None` if the histogram is empty.
     pub fn quantile(&self, percent: u64) -> Option<Duration> {
         let wanted = self.total.saturating_mul(percent).div_ceil(100).max(1);
-        let mut seen = 0;
+        let mut cumulative = 0;
         self.counts.iter().find_map(|(bucket, count)| {
-            seen += count;
-            (seen >= wanted).then(|| Duration::from_micros(end_of(*bucket)))
+            cumulative += count;
+            (cumulative >= wanted).then(|| Duration::from_micros(end_of(*bucket)))
         })
     }
 }

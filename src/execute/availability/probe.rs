@@ -27,28 +27,28 @@ pub const KEY: &str = "quorate-availability";
 const VALUE: &str = "quorate watches the availability";
 
 /// The timeout for a request on an open connection. A typical client gives up after about this long.
-const TRY_BOUND: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The timeout for a request that must first connect, and possibly authenticate.
-const CONNECT_BOUND: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How often the clock is recorded. An ongoing stall grows in steps of this size.
-const NOTE_EVERY: Duration = Duration::from_millis(50);
+const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// After this many consecutive failures, a member is probed only once a second.
-const PATIENT_AFTER: u32 = 50;
-const PATIENT_PAUSE: Duration = Duration::from_secs(1);
+const BACKOFF_AFTER: u32 = 50;
+const BACKOFF_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The probe interval for authenticated v2 requests, unless a stall limit must be enforced. The v2 API has no tokens,
 /// so etcd hashes the password for every request (bcrypt, about 60 ms of CPU). The interval is below the threshold at
 /// which a stall is reported.
-const COSTLY_PAUSE: Duration = Duration::from_millis(800);
+const V2_AUTH_INTERVAL: Duration = Duration::from_millis(800);
 
 /// All probing stops if a member denies permission this many times in a row.
-const MOST_DENIALS: u32 = 3;
+const MAX_DENIALS: u32 = 3;
 
 /// The timeout for the cleanup at the end of a run, which removes the key that was written.
-const END_BOUND: Duration = Duration::from_secs(3);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Probes the members during one run. Dropping it stops the probing.
 pub struct Watcher {
@@ -64,7 +64,7 @@ struct Watched {
 
 struct Shared {
     record: Mutex<Record>,
-    begun: Instant,
+    started: Instant,
     /// etcd's error, once it has denied permission. All probing then stops.
     denied: watch::Sender<Option<String>>,
     knowledge: Knowledge,
@@ -76,9 +76,9 @@ impl Shared {
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn note(&self, note: impl FnOnce(&mut Record, Duration)) {
+    fn update(&self, update: impl FnOnce(&mut Record, Duration)) {
         let mut record = self.record();
-        note(&mut record, self.begun.elapsed());
+        update(&mut record, self.started.elapsed());
     }
 }
 
@@ -98,43 +98,49 @@ impl Watcher {
         if policy.probe == Probe::Off || !is_rolling(plan) {
             return Self { watched: None };
         }
-        let bound = policy.max_stall.map(|span| span.duration());
+        let max_stall = policy.max_stall.map(|span| span.duration());
         let shared = Arc::new(Shared {
-            record: Mutex::new(Record::new(policy.probe, world.members.keys().cloned(), bound)),
-            begun: Instant::now(),
+            record: Mutex::new(Record::new(policy.probe, world.members.keys().cloned(), max_stall)),
+            started: Instant::now(),
             denied: watch::Sender::new(None),
             knowledge: world.knowledge.clone(),
         });
         let mut watched = Watched { shared, policy, clients: BTreeMap::new(), tasks: JoinSet::new() };
         let count = u32::try_from(world.members.len()).unwrap_or(u32::MAX).max(1);
-        for (place, (name, member)) in (0..count).zip(&world.members) {
-            let client = member.client.apart(CONNECT_BOUND);
+        for (index, (name, member)) in (0..count).zip(&world.members) {
+            let client = member.client.detached(CONNECT_TIMEOUT);
             let away = member.quiet.begin(&client);
-            let asker = Asker { client: client.clone(), probe: policy.probe, api: None, is_connected: false };
-            let one = One {
+            let requester = Requester { client: client.clone(), probe: policy.probe, api: None, is_connected: false };
+            let member_probe = MemberProbe {
                 shared: watched.shared.clone(),
                 name: name.clone(),
-                asker,
+                requester,
                 away,
                 pause: policy.pause(),
-                has_bound: bound.is_some(),
-                turn: f64::from(place) / f64::from(count),
+                has_max_stall: max_stall.is_some(),
+                turn: f64::from(index) / f64::from(count),
             };
-            watched.tasks.spawn(one.ask_on());
+            watched.tasks.spawn(member_probe.run());
             watched.clients.insert(name.clone(), client);
         }
-        watched.tasks.spawn(note_time(watched.shared.clone()));
+        watched.tasks.spawn(run_clock(watched.shared.clone()));
         Self { watched: Some(watched) }
     }
 
     /// Attributes the following requests to this step.
-    pub fn turn_to(&self, step: StepId) {
+    pub fn enter_step(&self, step: StepId) {
         if let Some(watched) = &self.watched {
-            watched.shared.note(|record, now| {
+            watched.shared.update(|record, now| {
                 record.tick(now);
-                record.turn_to(step);
+                record.enter_step(step);
             });
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `enter_step`"]
+    pub fn turn_to(&self, step: StepId) {
+        self.enter_step(step)
     }
 
     /// Returns the statistics of a finished step.
@@ -150,18 +156,24 @@ impl Watcher {
     }
 
     /// Returns the reporter that sends live updates to the view.
-    pub fn teller(&self) -> Teller {
-        Teller { shared: self.watched.as_ref().map(|watched| watched.shared.clone()) }
+    pub fn reporter(&self) -> Reporter {
+        Reporter { shared: self.watched.as_ref().map(|watched| watched.shared.clone()) }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `reporter`"]
+    pub fn teller(&self) -> Reporter {
+        self.reporter()
     }
 
     /// Stops probing and removes the key that was written. The cleanup has a timeout, and a failure is reported as a
     /// notice.
-    pub async fn end(&mut self, events: &(dyn Fn(Event) + Send + Sync)) -> Seen {
-        let Some(mut watched) = self.watched.take() else { return Seen::default() };
-        watched.shared.note(Record::tick);
+    pub async fn end(&mut self, events: &(dyn Fn(Event) + Send + Sync)) -> FinalStats {
+        let Some(mut watched) = self.watched.take() else { return FinalStats::default() };
+        watched.shared.update(Record::tick);
         watched.tasks.shutdown().await;
-        let left = timeout(END_BOUND, watched.tidy()).await.unwrap_or(Tidied::Left);
-        if left == Tidied::Left {
+        let left = timeout(CLEANUP_TIMEOUT, watched.clean_up()).await.unwrap_or(Cleanup::KeyLeft);
+        if left == Cleanup::KeyLeft {
             events(Event::Notice {
                 text: format!(
                     "cannot remove the key {KEY}, which was written to probe availability; remove it with `etcdctl \
@@ -172,33 +184,33 @@ impl Watcher {
         let mut record = watched.shared.record();
         let open = record.open_steps();
         let steps = open.into_iter().filter_map(|step| Some((step, record.end_step(step)?))).collect();
-        Seen { steps, whole: record.whole() }
+        FinalStats { steps, whole: record.whole() }
     }
 }
 
 /// The statistics that were not yet journaled when a run ended.
 #[derive(Debug, Default)]
-pub struct Seen {
+pub struct FinalStats {
     pub steps: Vec<(StepId, Answers)>,
     pub whole: Option<Answers>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Tidied {
+enum Cleanup {
     Clean,
-    Left,
+    KeyLeft,
 }
 
 impl Watched {
-    async fn tidy(&self) -> Tidied {
-        let mut tidied = if self.policy.probe == Probe::Write { Tidied::Left } else { Tidied::Clean };
+    async fn clean_up(&self) -> Cleanup {
+        let mut cleanup = if self.policy.probe == Probe::Write { Cleanup::KeyLeft } else { Cleanup::Clean };
         for client in self.clients.values() {
-            if tidied == Tidied::Left && remove_key(client, &self.shared.knowledge).await.is_ok() {
-                tidied = Tidied::Clean;
+            if cleanup == Cleanup::KeyLeft && remove_key(client, &self.shared.knowledge).await.is_ok() {
+                cleanup = Cleanup::Clean;
             }
             client.close().await;
         }
-        tidied
+        cleanup
     }
 }
 
@@ -216,95 +228,101 @@ async fn api_of(client: &Client, knowledge: &Knowledge) -> Result<ClientApi, Etc
 }
 
 /// Sends the recent availability to the view, and reports once if probing stops.
-pub struct Teller {
+pub struct Reporter {
     shared: Option<Arc<Shared>>,
 }
 
-impl Teller {
+impl Reporter {
     /// Reports until the future is dropped.
-    pub async fn tell(self, events: &(dyn Fn(Event) + Send + Sync)) -> Infallible {
+    pub async fn report(self, events: &(dyn Fn(Event) + Send + Sync)) -> Infallible {
         let Some(shared) = self.shared else { return std::future::pending().await };
         let mut denied = shared.denied.subscribe();
         loop {
             match timeout(LIVE_CELL, denied.wait_for(Option::is_some)).await {
-                Ok(said) => {
-                    let said = said.ok().and_then(|said| said.clone()).unwrap_or_default();
+                Ok(error) => {
+                    let error = error.ok().and_then(|error| error.clone()).unwrap_or_default();
                     events(Event::Strip { members: Vec::new() });
-                    events(Event::Notice { text: not_watched(&said) });
+                    events(Event::Notice { text: probe_stopped_notice(&error) });
                     return std::future::pending().await;
                 }
                 Err(_) => {
-                    let members = shared.record().recent(shared.begun.elapsed());
+                    let members = shared.record().recent(shared.started.elapsed());
                     events(Event::Strip { members });
                 }
             }
         }
     }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `report`"]
+    pub async fn tell(self, events: &(dyn Fn(Event) + Send + Sync)) -> Infallible {
+        self.report(events).await
+    }
 }
 
-fn not_watched(said: &str) -> String {
+fn probe_stopped_notice(error: &str) -> String {
     format!(
-        "availability is no longer monitored, and max_stall is not enforced: {said}; the run continues (set `rollout \
+        "availability is no longer monitored, and max_stall is not enforced: {error}; the run continues (set `rollout \
          {{ availability = \"off\" }}` to disable the probe)"
     )
 }
 
-async fn note_time(shared: Arc<Shared>) {
-    let mut ticks = tokio::time::interval(NOTE_EVERY);
+async fn run_clock(shared: Arc<Shared>) {
+    let mut ticks = tokio::time::interval(TICK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while shared.denied.borrow().is_none() {
         ticks.tick().await;
-        shared.note(Record::tick);
+        shared.update(Record::tick);
     }
 }
 
 /// The probe of one member.
-struct One {
+struct MemberProbe {
     shared: Arc<Shared>,
     name: MemberName,
-    asker: Asker,
+    requester: Requester,
     away: watch::Receiver<bool>,
     pause: Duration,
-    has_bound: bool,
+    has_max_stall: bool,
     /// This member's offset, as a fraction of the probe interval, so that members are not all probed at once.
     turn: f64,
 }
 
-impl One {
-    async fn ask_on(mut self) {
+impl MemberProbe {
+    async fn run(mut self) {
         let mut ticks = interval_at(tokio::time::Instant::now() + self.pause.mul_f64(self.turn), self.pause);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        let (mut failures, mut denials, mut is_seldom) = (0, 0, false);
+        let (mut failures, mut denials, mut is_throttled) = (0, 0, false);
         while self.shared.denied.borrow().is_none() {
             ticks.tick().await;
-            if self.is_costly() && !std::mem::replace(&mut is_seldom, true) {
-                tokio::time::sleep(COSTLY_PAUSE.mul_f64(self.turn)).await;
+            if self.is_costly() && !std::mem::replace(&mut is_throttled, true) {
+                tokio::time::sleep(V2_AUTH_INTERVAL.mul_f64(self.turn)).await;
             }
             tokio::time::sleep(self.longer_pause(failures).saturating_sub(self.pause)).await;
             if self.away.wait_for(|away| !*away).await.is_err() {
                 return;
             }
-            let begun = Instant::now();
-            let tried = tokio::select! {
+            let started = Instant::now();
+            let result = tokio::select! {
                 biased;
                 true = is_away(&mut self.away) => None,
-                tried = self.asker.ask(&self.shared.knowledge) => Some(tried),
+                result = self.requester.request(&self.shared.knowledge) => Some(result),
             };
-            let Some(tried) = tried else {
-                self.asker.forget();
+            let Some(result) = result else {
+                self.requester.forget();
                 continue;
             };
-            let took = begun.elapsed();
-            let outcome = match &tried {
+            let took = started.elapsed();
+            let outcome = match &result {
                 Ok(()) => Outcome::Answered,
-                Err(trouble) => Outcome::Failed(trouble.cause()),
+                Err(failure) => Outcome::Failed(failure.cause()),
             };
-            self.shared.note(|record, now| record.tried(&self.name, outcome, took, now));
-            failures = if tried.is_ok() { 0 } else { failures + 1 };
-            match tried {
-                Err(Trouble::Etcd(error @ EtcdError::Denied { .. })) => {
+            self.shared.update(|record, now| record.record_attempt(&self.name, outcome, took, now));
+            failures = if result.is_ok() { 0 } else { failures + 1 };
+            match result {
+                Err(ProbeError::Etcd(error @ EtcdError::Denied { .. })) => {
                     denials += 1;
-                    if denials >= MOST_DENIALS {
+                    if denials >= MAX_DENIALS {
                         self.shared.denied.send_if_modified(|denied| {
                             denied.is_none().then(|| *denied = Some(error.with_inline_hints())).is_some()
                         });
@@ -316,18 +334,18 @@ impl One {
     }
 }
 
-impl One {
+impl MemberProbe {
     fn is_costly(&self) -> bool {
-        self.asker.is_costly() && !self.has_bound
+        self.requester.is_costly() && !self.has_max_stall
     }
 
     /// Returns the delay between this member's probes if it must be longer than the normal interval, and otherwise
     /// zero.
     fn longer_pause(&self, failures: u32) -> Duration {
-        if failures >= PATIENT_AFTER {
-            PATIENT_PAUSE
+        if failures >= BACKOFF_AFTER {
+            BACKOFF_INTERVAL
         } else if self.is_costly() {
-            COSTLY_PAUSE
+            V2_AUTH_INTERVAL
         } else {
             Duration::ZERO
         }
@@ -338,13 +356,13 @@ async fn is_away(away: &mut watch::Receiver<bool>) -> bool {
     away.wait_for(|away| *away).await.is_ok()
 }
 
-enum Trouble {
+enum ProbeError {
     /// The request timed out.
     Late,
     Etcd(EtcdError),
 }
 
-impl Trouble {
+impl ProbeError {
     fn cause(&self) -> Cause {
         match self {
             Self::Late => Cause::Late,
@@ -367,7 +385,7 @@ impl Trouble {
 }
 
 /// Sends the requests to one member.
-struct Asker {
+struct Requester {
     client: Client,
     probe: Probe,
     /// The API for the member's version. It is detected again after a failure, because the version may have changed.
@@ -375,22 +393,22 @@ struct Asker {
     is_connected: bool,
 }
 
-impl Asker {
-    async fn ask(&mut self, knowledge: &Knowledge) -> Result<(), Trouble> {
-        let bound = if self.is_connected { TRY_BOUND } else { CONNECT_BOUND };
-        let asked = match timeout(bound, self.once(knowledge)).await {
-            Ok(asked) => asked.map_err(Trouble::Etcd),
+impl Requester {
+    async fn request(&mut self, knowledge: &Knowledge) -> Result<(), ProbeError> {
+        let limit = if self.is_connected { REQUEST_TIMEOUT } else { CONNECT_TIMEOUT };
+        let result = match timeout(limit, self.once(knowledge)).await {
+            Ok(result) => result.map_err(ProbeError::Etcd),
             Err(_) => {
                 // A stuck connection would block the next request too.
                 self.client.close().await;
-                Err(Trouble::Late)
+                Err(ProbeError::Late)
             }
         };
-        match asked {
+        match result {
             Ok(()) => self.is_connected = true,
             Err(_) => self.forget(),
         }
-        asked
+        result
     }
 
     async fn once(&mut self, knowledge: &Knowledge) -> Result<(), EtcdError> {
@@ -419,3 +437,7 @@ impl Asker {
 
 #[cfg(test)]
 mod tests;
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{FinalStats as Seen, Reporter as Teller};

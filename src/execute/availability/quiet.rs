@@ -32,7 +32,7 @@ impl Quiet {
     }
 
     /// Closes the probe's connection to the member. The probe does not reconnect until the returned guard is dropped.
-    pub async fn keep_away(&self) -> Away {
+    pub async fn suspend(&self) -> Away {
         self.0.away.send_replace(true);
         let away = Away(self.clone());
         let client = self.0.client.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -40,6 +40,12 @@ impl Quiet {
             client.close().await;
         }
         away
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `suspend`"]
+    pub async fn keep_away(&self) -> Away {
+        self.suspend().await
     }
 }
 

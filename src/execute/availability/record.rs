@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::execute::availability::histogram::Histogram;
-use crate::execute::availability::strip::{LIVE_CELL, Mark, Recent, Whole};
+use crate::execute::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
 use crate::execute::availability::{Answers, Causes, Measured, Strip};
 use crate::execute::event::MemberStrip;
 use crate::execute::wait::millis;
@@ -15,7 +15,7 @@ use crate::units::MemberName;
 
 /// Time is recorded many times a second, so a longer gap than this means that the controller was suspended and sent no
 /// requests.
-const STANDSTILL: Duration = Duration::from_secs(1);
+const SUSPEND_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// Why a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,7 +60,7 @@ impl Tally {
         }
     }
 
-    fn see(&mut self, last: Option<Duration>, now: Duration) {
+    fn update_stall(&mut self, last: Option<Duration>, now: Duration) {
         let Some(last) = last else { return };
         let gap = now.saturating_sub(last);
         if gap > self.stall {
@@ -96,19 +96,19 @@ struct Tallies {
 struct Member {
     last: Option<Duration>,
     took: Option<Duration>,
-    whole: Whole,
-    recent: Recent,
+    whole: RunStrip,
+    recent: RecentStrip,
 }
 
 /// The statistics of a run, for each member and each unfinished step.
 #[derive(Debug)]
 pub struct Record {
     probe: Probe,
-    bound: Option<Duration>,
+    max_stall: Option<Duration>,
     members: BTreeMap<MemberName, Member>,
     /// The time of the last response from any member.
     last: Option<Duration>,
-    noted: Duration,
+    last_tick: Duration,
     step: Option<StepId>,
     steps: BTreeMap<StepId, Tallies>,
     all: Tallies,
@@ -117,13 +117,13 @@ pub struct Record {
 
 impl Record {
     /// `bound` is the longest cluster stall that is allowed.
-    pub fn new(probe: Probe, members: impl IntoIterator<Item = MemberName>, bound: Option<Duration>) -> Self {
+    pub fn new(probe: Probe, members: impl IntoIterator<Item = MemberName>, max_stall: Option<Duration>) -> Self {
         Self {
             probe,
-            bound,
+            max_stall,
             members: members.into_iter().map(|name| (name, Member::default())).collect(),
             last: None,
-            noted: Duration::ZERO,
+            last_tick: Duration::ZERO,
             step: None,
             steps: BTreeMap::new(),
             all: Tallies::default(),
@@ -132,12 +132,18 @@ impl Record {
     }
 
     /// Attributes the following requests to this step.
-    pub fn turn_to(&mut self, step: StepId) {
+    pub fn enter_step(&mut self, step: StepId) {
         self.step = Some(step);
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `enter_step`"]
+    pub fn turn_to(&mut self, step: StepId) {
+        self.enter_step(step)
+    }
+
     /// Records a request that ended at `now`.
-    pub fn tried(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
+    pub fn record_attempt(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
         self.tick(now);
         let Some(member) = self.members.get_mut(name) else { return };
         let mark = match outcome {
@@ -146,7 +152,7 @@ impl Record {
         };
         member.whole.note(mark, now.saturating_sub(took), now);
         member.recent.note(mark, now.saturating_sub(took), now);
-        for tallies in in_hand(&mut self.all, &mut self.steps, self.step) {
+        for tallies in active_tallies(&mut self.all, &mut self.steps, self.step) {
             tallies.cluster.count(outcome, took);
             tallies.members.entry(name.clone()).or_default().count(outcome, took);
         }
@@ -157,25 +163,31 @@ impl Record {
         }
     }
 
+    #[doc(hidden)]
+    #[deprecated = "renamed to `record_attempt`"]
+    pub fn tried(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
+        self.record_attempt(name, outcome, took, now)
+    }
+
     /// Advances the time, which extends ongoing stalls. Call it many times a second.
     pub fn tick(&mut self, now: Duration) {
-        let unnoted = now.saturating_sub(self.noted);
-        self.noted = self.noted.max(now);
-        if unnoted > STANDSTILL {
-            let later = |last: &mut Option<Duration>| *last = last.map(|last| last + unnoted);
+        let gap = now.saturating_sub(self.last_tick);
+        self.last_tick = self.last_tick.max(now);
+        if gap > SUSPEND_THRESHOLD {
+            let later = |last: &mut Option<Duration>| *last = last.map(|last| last + gap);
             later(&mut self.last);
             self.members.values_mut().for_each(|member| later(&mut member.last));
         }
-        for tallies in in_hand(&mut self.all, &mut self.steps, self.step) {
-            tallies.cluster.see(self.last, now);
+        for tallies in active_tallies(&mut self.all, &mut self.steps, self.step) {
+            tallies.cluster.update_stall(self.last, now);
             for (name, member) in &self.members {
                 if member.last.is_some() {
-                    tallies.members.entry(name.clone()).or_default().see(member.last, now);
+                    tallies.members.entry(name.clone()).or_default().update_stall(member.last, now);
                 }
             }
         }
-        if let (Some(bound), Some(last), None) = (self.bound, self.last, self.stalled)
-            && now.saturating_sub(last) > bound
+        if let (Some(max_stall), Some(last), None) = (self.max_stall, self.last, self.stalled)
+            && now.saturating_sub(last) > max_stall
         {
             self.stalled = Some(Stalled { step: self.step, began: last });
         }
@@ -231,7 +243,7 @@ impl Record {
 }
 
 /// Returns the tallies to update: the run's and the current step's.
-fn in_hand<'r>(
+fn active_tallies<'r>(
     all: &'r mut Tallies,
     steps: &'r mut BTreeMap<StepId, Tallies>,
     step: Option<StepId>,

@@ -10,10 +10,10 @@ const VERY_SLOW: Duration = Duration::from_millis(500);
 
 /// The interval of one mark in the terminal's strip, and the number of marks that are kept.
 pub const LIVE_CELL: Duration = Duration::from_millis(500);
-const MOST_LIVE_CELLS: usize = 60;
+const MAX_LIVE_CELLS: usize = 60;
 
 /// The number of marks that are kept for a whole run. When a run outgrows them, each mark's interval doubles.
-pub const MOST_CELLS: usize = 240;
+pub const MAX_CELLS: usize = 240;
 const FIRST_CELL: Duration = Duration::from_millis(500);
 
 /// The outcome of the requests in one interval. Worse outcomes compare greater.
@@ -58,24 +58,24 @@ impl Mark {
 
 /// The strip of a whole run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Whole {
+pub struct RunStrip {
     cell: Duration,
     marks: Vec<Mark>,
 }
 
-impl Default for Whole {
+impl Default for RunStrip {
     fn default() -> Self {
         Self { cell: FIRST_CELL, marks: Vec::new() }
     }
 }
 
-impl Whole {
+impl RunStrip {
     /// Records a mark for the time between `from` and `to`.
     pub fn note(&mut self, mark: Mark, from: Duration, to: Duration) {
-        while place(to, self.cell) >= MOST_CELLS {
+        while index(to, self.cell) >= MAX_CELLS {
             self.fold();
         }
-        let (from, to) = (place(from, self.cell), place(to, self.cell));
+        let (from, to) = (index(from, self.cell), index(to, self.cell));
         if self.marks.len() <= to {
             self.marks.resize(to + 1, Mark::NotAsked);
         }
@@ -105,16 +105,16 @@ impl Whole {
 
 /// The strip of the last few seconds.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Recent {
+pub struct RecentStrip {
     /// The index of the first mark, counted from the start of the run.
     first: usize,
     marks: VecDeque<Mark>,
 }
 
-impl Recent {
+impl RecentStrip {
     pub fn note(&mut self, mark: Mark, from: Duration, to: Duration) {
-        let (from, to) = (place(from, LIVE_CELL), place(to, LIVE_CELL));
-        self.reach(to);
+        let (from, to) = (index(from, LIVE_CELL), index(to, LIVE_CELL));
+        self.advance_to(to);
         for place in from.max(self.first)..=to {
             if let Some(cell) = self.marks.get_mut(place.saturating_sub(self.first)) {
                 *cell = mark.max(*cell);
@@ -124,27 +124,27 @@ impl Recent {
 
     /// Renders the strip up to the last completed interval.
     pub fn letters(&mut self, now: Duration) -> String {
-        let current = place(now, LIVE_CELL);
-        self.reach(current);
+        let current = index(now, LIVE_CELL);
+        self.advance_to(current);
         self.marks.iter().take(current.saturating_sub(self.first)).map(|mark| mark.letter()).collect()
     }
 
-    fn reach(&mut self, place: usize) {
+    fn advance_to(&mut self, index: usize) {
         let last = self.first + self.marks.len();
-        if place >= last + MOST_LIVE_CELLS {
+        if index >= last + MAX_LIVE_CELLS {
             self.marks.clear();
-            self.first = place + 1 - MOST_LIVE_CELLS;
+            self.first = index + 1 - MAX_LIVE_CELLS;
         }
-        while self.first + self.marks.len() <= place {
+        while self.first + self.marks.len() <= index {
             self.marks.push_back(Mark::NotAsked);
         }
-        while self.marks.len() > MOST_LIVE_CELLS {
+        while self.marks.len() > MAX_LIVE_CELLS {
             self.marks.pop_front();
             self.first += 1;
         }
     }
 }
 
-fn place(at: Duration, cell: Duration) -> usize {
+fn index(at: Duration, cell: Duration) -> usize {
     usize::try_from(at.as_millis() / cell.as_millis().max(1)).unwrap_or(usize::MAX)
 }

@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 use crate::execute::ExecuteError;
 use crate::execute::clock::Clock;
 use crate::execute::environment::MemberHandle;
-use crate::execute::looks::Looks;
 use crate::execute::member;
+use crate::execute::observer::Observer;
 use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::plan::model::{Action, CreateAction, Step};
 use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
@@ -20,7 +20,7 @@ use super::{NONE_CAME_UP, Performer, done};
 const CREATED_START_WATCH: Duration = Duration::from_millis(300);
 
 /// How long a stopping member may keep running. A leader tries for seven seconds to transfer leadership.
-const LONGEST_FAREWELL: Duration = Duration::from_secs(15);
+const MAX_SHUTDOWN_TIME: Duration = Duration::from_secs(15);
 
 impl Performer<'_> {
     pub(super) async fn create(&self, action: &CreateAction) -> Result<EffectResult, ExecuteError> {
@@ -33,18 +33,18 @@ impl Performer<'_> {
     pub(super) async fn start_together(
         &self,
         step: &Step,
-        looks: &mut Looks<'_>,
+        observer: &mut Observer<'_>,
     ) -> Result<EffectResult, ExecuteError> {
         let Action::StartTogether { members } = &step.action else {
             return Err(ExecuteError::WrongStep { step: step.id });
         };
         for name in members {
-            looks.forget(name);
+            observer.forget(name);
         }
         let each = members.iter().map(async |name| {
             let member = self.world.member(name)?;
             let stop_timeout = self.world.cluster.rollout.stop_timeout.duration();
-            Ok::<_, ExecuteError>((name, start_one_of_all(self.world.clock, name, member, stop_timeout).await?))
+            Ok::<_, ExecuteError>((name, start_or_restart(self.world.clock, name, member, stop_timeout).await?))
         });
         let mut deaths = Vec::new();
         for outcome in join_all(each).await {
@@ -56,7 +56,7 @@ impl Performer<'_> {
         let none = if cause.is_some() { NONE_CAME_UP } else { "" };
         match deaths.into_iter().next() {
             Some((name, death)) => {
-                let reason = one_line(&format!("{none}{}", member::obituary(name, &death)));
+                let reason = one_line(&format!("{none}{}", member::describe_death(name, &death)));
                 Ok(EffectResult::Failed { reason, log: death.log, todo: Vec::new(), cause })
             }
             None => Ok(done(Detail::Nothing)),
@@ -67,13 +67,13 @@ impl Performer<'_> {
 /// Starts one of the members. If it is already running but does not respond, it may be shutting down, so it is started
 /// again once it exits. It is also restarted if its host started it before the binary that matches its data was
 /// installed.
-async fn start_one_of_all(
+async fn start_or_restart(
     clock: &dyn Clock,
     name: &MemberName,
     member: &MemberHandle<'_>,
     stop_timeout: Duration,
 ) -> Result<StartOutcome, ExecuteError> {
-    let begun = clock.stopwatch();
+    let started_at = clock.stopwatch();
     loop {
         let outcome = member.runtime.start(CREATED_START_WATCH).await?;
         let running = match &outcome {
@@ -90,7 +90,7 @@ async fn start_one_of_all(
             continue;
         }
         let runs_already = running.is_some();
-        if !runs_already || begun.elapsed() > LONGEST_FAREWELL || member.client.version().await.is_ok() {
+        if !runs_already || started_at.elapsed() > MAX_SHUTDOWN_TIME || member.client.version().await.is_ok() {
             return Ok(outcome);
         }
         clock.sleep(CREATED_START_WATCH).await;

@@ -17,12 +17,12 @@ use crate::execute::downgrade;
 use crate::execute::environment::Environment;
 use crate::execute::event::Event;
 use crate::execute::logs::Logs;
-use crate::execute::looks::Looks;
 use crate::execute::member;
-use crate::execute::put_back::put_back;
+use crate::execute::observer::Observer;
 use crate::execute::readd;
 use crate::execute::replace;
 use crate::execute::restore;
+use crate::execute::rollback::roll_back;
 use crate::execute::settings;
 use crate::execute::take_backup;
 use crate::execute::wait::millis;
@@ -47,11 +47,11 @@ pub struct Performer<'a> {
     /// The fingerprint of each staged binary when its digest was verified, by member and version.
     pub(super) staged: BTreeMap<(MemberName, Version), String>,
     /// The preflight results obtained right after the release was staged on each host.
-    tried: BTreeMap<MemberName, (PreflightOutcome, u32)>,
+    preflighted: BTreeMap<MemberName, (PreflightOutcome, u32)>,
     /// The rollback points that have not been flushed to disk yet.
     unflushed: Vec<(MemberName, RollbackPoint)>,
     /// The members whose new binary this run has installed, with its version.
-    pub(super) taken: BTreeMap<MemberName, Version>,
+    pub(super) swapped: BTreeMap<MemberName, Version>,
     /// When each member was asked to stop. The cluster continued without it from then on.
     pub(super) stopped_at: BTreeMap<MemberName, String>,
     /// The flushes in progress. Each returns an error message if it fails.
@@ -74,9 +74,9 @@ impl<'a> Performer<'a> {
             run,
             events,
             prepared: BTreeMap::new(),
-            taken: BTreeMap::new(),
+            swapped: BTreeMap::new(),
             staged: BTreeMap::new(),
-            tried: BTreeMap::new(),
+            preflighted: BTreeMap::new(),
             unflushed: Vec::new(),
             stopped_at: BTreeMap::new(),
             flushing: Vec::new(),
@@ -86,8 +86,8 @@ impl<'a> Performer<'a> {
     }
 
     /// Reports the lines logged during the run that are neither expected nor harmless.
-    pub async fn tell_unexpected_log_lines(&self) {
-        self.logs.tell_unexpected(self.world, self.plan, self.events).await;
+    pub async fn report_unexpected_log_lines(&self) {
+        self.logs.report_unexpected(self.world, self.plan, self.events).await;
     }
 
     /// Starts flushing the rollback points to disk in the background. Call it once the last member is done.
@@ -120,7 +120,7 @@ impl<'a> Performer<'a> {
             // The flushes run one at a time, and each may use its whole timeout.
             let longest = FLUSH_DEADLINE.saturating_mul(u32::try_from(flushing.len()).unwrap_or(u32::MAX));
             let what = "flushing the rollback points to disk";
-            (self.events)(Event::takes_time(StepId(0), what, Some(longest)));
+            (self.events)(Event::slow_operation(StepId(0), what, Some(longest)));
         }
         for flushed in join_all(flushing).await {
             match flushed {
@@ -132,7 +132,7 @@ impl<'a> Performer<'a> {
     }
 
     /// Removes the binaries that were staged for members whose turn never came. Call it at the end of a run.
-    pub async fn tidy(&mut self) {
+    pub async fn clean_up(&mut self) {
         for name in std::mem::take(&mut self.prepared).into_keys() {
             let Ok(member) = self.world.member(&name) else { continue };
             if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
@@ -146,7 +146,7 @@ impl<'a> Performer<'a> {
     }
 
     /// Performs an effect and returns its result. Errors become results too, and the engine decides what they mean.
-    pub async fn perform(&mut self, step: &Step, effect: &Effect, looks: &mut Looks<'_>) -> EffectResult {
+    pub async fn perform(&mut self, step: &Step, effect: &Effect, observer: &mut Observer<'_>) -> EffectResult {
         self.logs.mark(self.world).await;
         if let Effect::Operate { member, operation: Operation::Start { .. } | Operation::StartJoining { .. } } = effect
         {
@@ -158,35 +158,35 @@ impl<'a> Performer<'a> {
             Effect::Prepare => member::prepare(self, step).await,
             Effect::Backup => take_backup::take(self, step).await,
             Effect::CompareData => {
-                let tell = (self.events, step.id);
-                compare::compare(self.world, tell, self.plan).await
+                let progress = (self.events, step.id);
+                compare::compare(self.world, progress, self.plan).await
             }
-            Effect::RepairBinary => super::repair::repair_binary(self, step, looks).await,
+            Effect::RepairBinary => super::repair::repair_binary(self, step, observer).await,
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
             Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
             Effect::EnableDowngrade => downgrade::enable(self, step).await,
             Effect::CancelDowngrade => downgrade::cancel(self, step).await,
-            Effect::ReadyData => replace::lay_all_ready(self, step).await,
+            Effect::ReadyData => replace::stage_all_data(self, step).await,
             Effect::AssembleData => restore::assemble_all(self, step).await,
-            Effect::LayRestored => restore::lay_all(self, step).await,
+            Effect::LayRestored => restore::stage_all(self, step).await,
             Effect::CompareRestored => restore::compare(self, step).await,
-            Effect::StopAll => replace::stop_all(self, step, looks).await,
+            Effect::StopAll => replace::stop_all(self, step, observer).await,
             Effect::MarkReplacement => replace::mark(self, step).await,
             Effect::ReplaceData { .. } => replace::replace(self, step).await,
-            Effect::ReplaceBinary { .. } => replace::replace_binary(self, step, looks).await,
+            Effect::ReplaceBinary { .. } => replace::replace_binary(self, step, observer).await,
             Effect::EndReplacement => replace::end(self, step).await,
             Effect::Operate { operation, .. } => match &step.action {
-                Action::Member(action) => self.operate(step.id, action, operation, looks).await,
+                Action::Member(action) => self.operate(step.id, action, operation, observer).await,
                 _ => Err(ExecuteError::WrongStep { step: step.id }),
             },
             Effect::Create { .. } => match &step.action {
                 Action::CreateMember(action) => self.create(action).await,
                 _ => Err(ExecuteError::WrongStep { step: step.id }),
             },
-            Effect::StartTogether => self.start_together(step, looks).await,
+            Effect::StartTogether => self.start_together(step, observer).await,
             Effect::PutBack { .. } => match &step.action {
-                Action::Member(action) => put_back(self, action, looks).await,
+                Action::Member(action) => roll_back(self, action, observer).await,
                 _ => Err(ExecuteError::WrongStep { step: step.id }),
             },
         };
@@ -208,7 +208,7 @@ impl<'a> Performer<'a> {
         member: &MemberName,
         what: &str,
         size: Bytes,
-        bound: Duration,
+        timeout: Duration,
     ) -> impl Fn(Bytes) + Send + Sync + use<'a> {
         let (events, member, what) = (self.events, member.clone(), what.to_owned());
         move |done| {
@@ -218,7 +218,7 @@ impl<'a> Performer<'a> {
                 what: what.clone(),
                 done,
                 total: Some(size),
-                bound_ms: Some(millis(bound)),
+                bound_ms: Some(millis(timeout)),
                 stall_ms: None,
             });
         }
@@ -233,20 +233,20 @@ impl<'a> Performer<'a> {
         step: StepId,
         action: &MemberAction,
         operation: &Operation,
-        looks: &mut Looks<'_>,
+        observer: &mut Observer<'_>,
     ) -> Result<EffectResult, ExecuteError> {
         self.world.member(&action.member)?.host.be_ready();
         match operation {
-            Operation::HandOver { how } => member::hand_over(self, action, *how, looks).await,
-            Operation::Stop { timeout } => member::stop_member(self, action, *timeout, looks).await,
-            Operation::CopyDataDir { size, .. } => member::copy_data(self, step, action, *size, looks).await,
-            Operation::SwapBinary => member::swap(self, action, looks).await,
+            Operation::HandOver { how } => member::transfer_leadership(self, action, *how, observer).await,
+            Operation::Stop { timeout } => member::stop_member(self, action, *timeout, observer).await,
+            Operation::CopyDataDir { size, .. } => member::copy_data(self, step, action, *size, observer).await,
+            Operation::SwapBinary => member::swap(self, action, observer).await,
             Operation::RewriteSettings => settings::rewrite(self, action).await,
-            Operation::Start { timeout } => member::start_member(self, action, *timeout, looks).await,
-            Operation::LeaveCluster => readd::leave(self, action, looks).await,
-            Operation::JoinCluster => readd::join(self, action, looks).await,
+            Operation::Start { timeout } => member::start_member(self, action, *timeout, observer).await,
+            Operation::LeaveCluster => readd::leave(self, action, observer).await,
+            Operation::JoinCluster => readd::join(self, action, observer).await,
             Operation::SetDataAside => readd::set_aside(self, action).await,
-            Operation::StartJoining { timeout } => readd::start(self, action, *timeout, looks).await,
+            Operation::StartJoining { timeout } => readd::start(self, action, *timeout, observer).await,
         }
     }
 }

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
-use crate::execute::outstanding::Outstanding;
+use crate::execute::pending::PendingResponses;
 use crate::execute::settings;
 use crate::execute::wait::millis;
 use crate::execute::world::pin;
@@ -30,7 +30,7 @@ enum Checked {
 
 impl Performer<'_> {
     pub(super) async fn stage(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
-        let Action::Stage { version, members, folder, programs } = &step.action else {
+        let Action::Stage { version, members, folder: dir, programs } = &step.action else {
             return Err(ExecuteError::WrongStep { step: step.id });
         };
         // Several members may share a host, which is staged only once.
@@ -38,20 +38,22 @@ impl Performer<'_> {
         for name in members {
             hosts.entry(self.world.member(name)?.host.label().to_owned()).or_default().push(name);
         }
-        let tries_out = self.plan.steps().any(|step| matches!(step.action, Action::Preflight { .. }));
+        let has_preflight = self.plan.steps().any(|step| matches!(step.action, Action::Preflight { .. }));
         let shared: &Self = self;
         let each = hosts.into_values().map(async |names| {
             let staged = match names.first() {
-                Some(name) => shared.stage_on(step, name, version, folder, programs).await?,
+                Some(name) => shared.stage_on(step, name, version, dir, programs).await?,
                 None => Vec::new(),
             };
-            let print = staged.iter().find(|program| program.path.ends_with("/etcd")).map(|etcd| etcd.print.clone());
-            let prints: Vec<_> = names.iter().filter_map(|name| Some(((*name).clone(), print.clone()?))).collect();
+            let fingerprint =
+                staged.iter().find(|program| program.path.ends_with("/etcd")).map(|etcd| etcd.print.clone());
+            let fingerprints: Vec<_> =
+                names.iter().filter_map(|name| Some(((*name).clone(), fingerprint.clone()?))).collect();
             // A host that finishes first need not wait for the others. If the preflight check fails here, it is
             // repeated and reported in its own step.
-            let mut tried = Vec::new();
-            for name in names.into_iter().filter(|_| tries_out) {
-                tried.extend(
+            let mut preflighted = Vec::new();
+            for name in names.into_iter().filter(|_| has_preflight) {
+                preflighted.extend(
                     shared
                         .preflight_on(name, version, Checked::JustNow)
                         .await
@@ -60,21 +62,23 @@ impl Performer<'_> {
                 );
             }
             let sent: Vec<Sent> = staged.iter().map(|program| program.sent).collect();
-            Ok::<_, ExecuteError>((sent, prints, tried))
+            Ok::<_, ExecuteError>((sent, fingerprints, preflighted))
         });
         let (mut bytes, mut already_there) = (0, 0);
-        let mut tried = BTreeMap::new();
-        let mut prints = BTreeMap::new();
+        let mut preflighted = BTreeMap::new();
+        let mut fingerprints = BTreeMap::new();
         for host in join_all(each).await {
-            let (sent, of_host, outcomes) = host?;
+            let (sent, host_fingerprints, outcomes) = host?;
             let whole = |sent: &Sent| if let Sent::Whole(bytes) = sent { bytes.0 } else { 0 };
             bytes += sent.iter().map(whole).sum::<u64>();
             already_there += u32::from(!sent.iter().any(|sent| matches!(sent, Sent::Whole(_))));
-            prints.extend(of_host.into_iter().map(|(name, print)| ((name, version.clone()), print)));
-            tried.extend(outcomes);
+            fingerprints.extend(
+                host_fingerprints.into_iter().map(|(name, fingerprint)| ((name, version.clone()), fingerprint)),
+            );
+            preflighted.extend(outcomes);
         }
-        self.staged.extend(prints);
-        self.tried = tried;
+        self.staged.extend(fingerprints);
+        self.preflighted = preflighted;
         Ok(done(Detail::Staged { bytes: Bytes(bytes), already_there }))
     }
 
@@ -83,7 +87,7 @@ impl Performer<'_> {
         step: &Step,
         name: &MemberName,
         version: &Version,
-        folder: &str,
+        remote_dir: &str,
         wanted: &[String],
     ) -> Result<Vec<Staged>, ExecuteError> {
         let member = self.world.member(name)?;
@@ -113,27 +117,27 @@ impl Performer<'_> {
                 stall_ms: Some(millis(TRANSFER_STALL)),
             });
         };
-        Ok(member.runtime.installer().stage(folder, version, &programs, &progress).await?)
+        Ok(member.runtime.installer().stage(remote_dir, version, &programs, &progress).await?)
     }
 
     pub(super) async fn preflight(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
         let Action::Preflight { version, members } = &step.action else {
             return Err(ExecuteError::WrongStep { step: step.id });
         };
-        let tried = std::mem::take(&mut self.tried);
-        let untried = members.iter().filter(|name| !tried.contains_key(*name));
-        let asked = ("the new binary to check the members' options", PREFLIGHT_DEADLINE);
-        let asked = Outstanding::new((self.events, step.id), asked, untried);
-        let each = members.iter().map(async |name| match tried.get(name) {
+        let preflighted = std::mem::take(&mut self.preflighted);
+        let pending_members = members.iter().filter(|name| !preflighted.contains_key(*name));
+        let pending = ("the new binary to check the members' options", PREFLIGHT_DEADLINE);
+        let pending = PendingResponses::new((self.events, step.id), pending, pending_members);
+        let each = members.iter().map(async |name| match preflighted.get(name) {
             Some(outcome) => (name, Ok(outcome.clone())),
             None => {
                 let is_known = self.staged.contains_key(&(name.clone(), version.clone()));
                 let checked = if is_known { Checked::JustNow } else { Checked::Earlier };
-                (name, asked.of(name, self.preflight_on(name, version, checked)).await)
+                (name, pending.track(name, self.preflight_on(name, version, checked)).await)
             }
         });
         let mut accepted = Vec::new();
-        let mut complaints = Vec::new();
+        let mut errors = Vec::new();
         let mut todo = BTreeSet::new();
         for (name, outcome) in join_all(each).await {
             let (outcome, arguments) = outcome?;
@@ -156,14 +160,14 @@ impl Performer<'_> {
                      is mounted noexec",
                 ),
             };
-            complaints.push(complaint);
+            errors.push(complaint);
             todo.insert(format!("{fix} (no member was changed)"));
         }
-        if complaints.is_empty() {
+        if errors.is_empty() {
             return Ok(done(Detail::Preflight { accepted }));
         }
         Ok(EffectResult::Failed {
-            reason: complaints.join("; "),
+            reason: errors.join("; "),
             log: Vec::new(),
             todo: todo.into_iter().collect(),
             cause: None,
@@ -191,17 +195,17 @@ impl Performer<'_> {
             }
         };
         let count = u32::try_from(args.len()).unwrap_or(u32::MAX);
-        let gets = self.plan.binary_for(name, version);
-        let usual = || crate::plan::layout::staged(&self.world.cluster.runtime, version, "etcd");
-        let try_out = Preflight {
-            binary: gets.map_or_else(usual, |binary| binary.staged.clone()),
-            sha256: gets.filter(|_| checked == Checked::Earlier).map(|binary| binary.new_sha256),
+        let planned_binary = self.plan.binary_for(name, version);
+        let default_path = || crate::plan::layout::staged(&self.world.cluster.runtime, version, "etcd");
+        let request = Preflight {
+            binary: planned_binary.map_or_else(default_path, |binary| binary.staged.clone()),
+            sha256: planned_binary.filter(|_| checked == Checked::Earlier).map(|binary| binary.new_sha256),
             user: member.user.map(str::to_owned),
             args,
             unsupported_arch: self.world.knowledge.features(version).unsupported_arch(member.arch).map(str::to_owned),
             wanted: version.clone(),
         };
-        Ok((member.runtime.installer().preflight(&try_out).await?, count))
+        Ok((member.runtime.installer().preflight(&request).await?, count))
     }
 }
 

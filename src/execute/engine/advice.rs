@@ -1,7 +1,7 @@
 //! The hints that accompany a failure when a run ends early.
 
-use super::{Engine, Failure, has_way_back};
-use crate::execute::by_hand;
+use super::{Engine, Failure, can_roll_back};
+use crate::execute::manual_recovery;
 use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId};
 use crate::units::{MemberName, Span};
 
@@ -9,9 +9,9 @@ impl Engine<'_> {
     /// Describes a stall that exceeded the limit. The stall may still be ongoing, so its final length is only in the
     /// report.
     pub(super) fn stall_too_long(&self, bound_ms: u64) -> Failure {
-        let bound = Span::from_millis(bound_ms);
+        let max_stall = Span::from_millis(bound_ms);
         let reason = format!(
-            "no member responded for more than {bound}, the longest stall that the spec allows (rollout.slo.max_stall)"
+            "no member responded for more than {max_stall}, the longest stall that the spec allows (rollout.slo.max_stall)"
         );
         let mut todo = vec![
             "check the run's report for when each member responded, and find out what else the hosts were busy with"
@@ -34,12 +34,13 @@ impl Engine<'_> {
     }
 
     /// Describes the state of a downgrade that ends partway. The downgrade stays enabled in etcd.
-    pub(super) fn on_the_way_down(&self, id: StepId) -> Option<String> {
+    pub(super) fn downgrade_hint(&self, id: StepId) -> Option<String> {
         let from = self.plan.summary.from.as_ref().filter(|_| self.plan.kind == Kind::Downgrade)?;
         let to = self.plan.summary.to.minor();
         // Without the Downgrade API, an option lets members accept the cluster version, so there is nothing to cancel.
-        let by_call = |step: &Step| step.before.iter().any(|gate| matches!(gate, Gate::StorageReadable { .. }));
-        if !self.plan.steps().any(by_call) {
+        let uses_downgrade_api =
+            |step: &Step| step.before.iter().any(|gate| matches!(gate, Gate::StorageReadable { .. }));
+        if !self.plan.steps().any(uses_downgrade_api) {
             return Some(format!(
                 "until then, members of both versions keep serving and no data is lost; to return to the newer \
                  version instead, declare version = \"{from}\" and apply"
@@ -61,14 +62,14 @@ impl Engine<'_> {
     }
 
     /// Returns the hints for gates that fail because of members other than the current one.
-    pub(super) fn bring_back(&self, culprits: &[MemberName]) -> Vec<String> {
+    pub(super) fn hints_for_culprits(&self, culprits: &[MemberName]) -> Vec<String> {
         let named = culprits.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ");
         let first = if named.is_empty() {
             "check that all members are healthy and agree on a leader".to_owned()
         } else {
             format!("check the host, process and log of {named}, and fix the problem")
         };
-        vec![first, self.again()]
+        vec![first, self.rerun_hint()]
     }
 
     pub(super) fn command(&self) -> String {
@@ -76,12 +77,12 @@ impl Engine<'_> {
     }
 
     /// Returns the final hint of most failures.
-    pub(super) fn again(&self) -> String {
+    pub(super) fn rerun_hint(&self) -> String {
         format!("then run `{}` again to continue from the current state", self.command())
     }
 
     /// Returns the hints for a cluster that was stopped completely and is not back yet.
-    pub(super) fn while_down(&self) -> Vec<String> {
+    pub(super) fn hints_while_down(&self) -> Vec<String> {
         let Some(replacement) = self.plan.replacement().filter(|_| self.cluster_is_down()) else {
             return Vec::new();
         };
@@ -100,22 +101,22 @@ impl Engine<'_> {
         if replacement.kind == ReplacementKind::Rollback {
             todo.push(format!(
                 "if `{command}` fails like this again, the rollback points cannot form a cluster; declare the \
-                 version of a backup (`quorate backup list`) and restore it with `quorate restore -anew BACKUP`"
+                 version of a backup (`quorate backup list`) and restore it with `quorate restore -from-scratch BACKUP`"
             ));
         }
         todo
     }
 
     /// Returns the manual recovery steps for a member that quorate could not recover.
-    pub(super) fn by_hand(&self, id: StepId) -> Vec<String> {
+    pub(super) fn manual_recovery_hints(&self, id: StepId) -> Vec<String> {
         if self.cluster_is_down() {
-            return self.while_down();
+            return self.hints_while_down();
         }
         let Some(Action::Member(action)) = self.plan.step(id).map(|step| &step.action) else {
             return Vec::new();
         };
         if let Some(readd) = &action.readd {
-            return by_hand::by_readding(action, readd);
+            return manual_recovery::steps_for_readding(action, readd);
         }
         if let Some(change) = action.settings.as_ref().filter(|_| action.keeps_its_binary()) {
             let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
@@ -131,10 +132,10 @@ impl Engine<'_> {
                 "then run `quorate plan` to see the remaining steps".to_owned(),
             ];
         }
-        if !has_way_back(action) {
-            return by_hand::without_old(action, self.plan.summary.from.as_ref());
+        if !can_roll_back(action) {
+            return manual_recovery::steps_without_old_binary(action, self.plan.summary.from.as_ref());
         }
-        let put_it_back = if action.from.minor() > action.to.minor() {
+        let restore_hint = if action.from.minor() > action.to.minor() {
             format!("restore that binary to {}, start the member, and check that it is healthy", action.binary.path)
         } else {
             format!(
@@ -153,7 +154,7 @@ impl Engine<'_> {
             ),
             format!("check whether the process of {} is running, and read its log", action.member),
             format!("its previous binary is saved at {} (version {})", action.binary.kept, action.from),
-            put_it_back,
+            restore_hint,
             "then run `quorate plan` to see the remaining steps".to_owned(),
         ]
     }

@@ -138,7 +138,7 @@ async fn follower<'w>(world: &'w World, action: &BackupAction, cluster: ClusterI
         return None;
     }
     let others = world.members.iter().filter(|(name, _)| **name != action.member);
-    let mut answers: FuturesUnordered<_> = others
+    let mut responses: FuturesUnordered<_> = others
         .map(|(name, member)| async move {
             let status = member.client.status().await.ok()?;
             let follows = status.leader.is_some_and(|leader| leader != status.member_id);
@@ -147,7 +147,7 @@ async fn follower<'w>(world: &'w World, action: &BackupAction, cluster: ClusterI
         })
         .collect();
     loop {
-        if let Some(follower) = tokio::time::timeout(FOLLOWER_DEADLINE, answers.next()).await.ok()?? {
+        if let Some(follower) = tokio::time::timeout(FOLLOWER_DEADLINE, responses.next()).await.ok()?? {
             return Some(follower);
         }
     }

@@ -18,7 +18,7 @@ use crate::execute::event::Event;
 use crate::execute::world::{MemberWorld, World};
 use crate::execute::{ExecuteError, StopSignal};
 use crate::journal::{Ending, Entry, Line};
-use crate::observe::inventory::{EtcdFacts, Seen};
+use crate::observe::inventory::{EtcdFacts, Observed};
 use crate::observe::{QuickOptions, quick};
 use crate::plan::model::{Plan, StepId};
 use crate::runtime::member_runtime;
@@ -79,7 +79,7 @@ fn handle(member: &MemberWorld) -> MemberHandle<'_> {
 
 #[async_trait]
 impl Observer for World {
-    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Seen<EtcdFacts>)> {
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)> {
         quick(&self.clients(), options).await
     }
 
@@ -109,7 +109,7 @@ impl JournalWriter for JournalFile {
 #[async_trait]
 impl AvailabilityProbe for Watcher {
     fn turn_to(&self, step: StepId) {
-        Watcher::turn_to(self, step);
+        Watcher::enter_step(self, step);
     }
 
     fn end_step(&self, step: StepId) -> Option<Answers> {
@@ -121,10 +121,10 @@ impl AvailabilityProbe for Watcher {
     }
 
     fn report<'e>(&self, events: Events<'e>) -> LocalBoxFuture<'e, Infallible> {
-        Box::pin(self.teller().tell(events))
+        Box::pin(self.reporter().report(events))
     }
 
-    async fn end(&mut self, events: Events<'_>) -> probe::Seen {
+    async fn end(&mut self, events: Events<'_>) -> probe::FinalStats {
         Watcher::end(self, events).await
     }
 }

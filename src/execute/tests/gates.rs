@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::execute::gates::{Judgement, Look, judge, no_way_back};
-use crate::execute::readd::is_held_back;
-use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, ListedMembers, Seen};
+use crate::execute::gates::{GateObservation, Judgement, judge, rollback_blocker};
+use crate::execute::readd::is_cluster_version_pinned;
+use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, ListedMembers, Observed};
 use crate::plan::model::{
     BinaryChange, Gate, MemberAction, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase, Role,
 };
@@ -57,34 +57,34 @@ fn facts(id: u64) -> EtcdFacts {
     }
 }
 
-fn look() -> Look {
-    let members = (1..=3).map(|id| (name(&format!("m{id}")), Seen::Known(facts(id)))).collect();
-    Look { members, ..Look::default() }
+fn observation() -> GateObservation {
+    let members = (1..=3).map(|id| (name(&format!("m{id}")), Observed::Known(facts(id)))).collect();
+    GateObservation { members, ..GateObservation::default() }
 }
 
-fn change(look: &mut Look, member: &str, change: impl FnOnce(&mut EtcdFacts)) {
-    if let Some(Seen::Known(facts)) = look.members.get_mut(&name(member)) {
+fn change(observation: &mut GateObservation, member: &str, change: impl FnOnce(&mut EtcdFacts)) {
+    if let Some(Observed::Known(facts)) = observation.members.get_mut(&name(member)) {
         change(facts);
     }
 }
 
-fn silent(look: &mut Look, member: &str) {
-    look.members.insert(name(member), Seen::Unknown { why: "connection refused".to_owned() });
+fn unresponsive(observation: &mut GateObservation, member: &str) {
+    observation.members.insert(name(member), Observed::Unknown { why: "connection refused".to_owned() });
 }
 
 const WITHIN: Span = Span::from_secs(60);
 
-fn judged(gate: Gate, look: &Look) -> Judgement {
-    judge(&[gate], look, Duration::ZERO)
+fn judged(gate: Gate, observation: &GateObservation) -> Judgement {
+    judge(&[gate], observation, Duration::ZERO)
 }
 
-fn blames(judgement: &Judgement, members: &[&str]) {
+fn assert_culprits(judgement: &Judgement, members: &[&str]) {
     let blamed: Vec<_> = judgement.culprits.iter().map(MemberName::as_str).collect();
     assert_eq!(blamed, members, "{:?}", judgement.waiting);
 }
 
 #[test]
-fn all_gates_hold_of_a_cluster_that_is_well() {
+fn all_gates_pass_on_a_healthy_cluster() {
     let gates = [
         Gate::AllHealthy { within: WITHIN },
         Gate::OneLeader { within: WITHIN },
@@ -94,73 +94,76 @@ fn all_gates_hold_of_a_cluster_that_is_well() {
         Gate::ClusterVersion { minor: Minor::new(3, 1), within: WITHIN },
         Gate::DeclaredMembers { names: ["m1", "m2", "m3"].map(name).to_vec(), within: WITHIN },
     ];
-    let judgement = judge(&gates, &look(), Duration::ZERO);
-    assert!(judgement.holds(), "{:?}", judgement.waiting);
-    assert_eq!(look().leader(), Some(&name("m2")));
+    let judgement = judge(&gates, &observation(), Duration::ZERO);
+    assert!(judgement.passes(), "{:?}", judgement.waiting);
+    assert_eq!(observation().leader(), Some(&name("m2")));
 }
 
 #[test]
 fn a_member_is_not_stopped_while_another_is_unhealthy() {
-    let mut look = look();
+    let mut look = observation();
     change(&mut look, "m3", |facts| facts.unhealthy = Some("no leader".to_owned()));
-    blames(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
+    assert_culprits(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
     // Without m1, only m2 would be serving, which is not a quorum of three.
-    blames(&judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look), &["m1"]);
+    assert_culprits(&judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look), &["m1"]);
 }
 
 #[test]
-fn a_member_is_not_stopped_while_another_is_silent() {
-    let mut look = look();
-    silent(&mut look, "m3");
-    assert!(!judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look).holds());
-    blames(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
+fn a_member_is_not_stopped_while_another_is_unresponsive() {
+    let mut look = observation();
+    unresponsive(&mut look, "m3");
+    assert!(!judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look).passes());
+    assert_culprits(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
 }
 
 #[test]
 fn a_member_that_lags_far_behind_does_not_count_for_quorum() {
-    let mut look = look();
+    let mut look = observation();
     change(&mut look, "m3", |facts| facts.raft_index = Some(RaftIndex(100)));
     let judgement = judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look);
     assert!(judgement.culprits.contains(&name("m3")), "{:?}", judgement.waiting);
-    blames(&judged(Gate::CaughtUp { member: name("m3"), entries: RaftIndex(500), within: WITHIN }, &look), &["m3"]);
+    assert_culprits(
+        &judged(Gate::CaughtUp { member: name("m3"), entries: RaftIndex(500), within: WITHIN }, &look),
+        &["m3"],
+    );
 }
 
 #[test]
 fn the_applied_index_counts_where_it_is_known() {
-    let mut look = look();
+    let mut look = observation();
     change(&mut look, "m1", |facts| facts.raft_applied_index = Some(RaftIndex(10)));
-    assert!(!judged(Gate::CaughtUp { member: name("m1"), entries: RaftIndex(500), within: WITHIN }, &look).holds());
+    assert!(!judged(Gate::CaughtUp { member: name("m1"), entries: RaftIndex(500), within: WITHIN }, &look).passes());
 }
 
 #[test]
-fn a_learner_is_no_voter() {
-    let mut look = look();
+fn a_learner_is_not_a_voter() {
+    let mut look = observation();
     for member in ["m1", "m2", "m3"] {
         change(&mut look, member, |facts| facts.members[2].is_learner = true);
     }
     // With two voters, one alone is not a quorum.
-    assert!(!judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look).holds());
+    assert!(!judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look).passes());
 }
 
 #[test]
-fn two_leaders_or_none_are_not_one() {
-    let mut look = look();
+fn the_leader_gate_fails_with_two_leaders_or_none() {
+    let mut look = observation();
     change(&mut look, "m3", |facts| facts.leader = Some(MemberId(1)));
-    assert!(!judged(Gate::OneLeader { within: WITHIN }, &look).holds());
+    assert!(!judged(Gate::OneLeader { within: WITHIN }, &look).passes());
     for member in ["m1", "m2", "m3"] {
         change(&mut look, member, |facts| facts.leader = None);
     }
-    assert!(!judged(Gate::OneLeader { within: WITHIN }, &look).holds());
+    assert!(!judged(Gate::OneLeader { within: WITHIN }, &look).passes());
 }
 
 /// A member that sees no leader while a quorum agrees on one must be the only culprit, or it would not be rolled back.
 #[test]
-fn who_sees_another_leader_than_a_quorum_is_to_blame() {
-    let mut look = look();
+fn a_member_that_disagrees_with_the_quorum_about_the_leader_is_blamed() {
+    let mut look = observation();
     change(&mut look, "m3", |facts| facts.leader = None);
-    blames(&judged(Gate::OneLeader { within: WITHIN }, &look), &["m3"]);
-    silent(&mut look, "m1");
-    blames(&judged(Gate::OneLeader { within: WITHIN }, &look), &["m1", "m2", "m3"]);
+    assert_culprits(&judged(Gate::OneLeader { within: WITHIN }, &look), &["m3"]);
+    unresponsive(&mut look, "m1");
+    assert_culprits(&judged(Gate::OneLeader { within: WITHIN }, &look), &["m1", "m2", "m3"]);
 }
 
 fn action_on_m1() -> MemberAction {
@@ -185,44 +188,44 @@ fn action_on_m1() -> MemberAction {
     }
 }
 
-fn way_back_of_m1(look: &Look) -> Option<String> {
-    no_way_back(&action_on_m1(), look).map(|error| error.to_string())
+fn rollback_blocker_of_m1(observation: &GateObservation) -> Option<String> {
+    rollback_blocker(&action_on_m1(), observation).map(|error| error.to_string())
 }
 
 /// A follower may lag. If all other members may run the new minor version, only the leader knows whether the old binary
 /// would keep running.
 #[test]
-fn there_is_a_way_back_only_while_the_cluster_version_is_known_to_be_the_old_one() {
-    let mut look = look();
-    silent(&mut look, "m1");
-    assert_eq!(way_back_of_m1(&look), None);
+fn rollback_requires_a_confirmed_old_cluster_version() {
+    let mut look = observation();
+    unresponsive(&mut look, "m1");
+    assert_eq!(rollback_blocker_of_m1(&look), None);
     // The leader is unreachable. The other member runs the new minor version and reports the old cluster version.
-    silent(&mut look, "m2");
-    assert!(way_back_of_m1(&look).unwrap().contains("cannot confirm"));
+    unresponsive(&mut look, "m2");
+    assert!(rollback_blocker_of_m1(&look).unwrap().contains("cannot confirm"));
     // It runs the old minor version, so the cluster version cannot have changed.
     change(&mut look, "m3", |facts| facts.server_version = Version::new(3, 1, 20));
-    assert_eq!(way_back_of_m1(&look), None);
+    assert_eq!(rollback_blocker_of_m1(&look), None);
     change(&mut look, "m3", |facts| facts.cluster_version = Some(Version::new(3, 2, 0)));
-    assert!(way_back_of_m1(&look).unwrap().contains("the cluster version is now 3.2"));
+    assert!(rollback_blocker_of_m1(&look).unwrap().contains("the cluster version is now 3.2"));
 }
 
 #[test]
 fn an_alarm_is_the_fault_of_the_member_it_is_about() {
-    let mut look = look();
+    let mut look = observation();
     for member in ["m1", "m2", "m3"] {
         let alarm = Alarm { member: MemberId(3), kind: "NOSPACE".to_owned() };
         change(&mut look, member, |facts| facts.alarms.push(alarm));
     }
     let judgement = judged(Gate::AllHealthy { within: WITHIN }, &look);
-    blames(&judgement, &["m3"]);
+    assert_culprits(&judgement, &["m3"]);
     assert_eq!(judgement.waiting, ["alarm NOSPACE on m3"]);
 }
 
 /// A backup of a full cluster includes its alarm, and etcd reports itself unhealthy while an alarm is active.
 #[test]
-fn a_restored_cluster_may_be_full_and_nothing_else() {
+fn a_restored_cluster_may_have_only_a_nospace_alarm() {
     let with = |kind: &str| {
-        let mut look = look();
+        let mut look = observation();
         for member in ["m1", "m2", "m3"] {
             let alarm = Alarm { member: MemberId(3), kind: kind.to_owned() };
             change(&mut look, member, |facts| {
@@ -232,32 +235,32 @@ fn a_restored_cluster_may_be_full_and_nothing_else() {
         }
         look
     };
-    assert!(judged(Gate::AllServe { within: WITHIN }, &with(Alarm::NO_SPACE)).holds());
-    assert!(!judged(Gate::AllHealthy { within: WITHIN }, &with(Alarm::NO_SPACE)).holds());
-    assert!(!judged(Gate::AllServe { within: WITHIN }, &with("CORRUPT")).holds());
-    let mut sick = look();
-    change(&mut sick, "m2", |facts| facts.unhealthy = Some("no leader".to_owned()));
-    blames(&judged(Gate::AllServe { within: WITHIN }, &sick), &["m2"]);
+    assert!(judged(Gate::AllServe { within: WITHIN }, &with(Alarm::NO_SPACE)).passes());
+    assert!(!judged(Gate::AllHealthy { within: WITHIN }, &with(Alarm::NO_SPACE)).passes());
+    assert!(!judged(Gate::AllServe { within: WITHIN }, &with("CORRUPT")).passes());
+    let mut unhealthy = observation();
+    change(&mut unhealthy, "m2", |facts| facts.unhealthy = Some("no leader".to_owned()));
+    assert_culprits(&judged(Gate::AllServe { within: WITHIN }, &unhealthy), &["m2"]);
 }
 
 #[test]
-fn a_changed_member_list_is_told_with_the_difference() {
-    let mut look = look();
+fn a_changed_member_list_is_reported_with_the_difference() {
+    let mut look = observation();
     change(&mut look, "m2", |facts| facts.members[0].peer_urls = vec!["http://10.9.9.9:2380".to_owned()]);
     let judgement = judged(Gate::MemberList { members: listed(), within: WITHIN }, &look);
-    blames(&judgement, &["m2"]);
+    assert_culprits(&judgement, &["m2"]);
     assert!(judgement.waiting[0].contains("10.9.9.9") && judgement.waiting[0].contains("10.0.0.11"));
 }
 
 #[test]
-fn announced_client_urls_are_no_part_of_who_is_a_member() {
-    let mut look = look();
+fn client_urls_are_not_part_of_the_membership() {
+    let mut look = observation();
     change(&mut look, "m1", |facts| facts.members[0].client_urls = vec!["http://10.0.0.11:2379".to_owned()]);
-    assert!(judged(Gate::MemberList { members: listed(), within: WITHIN }, &look).holds());
+    assert!(judged(Gate::MemberList { members: listed(), within: WITHIN }, &look).passes());
 }
 
 #[test]
-fn a_member_runs_a_version_when_it_says_so_and_its_process_is_that_binary() {
+fn the_version_gate_checks_the_reported_version_and_the_binary() {
     let sha256 = Sha256::of(b"3.2.32");
     let gate = |version: &str| Gate::RunsVersion {
         member: name("m1"),
@@ -265,20 +268,20 @@ fn a_member_runs_a_version_when_it_says_so_and_its_process_is_that_binary() {
         sha256,
         within: WITHIN,
     };
-    let mut look = look();
-    assert!(!judged(gate("3.2.32"), &look).holds(), "its running binary has not been checked");
+    let mut look = observation();
+    assert!(!judged(gate("3.2.32"), &look).passes(), "its running binary has not been checked");
     look.running.insert(name("m1"), Sha256::of(b"another"));
-    assert!(!judged(gate("3.2.32"), &look).holds());
+    assert!(!judged(gate("3.2.32"), &look).passes());
     look.running.insert(name("m1"), sha256);
-    assert!(judged(gate("3.2.32"), &look).holds());
+    assert!(judged(gate("3.2.32"), &look).passes());
     let another = judged(gate("3.1.20"), &look);
-    assert!(!another.holds() && another.hopeless, "waiting cannot change the version of a process");
+    assert!(!another.passes() && another.hopeless, "waiting cannot change the version of a process");
 }
 
 #[test]
 fn a_process_that_is_gone_is_not_waited_for() {
-    let mut look = look();
-    silent(&mut look, "m1");
+    let mut look = observation();
+    unresponsive(&mut look, "m1");
     look.dead.insert(name("m1"));
     let gate = Gate::RunsVersion {
         member: name("m1"),
@@ -291,40 +294,40 @@ fn a_process_that_is_gone_is_not_waited_for() {
 
 #[test]
 fn the_cluster_version_has_to_move_on_every_member() {
-    let mut look = look();
+    let mut look = observation();
     for member in ["m1", "m2"] {
         change(&mut look, member, |facts| facts.cluster_version = Some(Version::new(3, 2, 0)));
     }
     let gate = Gate::ClusterVersion { minor: Minor::new(3, 2), within: WITHIN };
-    blames(&judged(gate, &look), &["m3"]);
+    assert_culprits(&judged(gate, &look), &["m3"]);
 }
 
 #[test]
-fn a_member_that_runs_its_old_version_again_is_named_alone() {
-    let mut look = look();
+fn only_a_reverted_member_is_blamed_for_the_cluster_version() {
+    let mut look = observation();
     for member in ["m1", "m2", "m3"] {
         change(&mut look, member, |facts| facts.server_version = Version::new(3, 2, 32));
     }
     change(&mut look, "m2", |facts| facts.server_version = Version::new(3, 1, 20));
     let judgement = judged(Gate::ClusterVersion { minor: Minor::new(3, 2), within: WITHIN }, &look);
-    blames(&judgement, &["m2"]);
-    assert!(judgement.hopeless && judgement.waiting.iter().any(|said| said.contains("m2 runs 3.1.20 again")));
+    assert_culprits(&judgement, &["m2"]);
+    assert!(judgement.hopeless && judgement.waiting.iter().any(|sentence| sentence.contains("m2 runs 3.1.20 again")));
 }
 
 #[test]
-fn a_soak_counts_only_while_all_the_rest_holds() {
+fn a_soak_counts_only_while_all_other_gates_pass() {
     let gates = [Gate::AllHealthy { within: WITHIN }, Gate::Soak { span: Span::from_secs(10) }];
-    let half = judge(&gates, &look(), Duration::from_secs(5));
-    assert!(!half.holds() && half.culprits.is_empty());
-    assert!(judge(&gates, &look(), Duration::from_secs(10)).holds());
-    let mut look = look();
-    silent(&mut look, "m2");
-    assert!(!judge(&gates, &look, Duration::from_secs(10)).holds());
+    let half = judge(&gates, &observation(), Duration::from_secs(5));
+    assert!(!half.passes() && half.culprits.is_empty());
+    assert!(judge(&gates, &observation(), Duration::from_secs(10)).passes());
+    let mut look = observation();
+    unresponsive(&mut look, "m2");
+    assert!(!judge(&gates, &look, Duration::from_secs(10)).passes());
 }
 
 /// Returns three 3.7.1 members in a cluster whose version was downgraded to 3.6.
-fn on_the_way_down() -> Look {
-    let mut look = look();
+fn downgrading_cluster() -> GateObservation {
+    let mut look = observation();
     for member in ["m1", "m2", "m3"] {
         change(&mut look, member, |facts| {
             facts.server_version = Version::new(3, 7, 1);
@@ -337,39 +340,39 @@ fn on_the_way_down() -> Look {
 }
 
 #[test]
-fn the_storage_of_every_member_has_to_come_down() {
+fn every_members_storage_version_must_be_downgraded() {
     let gate = || Gate::StorageReadable { minor: Minor::new(3, 6), within: WITHIN };
-    let mut look = on_the_way_down();
-    assert!(judged(gate(), &look).holds());
-    change(&mut look, "m3", |facts| facts.storage_version = Some(Version::new(3, 7, 0)));
-    blames(&judged(gate(), &look), &["m3"]);
+    let mut observation = downgrading_cluster();
+    assert!(judged(gate(), &observation).passes());
+    change(&mut observation, "m3", |facts| facts.storage_version = Some(Version::new(3, 7, 0)));
+    assert_culprits(&judged(gate(), &observation), &["m3"]);
     // A newer member that reports no storage version does not count as downgraded. An older member cannot have newer
     // storage.
-    change(&mut look, "m3", |facts| facts.storage_version = None);
-    blames(&judged(gate(), &look), &["m3"]);
-    change(&mut look, "m3", |facts| facts.server_version = Version::new(3, 6, 14));
-    assert!(judged(gate(), &look).holds());
-    silent(&mut look, "m1");
-    blames(&judged(gate(), &look), &["m1"]);
+    change(&mut observation, "m3", |facts| facts.storage_version = None);
+    assert_culprits(&judged(gate(), &observation), &["m3"]);
+    change(&mut observation, "m3", |facts| facts.server_version = Version::new(3, 6, 14));
+    assert!(judged(gate(), &observation).passes());
+    unresponsive(&mut observation, "m1");
+    assert_culprits(&judged(gate(), &observation), &["m1"]);
 }
 
 #[test]
-fn a_cluster_version_that_is_kept_down_says_by_what() {
-    let judgement = judged(Gate::ClusterVersion { minor: Minor::new(3, 7), within: WITHIN }, &on_the_way_down());
+fn the_cluster_version_gate_mentions_an_enabled_downgrade() {
+    let judgement = judged(Gate::ClusterVersion { minor: Minor::new(3, 7), within: WITHIN }, &downgrading_cluster());
     assert!(judgement.waiting[0].contains("a downgrade to 3.6 is enabled"), "{:?}", judgement.waiting);
 }
 
 #[test]
-fn a_newer_binary_can_always_be_put_back() {
-    let mut look = on_the_way_down();
+fn a_newer_binary_can_always_be_restored() {
+    let mut observation = downgrading_cluster();
     for member in ["m1", "m2", "m3"] {
-        change(&mut look, member, |facts| facts.leader = None);
+        change(&mut observation, member, |facts| facts.leader = None);
     }
     let action = MemberAction { from: Version::new(3, 7, 1), to: Version::new(3, 6, 14), ..action_on_m1() };
-    assert!(no_way_back(&action, &look).is_none());
+    assert!(rollback_blocker(&action, &observation).is_none());
     // These members count as done when deciding whether a member is the last.
-    change(&mut look, "m3", |facts| facts.server_version = Version::new(3, 6, 14));
-    assert_eq!(look.others_at(&action).collect::<Vec<_>>(), [&name("m3")]);
+    change(&mut observation, "m3", |facts| facts.server_version = Version::new(3, 6, 14));
+    assert_eq!(observation.others_at(&action).collect::<Vec<_>>(), [&name("m3")]);
 }
 
 /// Returns a replacement in which m1 leaves and rejoins with 3.1.
@@ -392,32 +395,32 @@ fn readding_m1() -> Replacement {
 }
 
 #[test]
-fn nobody_leaves_to_join_with_an_older_minor_unless_another_member_holds_the_version_back() {
-    let (m1, note) = (name("m1"), readding_m1());
-    let mut seen = look();
+fn readding_requires_another_member_on_the_older_minor() {
+    let (m1, replacement) = (name("m1"), readding_m1());
+    let mut observed = observation();
     // Without m1, all remaining members run 3.2.
-    assert!(!is_held_back(&note, &m1, &seen));
+    assert!(!is_cluster_version_pinned(&replacement, &m1, &observed));
     // It does not help that m1 itself runs 3.1.
-    change(&mut seen, "m1", |facts| facts.server_version = Version::new(3, 1, 20));
-    assert!(!is_held_back(&note, &m1, &seen));
-    change(&mut seen, "m3", |facts| facts.server_version = Version::new(3, 1, 20));
-    assert!(is_held_back(&note, &m1, &seen));
+    change(&mut observed, "m1", |facts| facts.server_version = Version::new(3, 1, 20));
+    assert!(!is_cluster_version_pinned(&replacement, &m1, &observed));
+    change(&mut observed, "m3", |facts| facts.server_version = Version::new(3, 1, 20));
+    assert!(is_cluster_version_pinned(&replacement, &m1, &observed));
     // An unresponsive member is not known to run 3.1.
-    let mut silent = seen.clone();
-    silent.members.insert(name("m3"), Seen::Unknown { why: "no answer".to_owned() });
-    assert!(!is_held_back(&note, &m1, &silent));
+    let mut unresponsive = observed.clone();
+    unresponsive.members.insert(name("m3"), Observed::Unknown { why: "no answer".to_owned() });
+    assert!(!is_cluster_version_pinned(&replacement, &m1, &unresponsive));
     // The cluster version has already advanced.
-    change(&mut seen, "m2", |facts| facts.cluster_version = Some(Version::new(3, 2, 0)));
-    assert!(!is_held_back(&note, &m1, &seen));
+    change(&mut observed, "m2", |facts| facts.cluster_version = Some(Version::new(3, 2, 0)));
+    assert!(!is_cluster_version_pinned(&replacement, &m1, &observed));
 }
 
 #[test]
-fn who_leads_the_others_is_asked_of_the_others_alone() {
-    let mut seen = look();
-    change(&mut seen, "m1", |facts| facts.leader = None);
-    assert_eq!(seen.leader_of_others(&name("m1")), Some(&name("m2")));
+fn leader_of_others_ignores_the_member_itself() {
+    let mut observed = observation();
+    change(&mut observed, "m1", |facts| facts.leader = None);
+    assert_eq!(observed.leader_of_others(&name("m1")), Some(&name("m2")));
     // The leader is the member that is leaving.
-    assert_eq!(seen.leader_of_others(&name("m2")), None);
-    change(&mut seen, "m3", |facts| facts.leader = None);
-    assert_eq!(seen.leader_of_others(&name("m1")), None);
+    assert_eq!(observed.leader_of_others(&name("m2")), None);
+    change(&mut observed, "m3", |facts| facts.leader = None);
+    assert_eq!(observed.leader_of_others(&name("m1")), None);
 }

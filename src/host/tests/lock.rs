@@ -20,10 +20,10 @@ async fn local() -> Host {
     Host::connect(&Connection::Local { become_: Become::No }, Path::new("/nonexistent")).await.unwrap()
 }
 
-async fn until<T>(what: &str, mut holds: impl AsyncFnMut() -> Option<T>) -> T {
+async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
-        if let Some(value) = holds().await {
+        if let Some(value) = check().await {
             return value;
         }
         assert!(Instant::now() < deadline, "timed out waiting until {what}");
@@ -50,7 +50,7 @@ async fn assert_excludes(first: &Host, second: &Host) {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn a_second_one_is_refused_and_told_who_holds_it() {
+async fn second_request_is_refused_and_names_the_holder() {
     assert_excludes(&local().await, &local().await).await;
     let sshd = Sshd::start("");
     assert_excludes(&sshd.connect().await, &sshd.connect().await).await;
@@ -60,14 +60,14 @@ async fn a_second_one_is_refused_and_told_who_holds_it() {
 #[tokio::test]
 #[ignore = "needs sshd"]
 async fn a_host_that_allows_few_sessions_has_locks_as_well() {
-    for most in [1, 2] {
-        let sshd = Sshd::start(&format!("MaxSessions {most}"));
+    for max_sessions in [1, 2] {
+        let sshd = Sshd::start(&format!("MaxSessions {max_sessions}"));
         let host = sshd.connect().await;
         let dir = tempfile::tempdir().unwrap();
         let held = host.lock(&request(dir.path(), "alice")).await.unwrap();
         let commands = (0..4).map(|_| async { host.run(&Command::new("true", &[])).await });
         for output in futures_util::future::join_all(commands).await {
-            assert!(output.unwrap().success(), "MaxSessions {most}");
+            assert!(output.unwrap().success(), "MaxSessions {max_sessions}");
         }
         held.check().await.unwrap();
         let other = sshd.connect().await;
@@ -77,7 +77,7 @@ async fn a_host_that_allows_few_sessions_has_locks_as_well() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn the_loss_of_a_lock_is_seen() {
+async fn lost_lock_is_detected() {
     let sshd = Sshd::start("");
     for host in [local().await, sshd.connect().await] {
         let dir = tempfile::tempdir().unwrap();
@@ -99,7 +99,7 @@ async fn the_loss_of_a_lock_is_seen() {
 
 #[tokio::test]
 #[ignore = "needs sshd"]
-async fn when_the_connection_goes_its_locks_go() {
+async fn locks_are_released_with_their_connection() {
     let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let dir = tempfile::tempdir().unwrap();
@@ -114,7 +114,7 @@ async fn when_the_connection_goes_its_locks_go() {
 }
 
 #[tokio::test]
-async fn a_lock_that_cannot_be_says_why() {
+async fn failed_lock_reports_the_cause() {
     let host = local().await;
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("store"), "a file").unwrap();
@@ -141,11 +141,11 @@ struct Scripted {
 
 impl Scripted {
     /// Returns `None` if the shell is not installed.
-    fn start(shell: &[&str], script: &str, dir: &Path, record: &str, patience: &str) -> Option<Self> {
+    fn start(shell: &[&str], script: &str, dir: &Path, record: &str, ttl: &str) -> Option<Self> {
         let folder = dir.join("a/b").display().to_string();
         let mut child = Process::new(shell[0])
             .args(&shell[1..])
-            .args(["-s", "--", &folder, "m1", record, "3", patience])
+            .args(["-s", "--", &folder, "m1", record, "3", ttl])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -205,7 +205,7 @@ fn the_script_does_the_same_under_every_shell_and_without_flock() {
 }
 
 #[test]
-fn of_many_at_once_one_gets_it() {
+fn exactly_one_contender_gets_the_lock() {
     let without_flock = SCRIPT.replace("command -v flock", "command -v no-such-program");
     for script in [SCRIPT, &without_flock] {
         let dir = tempfile::tempdir().unwrap();
@@ -229,7 +229,7 @@ fn of_many_at_once_one_gets_it() {
 }
 
 #[test]
-fn a_silent_network_ends_it() {
+fn lock_expires_without_heartbeats() {
     let dir = tempfile::tempdir().unwrap();
     let mut held = Scripted::start(&["sh"], SCRIPT, dir.path(), "alice", "1").unwrap();
     assert_eq!(held.first, "held");

@@ -28,12 +28,12 @@ impl Sshd {
         let _ = std::fs::create_dir_all("/run/sshd");
         let dir = tempfile::tempdir().unwrap();
         for key in ["host", "user", "stranger"] {
-            let made = Command::new("ssh-keygen")
+            let status = Command::new("ssh-keygen")
                 .args(["-q", "-t", "ed25519", "-N", "", "-f"])
                 .arg(dir.path().join(key))
                 .status()
                 .unwrap();
-            assert!(made.success());
+            assert!(status.success());
         }
         let at = |name: &str| dir.path().join(name).display().to_string();
         std::fs::copy(at("user.pub"), at("authorized_keys")).unwrap();
@@ -58,7 +58,7 @@ impl Sshd {
                 .stdin(Stdio::null())
                 .spawn()
                 .unwrap();
-            if answers(port, &mut process) {
+            if accepts_connections(port, &mut process) {
                 return Self { dir, port, process };
             }
             let _ = process.kill();
@@ -125,7 +125,7 @@ impl Drop for Sshd {
     }
 }
 
-fn answers(port: u16, process: &mut Child) -> bool {
+fn accepts_connections(port: u16, process: &mut Child) -> bool {
     let deadline = Instant::now() + Duration::from_secs(10);
     while Instant::now() < deadline && process.try_wait().unwrap().is_none() {
         if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {

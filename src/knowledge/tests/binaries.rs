@@ -10,7 +10,7 @@ use crate::etcd::testing;
 
 /// Returns etcd's error for these arguments, if any. `etcd ARGUMENTS --version` parses the arguments without starting
 /// anything (etcdmain/config.go, `parse`). Warnings about ignored options may precede the error.
-fn complaint(etcd: &Path, arguments: &[String]) -> Option<String> {
+fn parse_error(etcd: &Path, arguments: &[String]) -> Option<String> {
     let output = Command::new(etcd).args(arguments).arg("--version").env_clear().stdin(Stdio::null()).output().unwrap();
     if output.status.success() {
         return None;
@@ -21,8 +21,8 @@ fn complaint(etcd: &Path, arguments: &[String]) -> Option<String> {
     Some(refusal.unwrap_or_else(|| panic!("{}: {text}", etcd.display())).to_owned())
 }
 
-fn is_unknown(complaint: &str) -> bool {
-    complaint.contains("flag provided but not defined")
+fn is_unknown(parse_error: &str) -> bool {
+    parse_error.contains("flag provided but not defined")
 }
 
 /// Returns an argument with a value of the right type. etcd's own types may still reject it.
@@ -37,9 +37,9 @@ fn argument(name: &str, kind: FlagKind) -> String {
 }
 
 /// Returns the options that etcd reports as unknown. It recognizes all the others.
-fn unknown_of(etcd: &Path, mut arguments: Vec<String>) -> BTreeSet<String> {
+fn unknown_options(etcd: &Path, mut arguments: Vec<String>) -> BTreeSet<String> {
     let mut unknown = BTreeSet::new();
-    while let Some(complaint) = complaint(etcd, &arguments) {
+    while let Some(complaint) = parse_error(etcd, &arguments) {
         // In `flag provided but not defined: -x` and `invalid value "x" for flag -x: …`, the last word that starts with
         // a dash is the flag.
         let named = complaint.split([' ', ':']).rfind(|word| word.starts_with('-')).unwrap_or_default();
@@ -55,15 +55,15 @@ fn unknown_of(etcd: &Path, mut arguments: Vec<String>) -> BTreeSet<String> {
 }
 
 /// Returns the options in etcd's help, from lines such as `  --name 'default'`.
-fn named_by_help(etcd: &Path) -> BTreeSet<String> {
+fn options_in_help(etcd: &Path) -> BTreeSet<String> {
     let output = Command::new(etcd).arg("--help").env_clear().stdin(Stdio::null()).output().unwrap();
     let text = [output.stderr, output.stdout].concat();
-    let of_line = |line: &str| {
+    let parse_line = |line: &str| {
         let option = line.trim_start().strip_prefix('-')?.trim_start_matches('-');
         let name: String = option.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '-').collect();
         (line.starts_with([' ', '\t']) && !name.is_empty()).then_some(name)
     };
-    String::from_utf8_lossy(&text).lines().filter_map(of_line).collect()
+    String::from_utf8_lossy(&text).lines().filter_map(parse_line).collect()
 }
 
 fn the_parser_agrees(text: &str) {
@@ -83,27 +83,27 @@ fn the_parser_agrees(text: &str) {
     }
     assert!(accepted.len() > 30 && absent.len() > 20, "{} and {}", accepted.len(), absent.len());
     assert_eq!(
-        unknown_of(&etcd, accepted),
+        unknown_options(&etcd, accepted),
         BTreeSet::new(),
         "the data lists these as options of {text}, but it rejects them"
     );
-    let known_after_all: Vec<_> = absent
+    let wrongly_absent: Vec<_> = absent
         .iter()
-        .filter(|name| !complaint(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
+        .filter(|name| !parse_error(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
         .collect();
     assert_eq!(
-        known_after_all,
+        wrongly_absent,
         Vec::<&String>::new(),
         "the data says that {text} lacks these options, but it accepts them"
     );
     // The help of 3.7.1 lists two options that it no longer accepts.
-    let not_told: Vec<_> = named_by_help(&etcd)
+    let missing_from_data: Vec<_> = options_in_help(&etcd)
         .into_iter()
         .filter(|name| !["h", "help", "version"].contains(&name.as_str()))
         .filter(|name| matches!(knowledge.flag_state(name, &version), FlagState::Absent { .. } | FlagState::Unknown))
-        .filter(|name| !complaint(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
+        .filter(|name| !parse_error(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
         .collect();
-    assert_eq!(not_told, Vec::<String>::new(), "these options are in the help of {text}, but not in the data");
+    assert_eq!(missing_from_data, Vec::<String>::new(), "these options are in the help of {text}, but not in the data");
 }
 
 macro_rules! the_parser_agrees {

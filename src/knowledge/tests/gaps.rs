@@ -1,18 +1,18 @@
 //! Checks that each kind of gap in the data is found, and that the message gives its location.
 
-use super::super::{Knowledge, KnowledgeError, ReleaseStanding};
+use super::super::{Knowledge, KnowledgeError, ReleaseStatus};
 use super::version;
 use crate::units::Minor;
 
 /// Loads the built-in data, overlaid with these files.
-fn with(files: &[(&str, &str)]) -> Result<Knowledge, KnowledgeError> {
-    let folder = tempfile::tempdir().unwrap();
+fn load_with(files: &[(&str, &str)]) -> Result<Knowledge, KnowledgeError> {
+    let dir = tempfile::tempdir().unwrap();
     for (path, text) in files {
-        let path = folder.path().join(path);
+        let path = dir.path().join(path);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
-    Knowledge::load(Some(folder.path()))
+    Knowledge::load(Some(dir.path()))
 }
 
 fn built_in(path: &str) -> String {
@@ -20,23 +20,23 @@ fn built_in(path: &str) -> String {
 }
 
 #[track_caller]
-fn refused(files: &[(&str, &str)], words: &[&str]) {
-    let error = with(files).map(|_| ()).unwrap_err().to_string();
-    for word in words {
-        assert!(error.contains(word), "{word:?} is not in: {error}");
+fn refused(files: &[(&str, &str)], fragments: &[&str]) {
+    let error = load_with(files).map(|_| ()).unwrap_err().to_string();
+    for fragment in fragments {
+        assert!(error.contains(fragment), "{fragment:?} is not in: {error}");
     }
 }
 
 const NOTE: &str = "note \"of-mine\" {\n  what = \"x\"\n  sources = [\"observed 3.2.32\"]\n}\n";
 
 #[test]
-fn a_file_of_the_users_own_is_added() {
-    let knowledge = with(&[("mine.hcl", NOTE)]).unwrap();
+fn a_user_file_is_added() {
+    let knowledge = load_with(&[("mine.hcl", NOTE)]).unwrap();
     assert_eq!(knowledge.explain("of-mine").unwrap().fact.unwrap().what, "x");
 }
 
 #[test]
-fn a_rung_that_is_not_there() {
+fn a_missing_rung_is_rejected() {
     refused(&[("rungs/3.1-3.2.hcl", "")], &["rung \"3.1\" \"3.2\"", "leaves a gap in the upgrade path"]);
 }
 
@@ -59,7 +59,7 @@ fn a_fact_without_a_source() {
 }
 
 #[test]
-fn a_name_that_is_taken() {
+fn a_duplicate_name_is_rejected() {
     let text = NOTE.replace("of-mine", "leader-last");
     refused(&[("mine.hcl", &text)], &["the name \"leader-last\" is already used by mine.hcl"]);
 }
@@ -97,7 +97,7 @@ fn a_minor_without_its_releases() {
 }
 
 #[test]
-fn a_defect_whose_cure_is_no_cure() {
+fn a_defect_with_an_affected_replacement_is_rejected() {
     let text = built_in("releases.hcl").replace("use_instead = \"3.2.32\"", "use_instead = \"3.2.0\"");
     refused(
         &[("releases.hcl", &text)],
@@ -106,7 +106,7 @@ fn a_defect_whose_cure_is_no_cure() {
 }
 
 #[test]
-fn a_feature_that_the_code_asks_for_and_the_data_lacks() {
+fn unknown_and_missing_features_are_rejected() {
     let text = built_in("features.hcl").replace("feature \"hash-kv\"", "feature \"hash-kvx\"");
     refused(&[("features.hcl", &text)], &["feature \"hash-kvx\": the code uses no feature with this name"]);
     let text = built_in("features.hcl");
@@ -116,7 +116,7 @@ fn a_feature_that_the_code_asks_for_and_the_data_lacks() {
 }
 
 #[test]
-fn words_that_are_not_known() {
+fn unknown_attributes_and_blocks_are_rejected() {
     let attribute = NOTE.replace("what", "colour = 1\n  what");
     refused(&[("mine.hcl", &attribute)], &["note \"of-mine\": unknown attribute `colour`"]);
     refused(&[("mine.hcl", "remark \"x\" {}")], &["mine.hcl: remark \"x\": unknown block `remark`"]);
@@ -128,7 +128,7 @@ fn words_that_are_not_known() {
 }
 
 #[test]
-fn references_that_lead_nowhere() {
+fn dangling_references_are_rejected() {
     let rule = built_in("config-rules.hcl").replace("option  = \"logger\"", "option  = \"loger\"");
     refused(&[("config-rules.hcl", &rule)], &["logger-not-capnslog", "refers to the option \"loger\""]);
     let every = built_in("rungs/every.hcl").replace("= \"unsafe-no-fsync\"", "= \"unsafe-fsync\"");
@@ -140,20 +140,20 @@ fn references_that_lead_nowhere() {
 }
 
 #[test]
-fn a_way_down_that_is_named_and_not_described() {
+fn a_downgrade_method_without_a_block_is_rejected() {
     let text = built_in("rungs/3.1-3.2.hcl").replace("[\"rollback-points\"", "[\"downgrade-api\", \"rollback-points\"");
     refused(&[("rungs/3.1-3.2.hcl", &text)], &["specify different downgrade methods"]);
 }
 
 #[test]
-fn text_that_is_no_hcl() {
+fn invalid_hcl_is_rejected() {
     refused(&[("mine.hcl", "note \"x\" {")], &["mine.hcl: "]);
     refused(&[("mine.hcl", "note \"x\" {\n  what = nothing.there\n}\n")], &["mine.hcl: note \"x\": `what`"]);
 }
 
 #[test]
-fn all_problems_come_at_once() {
-    let problems = |files: &[(&str, &str)]| match with(files).map(|_| ()).unwrap_err() {
+fn all_problems_are_reported_together() {
+    let problems = |files: &[(&str, &str)]| match load_with(files).map(|_| ()).unwrap_err() {
         KnowledgeError::Data { problems, .. } => problems.len(),
         error => panic!("{error}"),
     };
@@ -164,28 +164,28 @@ fn all_problems_come_at_once() {
 }
 
 #[test]
-fn a_folder_that_is_not_there() {
-    let folder = tempfile::tempdir().unwrap();
-    let error = Knowledge::load(Some(&folder.path().join("none"))).map(|_| ()).unwrap_err();
+fn a_missing_directory_is_an_error() {
+    let dir = tempfile::tempdir().unwrap();
+    let error = Knowledge::load(Some(&dir.path().join("none"))).map(|_| ()).unwrap_err();
     assert!(matches!(error, KnowledgeError::Folder { .. }));
 }
 
 /// Without that file, quorate behaves like a release that does not know 3.8. Putting the file in a user's directory
 /// adds full support again.
 #[test]
-fn a_new_minor_is_a_file_of_data() {
+fn a_new_minor_version_needs_only_a_data_file() {
     const FILE: &str = "rungs/3.7-3.8.hcl";
     let (text, alpha, last) = (built_in(FILE), version("3.8.0-alpha.0"), Minor::new(3, 7));
-    let without = with(&[(FILE, "")]).unwrap();
+    let without = load_with(&[(FILE, "")]).unwrap();
     assert_eq!(without.minors().last(), Some(&last));
-    assert_eq!(without.standing(&alpha), ReleaseStanding::UnknownMinor { newest: last });
-    let known = with(&[(FILE, ""), ("of-our-own.hcl", &text)]).unwrap();
+    assert_eq!(without.release_status(&alpha), ReleaseStatus::UnknownMinor { newest: last });
+    let known = load_with(&[(FILE, ""), ("of-our-own.hcl", &text)]).unwrap();
     assert_eq!(known.next_minor(last), Some(alpha.minor()));
     assert!(known.rung(last, alpha.minor()).is_some() && known.rung_down_from(alpha.minor()).is_some());
-    assert!(matches!(known.standing(&alpha), ReleaseStanding::PreRelease { .. }));
+    assert!(matches!(known.release_status(&alpha), ReleaseStatus::PreRelease { .. }));
 
     // Simulate the final release.
-    let out = text.replace("\"3.8.0-alpha.0\"", "\"3.8.0\"").replace("\"pre-release\"", "\"supported\"");
-    let known = with(&[(FILE, &out)]).unwrap();
-    assert_eq!(known.standing(&version("3.8.0")), ReleaseStanding::Latest);
+    let released = text.replace("\"3.8.0-alpha.0\"", "\"3.8.0\"").replace("\"pre-release\"", "\"supported\"");
+    let known = load_with(&[(FILE, &released)]).unwrap();
+    assert_eq!(known.release_status(&version("3.8.0")), ReleaseStatus::Latest);
 }

@@ -24,24 +24,24 @@ fn expected<'a>(knowledge: &'a Knowledge, member: &str, line: &str) -> &'a super
 }
 
 #[test]
-fn an_ordinary_roll_shows_nothing_unexpected() {
+fn a_normal_rolling_upgrade_logs_nothing_unexpected() {
     let knowledge = knowledge();
     for (roll, text) in ROLLS {
-        let mut loud = Vec::new();
+        let mut unexpected = Vec::new();
         for (member, line) in lines(text) {
             match knowledge.classify_log_line(&version(member), line) {
-                LogVerdict::Unexpected(level) => loud.push(format!("{level:?} {member} {line}")),
-                LogVerdict::Trouble(pattern) => loud.push(format!("{} {member} {line}", pattern.fact.name)),
+                LogVerdict::Unexpected(level) => unexpected.push(format!("{level:?} {member} {line}")),
+                LogVerdict::Trouble(pattern) => unexpected.push(format!("{} {member} {line}", pattern.fact.name)),
                 LogVerdict::Expected(_) | LogVerdict::Success(_) | LogVerdict::Ordinary => {}
             }
         }
-        assert!(loud.is_empty(), "{roll}:\n{}", loud.join("\n"));
+        assert!(unexpected.is_empty(), "{roll}:\n{}", unexpected.join("\n"));
     }
 }
 
 /// These lines come from clients that were active while members were stopped, and from long-standing options.
 #[test]
-fn what_planned_stops_and_old_options_bring_is_expected() {
+fn lines_from_planned_stops_and_old_options_are_expected() {
     let knowledge = knowledge();
     for (member, line, name) in [
         (
@@ -90,7 +90,7 @@ fn what_planned_stops_and_old_options_bring_is_expected() {
 }
 
 #[test]
-fn a_roll_shows_what_was_reached() {
+fn a_rolling_upgrade_logs_its_progress() {
     let knowledge = knowledge();
     for (roll, text) in &ROLLS[..2] {
         let reached: BTreeSet<&str> = lines(text)
@@ -105,7 +105,7 @@ fn a_roll_shows_what_was_reached() {
 }
 
 #[test]
-fn mixed_versions_are_told_from_a_member_that_is_down() {
+fn mixed_versions_are_distinguished_from_a_down_member() {
     let knowledge = knowledge();
     for (member, line, moment) in [
         (
@@ -149,7 +149,7 @@ fn mixed_versions_are_told_from_a_member_that_is_down() {
 }
 
 #[test]
-fn a_known_trouble_is_named_with_its_cause() {
+fn a_known_problem_is_reported_with_its_cause() {
     let knowledge = knowledge();
     for (member, line, cause) in [
         (
@@ -181,24 +181,24 @@ fn a_known_trouble_is_named_with_its_cause() {
 }
 
 #[test]
-fn what_nobody_knows_is_unexpected_by_its_level() {
+fn unknown_lines_are_classified_by_level() {
     let knowledge = knowledge();
-    let of = |member: &str, line: &str| match knowledge.classify_log_line(&version(member), line) {
+    let unexpected_level = |member: &str, line: &str| match knowledge.classify_log_line(&version(member), line) {
         LogVerdict::Unexpected(level) => Some(level),
         _ => None,
     };
     assert_eq!(
-        of("3.2.32", "2026-11-21 09:00:00.1 W | wal: sync duration of 2.3s, expected less than 1s"),
+        unexpected_level("3.2.32", "2026-11-21 09:00:00.1 W | wal: sync duration of 2.3s, expected less than 1s"),
         Some(LogLevel::Warning)
     );
-    assert_eq!(of("3.2.32", "2026-11-21 09:00:00.1 I | wal: segmented"), None);
-    assert_eq!(of("3.5.33", r#"{"level":"error","msg":"something new"}"#), Some(LogLevel::Error));
-    assert_eq!(of("2.1.1", "2026/11/21 09:00:00 wal: sync failed"), Some(LogLevel::Unmarked));
-    assert_eq!(of("2.1.1", "2026/11/21 09:00:00 wal: segmented"), None);
+    assert_eq!(unexpected_level("3.2.32", "2026-11-21 09:00:00.1 I | wal: segmented"), None);
+    assert_eq!(unexpected_level("3.5.33", r#"{"level":"error","msg":"something new"}"#), Some(LogLevel::Error));
+    assert_eq!(unexpected_level("2.1.1", "2026/11/21 09:00:00 wal: sync failed"), Some(LogLevel::Unmarked));
+    assert_eq!(unexpected_level("2.1.1", "2026/11/21 09:00:00 wal: segmented"), None);
 }
 
 #[test]
-fn lines_of_any_kind_are_survived() {
+fn arbitrary_lines_do_not_panic() {
     let knowledge = knowledge();
     let long = format!("2026-11-21 09:00:00.1 W | {}", "ä".repeat(100_000));
     for line in ["", "\u{1b}[31m", "{\"level\":\"", "\0\0", long.as_str()] {
@@ -213,7 +213,7 @@ fn lines_of_any_kind_are_survived() {
 }
 
 #[test]
-fn an_alarm_that_a_start_replays_names_no_cause() {
+fn an_alarm_replayed_at_startup_is_not_trouble() {
     let knowledge = knowledge();
     let is_trouble = |text: &str| {
         let line = format!("2026-12-25 03:52:35.199174 {text}");

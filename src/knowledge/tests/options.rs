@@ -50,16 +50,16 @@ fn check(knowledge: &Knowledge, name: &str, minor: Minor, expected: Option<&Cell
     };
     assert_eq!(state, cell.state, "{name} in {minor}");
     assert_eq!(flag.default(&newest).map(str::to_owned), cell.default, "default of {name} in {minor}");
-    let begins = cell.since.clone().unwrap_or(first);
-    assert!(!matches!(flag.state(&begins), FlagState::Absent { .. }), "{name} in {begins}");
-    if let Some(before) = begins.patch().checked_sub(1) {
+    let added_in = cell.since.clone().unwrap_or(first);
+    assert!(!matches!(flag.state(&added_in), FlagState::Absent { .. }), "{name} in {added_in}");
+    if let Some(before) = added_in.patch().checked_sub(1) {
         let before = Version::new(minor.major(), minor.number(), before);
         assert!(matches!(flag.state(&before), FlagState::Absent { .. }), "{name} in {before}");
     }
 }
 
 #[test]
-fn are_those_of_the_table_made_from_the_sources() {
+fn options_match_the_table_from_etcd_sources() {
     let knowledge = knowledge();
     let all: Vec<Minor> = knowledge.minors().to_vec();
     let mut seen = BTreeSet::new();
@@ -89,7 +89,7 @@ fn are_those_of_the_table_made_from_the_sources() {
 }
 
 #[test]
-fn an_option_that_is_gone_says_what_to_write_instead() {
+fn a_removed_option_reports_its_replacement() {
     let knowledge = knowledge();
     let state = knowledge.flag_state("experimental-corrupt-check-time", &version("3.7.1"));
     let FlagState::Absent { gone_after, instead, .. } = state else { panic!("{state:?}") };
@@ -103,7 +103,7 @@ fn an_option_that_is_gone_says_what_to_write_instead() {
 }
 
 #[test]
-fn every_option_that_goes_has_a_word_about_it() {
+fn every_removed_option_has_a_replacement_or_advice() {
     let knowledge = knowledge();
     for pair in knowledge.minors().windows(2) {
         let (from, to) = (&knowledge.line(pair[0]).unwrap().latest, &knowledge.line(pair[1]).unwrap().latest);
@@ -121,7 +121,7 @@ fn every_option_that_goes_has_a_word_about_it() {
 }
 
 #[test]
-fn a_step_changes_what_the_sources_say() {
+fn option_changes_match_etcd_sources() {
     let knowledge = knowledge();
     let changes = |from: &str, to: &str| {
         let list = knowledge.option_changes(&version(from), &version(to));
@@ -134,7 +134,7 @@ fn a_step_changes_what_the_sources_say() {
 }
 
 #[test]
-fn rules_hold_from_the_version_that_brings_them() {
+fn rules_apply_from_the_version_that_adds_them() {
     let knowledge = knowledge();
     let names =
         |text: &str| knowledge.config_rules(&version(text)).map(|rule| rule.fact.name.clone()).collect::<BTreeSet<_>>();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Device, Room};
+use super::{Device, FreeSpace};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
 
 /// The placeholder for a file system's type if its free space could not be observed.
@@ -55,12 +55,12 @@ pub struct DataDirFacts {
     pub wal_size: Option<Bytes>,
     /// Free space next to the WAL directory, where its copy goes. This may be a different file system from the data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wal_room: Option<Room>,
+    pub wal_room: Option<FreeSpace>,
     pub free: Bytes,
     pub device: Option<Device>,
     /// Free space in the parent directory, where copies go. Only reported if that is on another file system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub beside: Option<Room>,
+    pub beside: Option<FreeSpace>,
     pub file_system: String,
     /// Rollback points of earlier runs next to the directory, newest first.
     pub rollback_points: Vec<RollbackPointFacts>,
@@ -146,7 +146,7 @@ pub struct RollbackPointFacts {
 impl RollbackPointFacts {
     /// Whether no files are known to be missing from the copy. A member without its WAL would start a new cluster.
     pub fn is_whole(&self) -> bool {
-        self.files_then.is_none_or(|then| then == self.files)
+        self.files_then.is_none_or(|expected| expected == self.files)
     }
 }
 

@@ -3,9 +3,9 @@
 mod process;
 mod systemd;
 
-use crate::observe::answer::Answer;
 use crate::observe::inventory::HostFacts;
 use crate::observe::member::Setup;
+use crate::observe::probe_output::ProbeOutput;
 use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::spec::model::Runtime;
 use crate::units::{MemberName, Sha256};
@@ -15,14 +15,14 @@ pub(super) trait RuntimeObserver {
     fn probe_target(&self, member: &MemberName) -> ProbeTarget;
 
     /// Identifies the member's process, and what its next start would run.
-    fn find_member(&self, answer: &Answer) -> Setup;
+    fn find_member(&self, answer: &ProbeOutput) -> Setup;
 
     /// The runtime's own files that set the member's options, in the order in which they are read. Their kinds decide how
     /// `settings` edits them.
-    fn settings_files(&self, answer: &Answer, setup: &Setup) -> Vec<SettingsFile>;
+    fn settings_files(&self, output: &ProbeOutput, setup: &Setup) -> Vec<SettingsFile>;
 
     /// Fills in the field of `host` that [`HostFacts::service`] returns for this runtime.
-    fn record_service(&self, answer: &Answer, setup: &Setup, host: &mut HostFacts);
+    fn record_service(&self, answer: &ProbeOutput, setup: &Setup, host: &mut HostFacts);
 }
 
 pub(super) fn observer(runtime: &Runtime) -> &dyn RuntimeObserver {

@@ -1,10 +1,10 @@
 //! Observes a member that Quorate runs as a plain process.
 
 use super::{ProbeTarget, RuntimeObserver, ServiceFacts, text_file};
-use crate::observe::answer::{Answer, Process};
 use crate::observe::inventory::{HostFacts, ManagedProcess};
-use crate::observe::member::{Setup, run_by};
+use crate::observe::member::{Setup, apply_process};
 use crate::observe::options::Sources;
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::spec::model;
 use crate::units::{MemberName, Sha256};
@@ -15,12 +15,12 @@ impl RuntimeObserver for model::Process {
         ProbeTarget { mode: "process", name: member.to_string(), object: None, dir: Some(dir) }
     }
 
-    fn find_member(&self, answer: &Answer) -> Setup {
+    fn find_member(&self, answer: &ProbeOutput) -> Setup {
         find_managed(answer)
     }
 
-    fn settings_files(&self, answer: &Answer, _setup: &Setup) -> Vec<SettingsFile> {
-        let Some(managed) = answer.managed.as_ref().filter(|managed| managed.args.is_some()) else { return Vec::new() };
+    fn settings_files(&self, output: &ProbeOutput, _setup: &Setup) -> Vec<SettingsFile> {
+        let Some(managed) = output.managed.as_ref().filter(|managed| managed.args.is_some()) else { return Vec::new() };
         let file = |name: &str, kind, bytes: &[u8]| text_file(&format!("{}/{name}", managed.home), kind, bytes);
         let args = file("args", SettingsKind::Arguments, &managed.args_text);
         let environment =
@@ -28,11 +28,11 @@ impl RuntimeObserver for model::Process {
         args.into_iter().chain(environment).collect()
     }
 
-    fn record_service(&self, answer: &Answer, setup: &Setup, host: &mut HostFacts) {
+    fn record_service(&self, answer: &ProbeOutput, setup: &Setup, host: &mut HostFacts) {
         host.managed = answer.managed.as_ref().map(|managed| ManagedProcess {
             dir: managed.home.clone(),
             pid: setup.pid,
-            args: Sources { args: managed.args.clone().unwrap_or_default(), environment: Vec::new() }.shown_args(),
+            args: Sources { args: managed.args.clone().unwrap_or_default(), environment: Vec::new() }.redacted_args(),
         });
     }
 }
@@ -88,18 +88,18 @@ impl ServiceFacts for ManagedProcess {
     }
 }
 
-fn find_managed(answer: &Answer) -> Setup {
+fn find_managed(output: &ProbeOutput) -> Setup {
     let mut setup = Setup::default();
-    let Some(managed) = &answer.managed else { return setup };
+    let Some(managed) = &output.managed else { return setup };
     setup.base = managed.home.clone();
     let binary = format!("{}/etcd", managed.home);
     setup.next = managed.args.clone().map(|args| Sources { args, environment: managed.environment.clone() });
-    let process = managed_process(answer);
+    let process = managed_process(output);
     if setup.next.is_some() || process.is_some() {
         setup.binary = Some(binary);
     }
     match process {
-        Some(process) => run_by(&mut setup, process),
+        Some(process) => apply_process(&mut setup, process),
         None => setup.sources = setup.next.clone(),
     }
     setup
@@ -107,15 +107,15 @@ fn find_managed(answer: &Answer) -> Setup {
 
 /// Returns the process in the PID file if it runs from the member's directory, because the PID may have been reused.
 /// Otherwise returns any process that runs the member's binary, which may have been started by hand.
-fn managed_process(answer: &Answer) -> Option<&Process> {
-    let managed = answer.managed.as_ref()?;
+fn managed_process(output: &ProbeOutput) -> Option<&Process> {
+    let managed = output.managed.as_ref()?;
     let within = |path: &str| path.strip_prefix(&managed.home).is_some_and(|rest| rest.starts_with('/'));
     let runs_here = |process: &Process| within(&process.exe) || process.argv.first().is_some_and(|first| within(first));
-    let of_file = answer.processes.iter().find(|process| Some(process.pid) == managed.pid);
-    of_file.filter(|process| runs_here(process)).or_else(|| {
+    let from_pid_file = output.processes.iter().find(|process| Some(process.pid) == managed.pid);
+    from_pid_file.filter(|process| runs_here(process)).or_else(|| {
         let binary = format!("{}/etcd", managed.home);
         let runs_it =
             |process: &&Process| process.exe == binary || process.argv.first().is_some_and(|first| *first == binary);
-        answer.processes.iter().find(runs_it)
+        output.processes.iter().find(runs_it)
     })
 }

@@ -1,10 +1,10 @@
 //! Observes a member that a systemd unit runs.
 
 use super::{ProbeTarget, RuntimeObserver, ServiceFacts, text_file};
-use crate::observe::answer::{Answer, Process};
 use crate::observe::inventory::{HostFacts, UnitFacts};
-use crate::observe::member::{Account, Setup, etcd_version, run_by};
+use crate::observe::member::{Account, Setup, apply_process, etcd_version};
 use crate::observe::options::Sources;
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::observe::{environment_file, specifiers, systemd};
 use crate::spec::model::{Ownership, Systemd};
@@ -20,7 +20,7 @@ impl RuntimeObserver for Systemd {
         }
     }
 
-    fn find_member(&self, answer: &Answer) -> Setup {
+    fn find_member(&self, answer: &ProbeOutput) -> Setup {
         let mut setup = find_unit(answer);
         let is_there = answer.unit.as_ref().is_some_and(|unit| unit.properties.get("LoadState") != "not-found");
         if !is_there && self.ownership == Ownership::Managed {
@@ -29,22 +29,22 @@ impl RuntimeObserver for Systemd {
         setup
     }
 
-    fn settings_files(&self, answer: &Answer, setup: &Setup) -> Vec<SettingsFile> {
+    fn settings_files(&self, output: &ProbeOutput, setup: &Setup) -> Vec<SettingsFile> {
         let mut files = Vec::new();
-        let Some(unit) = answer.unit.as_ref().filter(|_| setup.next.is_some()) else { return files };
+        let Some(unit) = output.unit.as_ref().filter(|_| setup.next.is_some()) else { return files };
         let units: Vec<Option<SettingsFile>> =
             unit.files.iter().map(|(path, bytes)| text_file(path, SettingsKind::Unit, bytes)).collect();
         // The effective command is only known if all unit files were read.
         if units.len() == unit.properties.unit_files().count() {
             files.extend(units.into_iter().collect::<Option<Vec<_>>>().unwrap_or_default());
         }
-        let whole = |path: &String| Some((path.clone(), answer.file("env", path)?.whole.clone()?));
+        let whole = |path: &String| Some((path.clone(), output.file("env", path)?.whole.clone()?));
         let whole = setup.environment_files.iter().filter_map(whole);
         files.extend(whole.filter_map(|(path, text)| text_file(&path, SettingsKind::Environment, &text)));
         files
     }
 
-    fn record_service(&self, answer: &Answer, _setup: &Setup, host: &mut HostFacts) {
+    fn record_service(&self, answer: &ProbeOutput, _setup: &Setup, host: &mut HostFacts) {
         host.unit = answer.unit.as_ref().map(|unit| unit.properties.facts(unit.sha256));
     }
 }
@@ -101,7 +101,7 @@ impl ServiceFacts for UnitFacts {
         }
         let text = format!("[Service]\nEnvironment={assignment}\n");
         let empty = SettingsFile { path: path.clone(), kind: SettingsKind::DropIn, text: String::new() };
-        let edit = FileEdit::of(&empty, &text).ok()?;
+        let edit = FileEdit::between(&empty, &text).ok()?;
         Some((SettingsFile { path, kind: SettingsKind::Unit, text }, edit))
     }
 
@@ -112,9 +112,9 @@ impl ServiceFacts for UnitFacts {
     }
 }
 
-fn find_unit(answer: &Answer) -> Setup {
+fn find_unit(output: &ProbeOutput) -> Setup {
     let mut setup = Setup { base: "/".to_owned(), ..Setup::default() };
-    let Some(unit) = &answer.unit else {
+    let Some(unit) = &output.unit else {
         setup.notes.push("systemd does not respond on this host".to_owned());
         return setup;
     };
@@ -128,23 +128,23 @@ fn find_unit(answer: &Answer) -> Setup {
     if let Some(dir) = Some(properties.get("WorkingDirectory")).filter(|dir| dir.starts_with('/')) {
         setup.base = dir.to_owned();
     }
-    let files = setup.environment_files.iter().filter_map(|path| answer.file("env", path));
+    let files = setup.environment_files.iter().filter_map(|path| output.file("env", path));
     let files = files.map(|file| environment_file::variables(&String::from_utf8_lossy(&file.content)));
     let environment = systemd::merged(std::iter::once(unit.variables.clone()).chain(files));
 
     let main_pid: Option<u32> = properties.get("MainPID").parse().ok().filter(|&pid| pid != 0);
-    let process = process_of_unit(answer, main_pid, properties.get("Id"), &mut setup.notes);
+    let process = process_of_unit(output, main_pid, properties.get("Id"), &mut setup.notes);
     let exec = unit.exec.clone().or_else(|| properties.exec_start());
     let exec = exec.map(|exec| specifiers::expand(exec, properties));
-    let exec = exec.map(|exec| exec.behind_shell().unwrap_or(exec));
-    let exec = exec.filter(|exec| is_etcd(answer, &exec.path, process));
+    let exec = exec.map(|exec| exec.unwrap_shell().unwrap_or(exec));
+    let exec = exec.filter(|exec| is_etcd(output, &exec.path, process));
     setup.next = exec.as_ref().map(|exec| Sources {
         args: systemd::expanded(&exec.args, &environment),
         environment: environment.iter().filter(|(name, _)| name.starts_with("ETCD_")).cloned().collect(),
     });
     setup.binary = exec.map(|exec| exec.path).or_else(|| process.map(|process| process.exe.clone()));
     if let Some(process) = process {
-        run_by(&mut setup, process);
+        apply_process(&mut setup, process);
         setup.started_by_wrapper = setup.next.is_none();
     } else {
         if setup.next.is_none() && properties.get("LoadState") == "loaded" {
@@ -161,12 +161,12 @@ fn find_unit(answer: &Answer) -> Setup {
 
 /// Returns the unit's main process or, if that is a wrapper script, the only etcd in the unit's cgroup.
 fn process_of_unit<'a>(
-    answer: &'a Answer,
+    output: &'a ProbeOutput,
     main_pid: Option<u32>,
     unit: &str,
     notes: &mut Vec<String>,
 ) -> Option<&'a Process> {
-    let candidates = || answer.processes.iter().filter(|process| process.looks_like_etcd());
+    let candidates = || output.processes.iter().filter(|process| process.looks_like_etcd());
     if let Some(main) = candidates().find(|process| Some(process.pid) == main_pid) {
         return Some(main);
     }
@@ -186,18 +186,18 @@ fn process_of_unit<'a>(
 }
 
 /// Whether the `ExecStart` program is etcd itself, and not a wrapper script or shell.
-fn is_etcd(answer: &Answer, path: &str, process: Option<&Process>) -> bool {
-    let Some(binary) = answer.binaries.get(path) else {
+fn is_etcd(output: &ProbeOutput, path: &str, process: Option<&Process>) -> bool {
+    let Some(binary) = output.binaries.get(path) else {
         return path.rsplit('/').next() == Some("etcd");
     };
     if process.is_some_and(|process| process.inode.is_some() && process.inode == binary.inode) {
         return true;
     }
-    let says_so = binary
+    let reports_version = binary
         .inode
         .as_ref()
-        .and_then(|inode| answer.versions.get(inode))
+        .and_then(|inode| output.versions.get(inode))
         .is_some_and(|line| etcd_version(line).is_some());
     // A file with that name is what would be started, even if it is missing or does not run.
-    says_so || (path.rsplit('/').next() == Some("etcd") && (binary.elf || binary.inode.is_none()))
+    reports_version || (path.rsplit('/').next() == Some("etcd") && (binary.elf || binary.inode.is_none()))
 }

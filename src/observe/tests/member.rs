@@ -7,17 +7,17 @@ use base64::engine::general_purpose::STANDARD;
 use time::macros::datetime;
 
 use crate::knowledge::Knowledge;
-use crate::observe::answer::Answer;
 use crate::observe::facts;
 use crate::observe::inventory::HostFacts;
 use crate::observe::member::{self, Declared, Kind};
+use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records;
 use crate::spec::model::{Become, Connection, Member, Ownership, Process, Runtime, Systemd};
 
 /// Builds probe output.
-struct Told(String);
+struct ProbeBuilder(String);
 
-impl Told {
+impl ProbeBuilder {
     fn host() -> Self {
         Self("@begin n 1\n".to_owned()).line("machine Linux x86_64").line("hostname m1")
     }
@@ -28,9 +28,9 @@ impl Told {
     }
 
     fn blob(self, key: &str, content: &str) -> Self {
-        let mut told = self.line(key);
-        told.0.push_str(&format!("{}\n", STANDARD.encode(content)));
-        told
+        let mut probe = self.line(key);
+        probe.0.push_str(&format!("{}\n", STANDARD.encode(content)));
+        probe
     }
 
     fn unit(self, more: &str) -> Self {
@@ -86,13 +86,13 @@ impl Told {
 
     fn facts_with(self, runtime: &Runtime, settings: &BTreeMap<String, String>) -> (HostFacts, Vec<(Kind, String)>) {
         let output = self.line("end n").0;
-        let answer = Answer::read(&records::parse(output.as_bytes(), "n").unwrap());
+        let parsed = ProbeOutput::read(&records::parse(output.as_bytes(), "n").unwrap());
         let member = m1();
         let knowledge = Knowledge::embedded().unwrap();
         let declared = Declared { member: &member, runtime, knowledge: &knowledge, settings };
-        let setup = member::find(&answer, &declared);
-        let facts = facts::host_facts(&answer, &setup, &declared, datetime!(2026-11-21 00:00 UTC));
-        (facts, member::missing(&answer, &setup, &declared))
+        let setup = member::find(&parsed, &declared);
+        let facts = facts::host_facts(&parsed, &setup, &declared, datetime!(2026-11-21 00:00 UTC));
+        (facts, member::missing_paths(&parsed, &setup, &declared))
     }
 }
 
@@ -122,7 +122,7 @@ fn process() -> Runtime {
     Runtime::Process(Process { dir: "/srv/q".to_owned() })
 }
 
-const RUNS: &str = "MainPID=7\nActiveState=active\nSubState=running\n";
+const RUNNING: &str = "MainPID=7\nActiveState=active\nSubState=running\n";
 const STOPPED: &str = "MainPID=0\nActiveState=inactive\nSubState=dead\n";
 
 fn option<'a>(facts: &'a HostFacts, name: &str) -> &'a str {
@@ -132,8 +132,8 @@ fn option<'a>(facts: &'a HostFacts, name: &str) -> &'a str {
 #[test]
 fn a_running_member_with_arguments() {
     let argv = ["/usr/bin/etcd", "--name=m1", "--data-dir", "/var/lib/etcd"];
-    let told = Told::host().unit(RUNS).exec(&argv).process(7, "/usr/bin/etcd", &argv, &["ETCD_DEBUG=1"]);
-    let (facts, missing) = told.etcd("/usr/bin/etcd", "1:7", "3.1.20").data("/var/lib/etcd").facts(&systemd());
+    let probe = ProbeBuilder::host().unit(RUNNING).exec(&argv).process(7, "/usr/bin/etcd", &argv, &["ETCD_DEBUG=1"]);
+    let (facts, missing) = probe.etcd("/usr/bin/etcd", "1:7", "3.1.20").data("/var/lib/etcd").facts(&systemd());
     assert_eq!(missing, []);
     insta::assert_json_snapshot!(facts);
 }
@@ -141,10 +141,11 @@ fn a_running_member_with_arguments() {
 #[test]
 fn a_stopped_member_is_read_from_its_unit_and_environment_file() {
     let show = format!("{STOPPED}EnvironmentFiles=/etc/default/etcd (ignore_errors=yes)\n");
-    let told = Told::host().unit(&show).exec(&["/usr/bin/etcd", "$OPTS", "--listen-client-urls=http://${IP}:2379"]);
-    let told = told.blob("variables", "IP=10.0.0.9\nETCD_NAME=no").line("env /etc/default/etcd");
-    let told = told.blob("content", "ETCD_NAME=\"m1\"\nOPTS='--data-dir=/data --debug'\nIP=10.0.0.1\n");
-    let (facts, missing) = told.etcd("/usr/bin/etcd", "1:2", "3.1.20").data("/data").facts(&systemd());
+    let probe =
+        ProbeBuilder::host().unit(&show).exec(&["/usr/bin/etcd", "$OPTS", "--listen-client-urls=http://${IP}:2379"]);
+    let probe = probe.blob("variables", "IP=10.0.0.9\nETCD_NAME=no").line("env /etc/default/etcd");
+    let probe = probe.blob("content", "ETCD_NAME=\"m1\"\nOPTS='--data-dir=/data --debug'\nIP=10.0.0.1\n");
+    let (facts, missing) = probe.etcd("/usr/bin/etcd", "1:2", "3.1.20").data("/data").facts(&systemd());
     assert_eq!(missing, []);
     assert_eq!(option(&facts, "name"), "m1");
     assert_eq!(option(&facts, "listen-client-urls"), "http://10.0.0.1:2379");
@@ -155,23 +156,24 @@ fn a_stopped_member_is_read_from_its_unit_and_environment_file() {
 }
 
 #[test]
-fn a_config_file_decides_and_is_asked_for_when_it_was_not_seen() {
+fn config_file_takes_precedence_and_is_requested_if_unread() {
     let argv = ["/usr/bin/etcd", "--config-file", "/etc/etcd.yml"];
-    let told = || {
-        let told = Told::host().unit(RUNS).exec(&argv).process(7, "/usr/bin/etcd", &argv, &["ETCD_NAME=hidden"]);
-        told.etcd("/usr/bin/etcd", "1:7", "3.4.23")
+    let probe = || {
+        let probe =
+            ProbeBuilder::host().unit(RUNNING).exec(&argv).process(7, "/usr/bin/etcd", &argv, &["ETCD_NAME=hidden"]);
+        probe.etcd("/usr/bin/etcd", "1:7", "3.4.23")
     };
-    let (facts, missing) = told().facts(&systemd());
+    let (facts, missing) = probe().facts(&systemd());
     assert_eq!(missing, [(Kind::Config, "/etc/etcd.yml".to_owned())]);
     assert!(facts.member.is_none());
     assert!(facts.notes.iter().any(|note| note.contains("/etc/etcd.yml")), "{:?}", facts.notes);
     let config = "name: m1\ndata-dir: /data\nclient-transport-security:\n  cert-file: /c.crt\n  key-file: /c.key\n";
-    let (_, missing) = told().line("config /etc/etcd.yml").blob("content", config).facts(&systemd());
+    let (_, missing) = probe().line("config /etc/etcd.yml").blob("content", config).facts(&systemd());
     let needed = [(Kind::Data, "/data"), (Kind::Cert, "/c.crt"), (Kind::Key, "/c.key")];
     assert_eq!(missing, needed.map(|(kind, path)| (kind, path.to_owned())));
-    let told =
-        told().line("config /etc/etcd.yml").blob("content", config).data("/data").line("cert /c.crt").line("missing");
-    let (facts, _) = told.facts(&systemd());
+    let probe =
+        probe().line("config /etc/etcd.yml").blob("content", config).data("/data").line("cert /c.crt").line("missing");
+    let (facts, _) = probe.facts(&systemd());
     assert_eq!(option(&facts, "name"), "m1");
     let member = facts.member.unwrap();
     assert_eq!(member.config_file.as_deref(), Some("/etc/etcd.yml"));
@@ -181,10 +183,10 @@ fn a_config_file_decides_and_is_asked_for_when_it_was_not_seen() {
 #[test]
 fn behind_a_wrapper_the_etcd_of_the_units_cgroup_is_the_member() {
     let argv = ["/opt/etcd/etcd", "--name=m1", "--data-dir=/data"];
-    let told = Told::host().unit("MainPID=5\nActiveState=active\n").exec(&["/usr/local/bin/start-etcd"]);
-    let told = told.line("binary /usr/local/bin/start-etcd").line("file 1:99 100 755 0 root");
-    let told = told.process(7, "/opt/etcd/etcd", &argv, &[]).etcd("/opt/etcd/etcd", "1:7", "3.1.20").data("/data");
-    let (facts, missing) = told.facts(&systemd());
+    let probe = ProbeBuilder::host().unit("MainPID=5\nActiveState=active\n").exec(&["/usr/local/bin/start-etcd"]);
+    let probe = probe.line("binary /usr/local/bin/start-etcd").line("file 1:99 100 755 0 root");
+    let probe = probe.process(7, "/opt/etcd/etcd", &argv, &[]).etcd("/opt/etcd/etcd", "1:7", "3.1.20").data("/data");
+    let (facts, missing) = probe.facts(&systemd());
     assert_eq!(missing, []);
     assert!(facts.processes[0].is_declared_member);
     let member = facts.member.unwrap();
@@ -193,19 +195,19 @@ fn behind_a_wrapper_the_etcd_of_the_units_cgroup_is_the_member() {
 
 #[test]
 fn a_stopped_wrapper_is_not_guessed_at() {
-    let told = Told::host().unit(STOPPED).exec(&["/usr/local/bin/start-etcd"]);
-    let told = told.line("binary /usr/local/bin/start-etcd").line("file 1:99 100 755 0 root");
-    let (facts, _) = told.facts(&systemd());
+    let probe = ProbeBuilder::host().unit(STOPPED).exec(&["/usr/local/bin/start-etcd"]);
+    let probe = probe.line("binary /usr/local/bin/start-etcd").line("file 1:99 100 755 0 root");
+    let (facts, _) = probe.facts(&systemd());
     assert!(facts.member.is_none());
     assert!(facts.notes.iter().any(|note| note.contains("does not start etcd directly")), "{:?}", facts.notes);
 }
 
 #[test]
-fn an_etcd_of_somebody_else_is_listed_and_never_the_member() {
+fn foreign_etcd_is_listed_but_is_not_the_member() {
     let argv = ["/usr/bin/etcd", "--name=m1", "--data-dir=/other", "--listen-client-urls=http://10.0.0.1:2379"];
-    let told = Told::host().line("systemd").blob("unit", "Id=etcd.service\nLoadState=not-found\nMainPID=0\n");
-    let told = told.process(7, "/usr/bin/etcd", &argv, &[]).line("cgroup /system.slice/other.service");
-    let (facts, missing) = told.data("/var/lib/etcd").facts(&systemd());
+    let probe = ProbeBuilder::host().line("systemd").blob("unit", "Id=etcd.service\nLoadState=not-found\nMainPID=0\n");
+    let probe = probe.process(7, "/usr/bin/etcd", &argv, &[]).line("cgroup /system.slice/other.service");
+    let (facts, missing) = probe.data("/var/lib/etcd").facts(&systemd());
     assert_eq!(missing, []);
     assert!(facts.member.is_none());
     assert_eq!(facts.processes.len(), 1);
@@ -215,26 +217,27 @@ fn an_etcd_of_somebody_else_is_listed_and_never_the_member() {
 }
 
 #[test]
-fn what_the_next_start_would_change_is_seen() {
+fn changes_at_the_next_start_are_detected() {
     let argv = ["/usr/bin/etcd", "--name=m1", "--data-dir=/var/lib/etcd"];
-    let told = Told::host().unit(RUNS).exec(&["/usr/bin/etcd", "--name=m1", "--data-dir=/var/lib/etcd", "--debug"]);
-    let told =
-        told.process(7, "/usr/bin/etcd", &argv, &[]).etcd("/usr/bin/etcd", "1:7", "3.1.20").data("/var/lib/etcd");
-    let next = told.facts(&systemd()).0.member.unwrap().next_start.unwrap();
+    let probe =
+        ProbeBuilder::host().unit(RUNNING).exec(&["/usr/bin/etcd", "--name=m1", "--data-dir=/var/lib/etcd", "--debug"]);
+    let probe =
+        probe.process(7, "/usr/bin/etcd", &argv, &[]).etcd("/usr/bin/etcd", "1:7", "3.1.20").data("/var/lib/etcd");
+    let next = probe.facts(&systemd()).0.member.unwrap().next_start.unwrap();
     assert_eq!(next.args, ["--name=m1", "--data-dir=/var/lib/etcd", "--debug"]);
 }
 
 #[test]
 fn a_managed_process_whose_binary_was_replaced_while_it_runs() {
     let argv = ["/srv/q/m1/etcd", "--name=m1", "--data-dir=/srv/q/m1/data"];
-    let told = Told::host()
+    let probe = ProbeBuilder::host()
         .line("managed /srv/q/m1")
         .blob("args", "--name=m1\n--data-dir=/srv/q/m1/data\n")
         .line("pid-file 7");
-    let told = told.process(7, "/srv/q/m1/etcd (deleted)", &argv, &[]).etcd("/srv/q/m1/etcd", "1:8", "3.2.32");
-    let told = told.data("/srv/q/m1/data").line("store /srv/q/.quorate").line("space 100 4096 xfs");
-    let told = told.line("staged 1:8 3.2.32").line("staged 1:9 junk");
-    let (facts, missing) = told.facts(&process());
+    let probe = probe.process(7, "/srv/q/m1/etcd (deleted)", &argv, &[]).etcd("/srv/q/m1/etcd", "1:8", "3.2.32");
+    let probe = probe.data("/srv/q/m1/data").line("store /srv/q/.quorate").line("space 100 4096 xfs");
+    let probe = probe.line("staged 1:8 3.2.32").line("staged 1:9 junk");
+    let (facts, missing) = probe.facts(&process());
     assert_eq!(missing, []);
     insta::assert_json_snapshot!(facts);
 }
@@ -242,25 +245,25 @@ fn a_managed_process_whose_binary_was_replaced_while_it_runs() {
 #[test]
 fn variables_of_a_managed_process_count_at_its_next_start() {
     let argv = ["/srv/q/m1/etcd", "--name=m1"];
-    let told = |file: &str| {
-        let told = Told::host()
+    let probe = |file: &str| {
+        let probe = ProbeBuilder::host()
             .line("managed /srv/q/m1")
             .blob("args", "--name=m1\n")
             .blob("managed-env", file)
             .line("pid-file 7");
-        let told = told.process(7, "/srv/q/m1/etcd", &argv, &["ETCD_DATA_DIR=/srv/q/m1/data", "ETCD_DEBUG=1"]);
-        told.etcd("/srv/q/m1/etcd", "1:8", "3.2.32").data("/srv/q/m1/data").facts(&process()).0.member.unwrap()
+        let probe = probe.process(7, "/srv/q/m1/etcd", &argv, &["ETCD_DATA_DIR=/srv/q/m1/data", "ETCD_DEBUG=1"]);
+        probe.etcd("/srv/q/m1/etcd", "1:8", "3.2.32").data("/srv/q/m1/data").facts(&process()).0.member.unwrap()
     };
-    assert_eq!(told("ETCD_DEBUG=1\nETCD_DATA_DIR=/srv/q/m1/data\n").next_start, None);
-    let next = told("ETCD_DEBUG=1\nETCD_DATA_DIR=/srv/q/m1/data\nETCD_WAL_DIR=/fast\n").next_start.unwrap();
+    assert_eq!(probe("ETCD_DEBUG=1\nETCD_DATA_DIR=/srv/q/m1/data\n").next_start, None);
+    let next = probe("ETCD_DEBUG=1\nETCD_DATA_DIR=/srv/q/m1/data\nETCD_WAL_DIR=/fast\n").next_start.unwrap();
     assert!(next.options.iter().any(|option| option.name == "wal-dir" && option.value == "/fast"), "{next:?}");
 }
 
 #[test]
-fn a_pid_that_went_to_somebody_else_is_not_the_member() {
-    let told = Told::host().line("managed /srv/q/m1").blob("args", "--name=m1\n").line("pid-file 7");
-    let told = told.process(7, "/usr/bin/etcd", &["/usr/bin/etcd"], &[]).etcd("/srv/q/m1/etcd", "1:8", "3.1.20");
-    let (facts, _) = told.data("/srv/q/m1/m1.etcd").facts(&process());
+fn reused_pid_is_not_the_member() {
+    let probe = ProbeBuilder::host().line("managed /srv/q/m1").blob("args", "--name=m1\n").line("pid-file 7");
+    let probe = probe.process(7, "/usr/bin/etcd", &["/usr/bin/etcd"], &[]).etcd("/srv/q/m1/etcd", "1:8", "3.1.20");
+    let (facts, _) = probe.data("/srv/q/m1/m1.etcd").facts(&process());
     assert_eq!(facts.managed.unwrap().pid, None);
     assert!(!facts.processes[0].is_declared_member);
     assert_eq!(facts.member.unwrap().data_dir.path, "/srv/q/m1/m1.etcd");
@@ -268,18 +271,18 @@ fn a_pid_that_went_to_somebody_else_is_not_the_member() {
 
 #[test]
 fn a_host_with_nothing_on_it() {
-    let told = Told::host().line("systemd").blob("unit", "Id=etcd.service\nLoadState=not-found\nMainPID=0\n");
-    let (facts, missing) = told.line("data /var/lib/etcd").line("space 10 4096 xfs").facts(&systemd());
+    let probe = ProbeBuilder::host().line("systemd").blob("unit", "Id=etcd.service\nLoadState=not-found\nMainPID=0\n");
+    let (facts, missing) = probe.line("data /var/lib/etcd").line("space 10 4096 xfs").facts(&systemd());
     assert_eq!(missing, []);
     assert!(facts.member.is_none() && facts.processes.is_empty());
     assert!(!facts.data_without_member.unwrap().has_member);
 }
 
 #[test]
-fn certificates_of_a_member_that_is_to_be_made_are_looked_at() {
+fn certificates_of_a_new_member_are_inspected() {
     let settings = [("cert-file", "/pki/m.crt"), ("key-file", "/pki/m.key"), ("peer-trusted-ca-file", "/pki/ca.crt")];
     let settings = settings.map(|(name, path)| (name.to_owned(), path.to_owned())).into();
-    let (facts, missing) = Told::host().facts_with(&process(), &settings);
+    let (facts, missing) = ProbeBuilder::host().facts_with(&process(), &settings);
     for file in [(Kind::Cert, "/pki/m.crt"), (Kind::Key, "/pki/m.key"), (Kind::Cert, "/pki/ca.crt")] {
         assert!(missing.contains(&(file.0, file.1.to_owned())), "{missing:?}");
     }

@@ -4,27 +4,27 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::observe::answer::Answer;
 use crate::observe::environment_file;
 use crate::observe::inventory::Device;
 use crate::observe::probe::SCRIPT;
+use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records;
 use crate::observe::tests::real::spawn;
 
 /// Returns the shells that hosts commonly have, skipping those that are not installed.
 fn shells() -> Vec<Vec<&'static str>> {
     let all = [vec!["dash"], vec!["bash"], vec!["bash", "--posix"], vec!["busybox", "ash"], vec!["sh"]];
-    let there = |shell: &Vec<&str>| {
+    let is_installed = |shell: &Vec<&str>| {
         let mut command = Command::new(shell[0]);
         command.args(&shell[1..]).args(["-c", ":"]).stdin(Stdio::null()).stderr(Stdio::null());
         command.status().is_ok_and(|status| status.success())
     };
-    let found: Vec<_> = all.into_iter().filter(there).collect();
+    let found: Vec<_> = all.into_iter().filter(is_installed).collect();
     assert!(!found.is_empty(), "no shell is installed");
     found
 }
 
-fn probe(shell: &[&str], path_first: &Path, args: &[&str]) -> Answer {
+fn probe(shell: &[&str], path_first: &Path, args: &[&str]) -> ProbeOutput {
     let path = format!("{}:{}", path_first.display(), std::env::var("PATH").unwrap());
     let mut child = Command::new(shell[0])
         .args(&shell[1..])
@@ -41,7 +41,7 @@ fn probe(shell: &[&str], path_first: &Path, args: &[&str]) -> Answer {
     assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{shell:?}");
     assert!(output.status.success(), "{shell:?}");
     let records = records::parse(&output.stdout, "nonce");
-    Answer::read(
+    ProbeOutput::read(
         &records.unwrap_or_else(|error| panic!("{shell:?}: {error}: {}", String::from_utf8_lossy(&output.stdout))),
     )
 }
@@ -90,7 +90,7 @@ fn executable(path: PathBuf, text: &str) {
 }
 
 #[test]
-fn a_name_says_nothing_of_another_process() {
+fn forged_name_does_not_affect_another_process() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     // PIDs increase and are listed in order, so one forged process is reported before the honest one, and one after.
@@ -102,11 +102,11 @@ fn a_name_says_nothing_of_another_process() {
         early.moved_to(&root.join("early").join(&forged));
         let late = Running::etcd(&root.join(&forged), &[], &[]);
         for shell in shells() {
-            let answer = probe(&shell, &root, &["process", "m1", "-", "/nonexistent", "/nonexistent"]);
-            let of = |running: &Running| answer.processes.iter().find(|one| one.pid.to_string() == running.pid());
-            assert_eq!(Path::new(&of(&honest).unwrap().exe), root.join("honest/etcd"), "{shell:?}");
-            for liar in [&early, &late] {
-                assert!(of(liar).is_some(), "{shell:?}");
+            let result = probe(&shell, &root, &["process", "m1", "-", "/nonexistent", "/nonexistent"]);
+            let find = |running: &Running| result.processes.iter().find(|one| one.pid.to_string() == running.pid());
+            assert_eq!(Path::new(&find(&honest).unwrap().exe), root.join("honest/etcd"), "{shell:?}");
+            for forger in [&early, &late] {
+                assert!(find(forger).is_some(), "{shell:?}");
             }
         }
     }
@@ -127,11 +127,11 @@ fn links_are_not_read_one_by_one() {
         // retry.
         let one_by_one = || {
             let _nothing_yet = std::fs::remove_file(&log);
-            let answer = probe(&shell, &root.join("tools"), &["process", "m1", "-", &root_text, "/nonexistent"]);
-            let seen = answer.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
+            let result = probe(&shell, &root.join("tools"), &["process", "m1", "-", &root_text, "/nonexistent"]);
+            let observed = result.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
             let read = std::fs::read_to_string(&log).unwrap_or_default();
             let is_read = read.contains(&format!("/proc/{}/", member.pid()));
-            assert!(is_read || Path::new(&seen.exe) == root.join("m1/etcd"), "{shell:?}: {}", seen.exe);
+            assert!(is_read || Path::new(&observed.exe) == root.join("m1/etcd"), "{shell:?}: {}", observed.exe);
             is_read
         };
         assert!((0..50).any(|_| !one_by_one()), "{shell:?}: {}", std::fs::read_to_string(&log).unwrap());
@@ -140,13 +140,13 @@ fn links_are_not_read_one_by_one() {
 
 /// Only a live holder of a member's lock can be changing the member.
 #[test]
-fn who_holds_the_lock_is_told_while_he_lives() {
+fn lock_holder_is_reported_while_it_is_alive() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("members.lock");
     write(path.clone(), "{\"run\":\"one\"}\n");
-    let look = format!("lock={}", path.display());
+    let lock_arg = format!("lock={}", path.display());
     let held =
-        |shell: &[&str]| probe(shell, dir.path(), &["process", "m1", "-", "/nowhere", "/nowhere", &look]).held_by;
+        |shell: &[&str]| probe(shell, dir.path(), &["process", "m1", "-", "/nowhere", "/nowhere", &lock_arg]).held_by;
     for shell in shells() {
         assert_eq!(held(&shell), None, "{shell:?}");
         let file = std::fs::File::open(&path).unwrap();
@@ -156,7 +156,7 @@ fn who_holds_the_lock_is_told_while_he_lives() {
 }
 
 #[test]
-fn sees_a_managed_process_with_its_data_and_releases() {
+fn reports_a_managed_process_with_its_data_and_releases() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     let home = root.join("m1");
@@ -192,8 +192,8 @@ fn sees_a_managed_process_with_its_data_and_releases() {
     write(root.join(".quorate/3.2.32/etcd"), "not a program");
     let (root_text, store) = (root.display().to_string(), root.join(".quorate").display().to_string());
     for shell in shells() {
-        let answer = probe(&shell, &root, &["process", "m1", "-", &root_text, &store]);
-        let process = answer.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
+        let result = probe(&shell, &root, &["process", "m1", "-", &root_text, &store]);
+        let process = result.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
         assert_eq!(Path::new(&process.exe), home.join("etcd"), "{shell:?}");
         assert!(!process.exe_replaced && process.looks_like_etcd() && process.started > 0);
         assert_eq!(process.argv[3..], [option.as_str(), "--odd=\u{1b}[1m *"], "{shell:?}");
@@ -203,15 +203,15 @@ fn sees_a_managed_process_with_its_data_and_releases() {
         for (name, value) in expected {
             assert!(variables.contains(&(name.to_owned(), value.to_owned())), "{shell:?}: {variables:?}");
         }
-        let seen = &answer.data[&data.display().to_string()];
-        assert!(seen.has_member && seen.space.is_some() && !seen.mode.is_empty(), "{shell:?}");
-        assert_eq!(seen.db.map(|size| size.0), Some(5));
-        let (size, name) = seen.newest_snap.clone().unwrap();
+        let observed = &result.data[&data.display().to_string()];
+        assert!(observed.has_member && observed.space.is_some() && !observed.mode.is_empty(), "{shell:?}");
+        assert_eq!(observed.db.map(|size| size.0), Some(5));
+        let (size, name) = observed.newest_snap.clone().unwrap();
         assert_eq!((size.0, name.as_str()), (store_text.len() as u64, "0000000000000002-00000000000000ff.snap"));
-        assert_eq!(seen.log_begins, Some(crate::units::Minor::new(2, 3)), "{shell:?}");
-        assert!(seen.snap_v2_keys, "{shell:?}");
-        assert_eq!(seen.replacing.as_deref(), Some(r#"{"format":1,"id":"2"}"#), "{shell:?}");
-        let points = seen.rollback_points.iter().map(|point| {
+        assert_eq!(observed.log_begins, Some(crate::units::Minor::new(2, 3)), "{shell:?}");
+        assert!(observed.snap_v2_keys, "{shell:?}");
+        assert_eq!(observed.replacing.as_deref(), Some(r#"{"format":1,"id":"2"}"#), "{shell:?}");
+        let points = observed.rollback_points.iter().map(|point| {
             let name = point.path.strip_prefix(&home.join("my data.quorate-").display().to_string()).unwrap();
             (name, point.note.as_deref(), point.files, point.changed)
         });
@@ -223,33 +223,33 @@ fn sees_a_managed_process_with_its_data_and_releases() {
             ("0", None, Some(1), false),
         ];
         assert_eq!(points, expected, "{shell:?}");
-        assert!(answer.sizes.contains_key(&data.display().to_string()), "{shell:?}");
-        let binary = &answer.binaries[&home.join("etcd").display().to_string()];
-        assert!(binary.elf && answer.digest(binary.inode.as_ref()).is_some(), "{shell:?}");
+        assert!(result.sizes.contains_key(&data.display().to_string()), "{shell:?}");
+        let binary = &result.binaries[&home.join("etcd").display().to_string()];
+        assert!(binary.elf && result.digest(binary.inode.as_ref()).is_some(), "{shell:?}");
         assert_eq!(binary.inode, process.inode);
-        assert_eq!(answer.staged[0].0, "3.2.32");
-        assert!(answer.digest(Some(&answer.staged[0].1)).is_some());
-        assert_eq!(answer.managed.as_ref().unwrap().pid.map(|pid| pid.to_string()), Some(member.pid()));
-        assert_eq!((answer.os.as_str(), answer.lacks.len()), ("linux", 0));
+        assert_eq!(result.staged[0].0, "3.2.32");
+        assert!(result.digest(Some(&result.staged[0].1)).is_some());
+        assert_eq!(result.managed.as_ref().unwrap().pid.map(|pid| pid.to_string()), Some(member.pid()));
+        assert_eq!((result.os.as_str(), result.lacks.len()), ("linux", 0));
     }
 }
 
 /// The release store does not exist yet, so its nearest existing parent counts, and not a result for another path.
 #[test]
-fn tells_the_room_of_each_place_by_its_own_file_system() {
+fn reports_free_space_per_file_system() {
     use std::os::unix::fs::MetadataExt as _;
     let dir = tempfile::tempdir().unwrap();
     let device_of = |path: &str| Device(std::fs::metadata(path).unwrap().dev());
     for shell in shells() {
-        let answer = probe(&shell, dir.path(), &["process", "m1", "-", "/nowhere", "/proc/not/there"]);
-        let seen = [&answer.scratch, &answer.store].map(|space| space.as_ref().and_then(|space| space.device));
-        assert_eq!(seen, [Some(device_of("/var/tmp")), Some(device_of("/proc"))], "{shell:?}");
+        let result = probe(&shell, dir.path(), &["process", "m1", "-", "/nowhere", "/proc/not/there"]);
+        let observed = [&result.scratch, &result.store].map(|space| space.as_ref().and_then(|space| space.device));
+        assert_eq!(observed, [Some(device_of("/var/tmp")), Some(device_of("/proc"))], "{shell:?}");
     }
 }
 
 /// Before the first raft snapshot, all v2 data is in the WAL, which may have its own directory.
 #[test]
-fn tells_how_large_a_log_is_that_no_snapshot_has_cut() {
+fn reports_wal_size_before_the_first_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     write(root.join("my | data/member/wal/0-0.wal"), "12345");
@@ -259,16 +259,16 @@ fn tells_how_large_a_log_is_that_no_snapshot_has_cut() {
     std::fs::File::create(root.join("wal/1-1.wal")).unwrap().set_len(64_000_000).unwrap();
     let [data, wal] = ["my | data", "wal"].map(|name| root.join(name).display().to_string());
     for shell in shells() {
-        let looks = [format!("data={data}"), format!("data={wal}")];
-        let answer = probe(&shell, &root, &["look", "-", "-", "-", "-", &looks[0], &looks[1]]);
-        let sizes = [&data, &wal].map(|path| answer.data[path].log_size.map(|size| size.0));
+        let path_args = [format!("data={data}"), format!("data={wal}")];
+        let result = probe(&shell, &root, &["look", "-", "-", "-", "-", &path_args[0], &path_args[1]]);
+        let sizes = [&data, &wal].map(|path| result.data[path].log_size.map(|size| size.0));
         assert_eq!(sizes, [Some(8), Some(7)], "{shell:?}");
-        assert!(!answer.data[&data].mode.is_empty() && answer.data[&data].db.is_none(), "{shell:?}");
+        assert!(!result.data[&data].mode.is_empty() && result.data[&data].db.is_none(), "{shell:?}");
     }
 }
 
 #[test]
-fn sees_a_binary_that_was_replaced_under_a_running_process() {
+fn detects_a_binary_replaced_under_a_running_process() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     let program = root.join("m1/etcd");
@@ -277,19 +277,19 @@ fn sees_a_binary_that_was_replaced_under_a_running_process() {
     write(root.join("m1/new"), "new");
     std::fs::rename(root.join("m1/new"), &program).unwrap();
     for shell in shells() {
-        let answer = probe(&shell, &root, &["process", "m1", "-", &root.display().to_string(), "/nowhere"]);
-        let process = answer.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
+        let result = probe(&shell, &root, &["process", "m1", "-", &root.display().to_string(), "/nowhere"]);
+        let process = result.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
         assert_eq!(Path::new(&process.exe), program, "{shell:?}");
         assert!(process.exe_replaced, "{shell:?}");
-        let running = answer.digest(process.inode.as_ref()).unwrap();
-        let on_disk = answer.digest(answer.binaries[&process.exe].inode.as_ref()).unwrap();
+        let running = result.digest(process.inode.as_ref()).unwrap();
+        let on_disk = result.digest(result.binaries[&process.exe].inode.as_ref()).unwrap();
         assert_ne!(running, on_disk, "{shell:?}");
-        assert!(!answer.binaries[&process.exe].elf);
+        assert!(!result.binaries[&process.exe].elf);
     }
 }
 
 #[test]
-fn sees_a_unit_and_leaves_other_secrets_where_they_are() {
+fn reports_a_unit_without_unrelated_secrets() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     let bin = root.join("bin");
@@ -320,24 +320,24 @@ fn sees_a_unit_and_leaves_other_secrets_where_they_are() {
         "#!/bin/sh\necho 'a(sasbttttuii) 1 \"/bin/etcd\" 2 \"/bin/etcd\" \"--name=a b\" false 0 0 0 0 0 0 0'\n",
     );
     for shell in shells() {
-        let answer = probe(&shell, &bin, &["systemd", "etcd.service", "/o", "-", "/nowhere"]);
-        let unit = answer.unit.as_ref().unwrap();
+        let result = probe(&shell, &bin, &["systemd", "etcd.service", "/o", "-", "/nowhere"]);
+        let unit = result.unit.as_ref().unwrap();
         assert_eq!(unit.exec.as_ref().unwrap().args, ["--name=a b"], "{shell:?}");
         assert!(unit.sha256.is_some(), "{shell:?}");
         assert_eq!(
             unit.variables,
             [("HOME_OF_IT", "/h"), ("ETCD_A", "x y")].map(|(a, b)| (a.to_owned(), b.to_owned()))
         );
-        let file = answer.file("env", &root.join("default").display().to_string()).unwrap();
+        let file = result.file("env", &root.join("default").display().to_string()).unwrap();
         let content = String::from_utf8_lossy(&file.content);
         assert!(
             content.contains("ETCD_NAME") && content.contains("OPTS=\"--debug   --x=1\u{1}--y=2\""),
             "{shell:?}: {content}"
         );
-        let certificate = answer.file("cert", &root.join("tls.pem").display().to_string()).unwrap();
+        let certificate = result.file("cert", &root.join("tls.pem").display().to_string()).unwrap();
         assert!(String::from_utf8_lossy(&certificate.content).contains("QUJD"), "{shell:?}");
-        assert!(answer.binaries.contains_key(&program.display().to_string()), "{shell:?}");
-        assert!(!format!("{answer:?}").contains("hush"), "{shell:?}: {answer:?}");
+        assert!(result.binaries.contains_key(&program.display().to_string()), "{shell:?}");
+        assert!(!format!("{result:?}").contains("hush"), "{shell:?}: {result:?}");
     }
 }
 
@@ -348,8 +348,8 @@ fn environment_on(version: u32, text: &str) -> Vec<(String, String)> {
     write(path.clone().into(), text);
     executable(dir.path().join("systemctl"), &format!("#!/bin/sh\necho 'systemd {version} ({version}-1)'\n"));
     let found = shells().into_iter().map(|shell| {
-        let answer = probe(&shell, dir.path(), &["look", "-", "-", "-", "-", &format!("env={path}")]);
-        environment_file::variables(&String::from_utf8_lossy(&answer.file("env", &path).unwrap().content))
+        let result = probe(&shell, dir.path(), &["look", "-", "-", "-", "-", &format!("env={path}")]);
+        environment_file::variables(&String::from_utf8_lossy(&result.file("env", &path).unwrap().content))
     });
     found.reduce(|first, other| (first == other).then_some(first).expect("all shells agree")).unwrap()
 }
@@ -375,9 +375,9 @@ fn reads_variables_with_spaces_from_the_bus() {
     let listed = r#"as 3 "OPTS=--name \"m 1\"" "TOKEN=hush ETCD_NO=hush" "ETCD_A=x""#;
     executable(dir.path().join("busctl"), &format!("#!/bin/sh\nprintf '%s\\n' '{listed}'\n"));
     for shell in shells() {
-        let answer = probe(&shell, dir.path(), &["systemd", "etcd.service", "/o", "-", "/nowhere"]);
+        let result = probe(&shell, dir.path(), &["systemd", "etcd.service", "/o", "-", "/nowhere"]);
         let expected = [("OPTS", "--name \"m 1\""), ("ETCD_A", "x")].map(|(a, b)| (a.to_owned(), b.to_owned()));
-        assert_eq!(answer.unit.unwrap().variables, expected, "{shell:?}");
+        assert_eq!(result.unit.unwrap().variables, expected, "{shell:?}");
     }
 }
 
@@ -405,16 +405,16 @@ fn only_etcd_itself_is_run_for_its_version() {
     let trace = root.join("trace");
     executable(root.join("etcd"), &format!("#!/bin/sh\necho ran >>{}\n", trace.display()));
     std::fs::copy("/bin/sh", root.join("start-etcd")).unwrap();
-    let looks = ["etcd", "start-etcd"].map(|name| format!("binary={}/{name}", root.display()));
+    let path_args = ["etcd", "start-etcd"].map(|name| format!("binary={}/{name}", root.display()));
     for shell in shells() {
-        let answer = probe(&shell, &root, &["look", "-", "-", "-", "-", &looks[0], &looks[1]]);
-        assert_eq!((answer.binaries.len(), answer.versions.len()), (2, 0), "{shell:?}");
+        let result = probe(&shell, &root, &["look", "-", "-", "-", "-", &path_args[0], &path_args[1]]);
+        assert_eq!((result.binaries.len(), result.versions.len()), (2, 0), "{shell:?}");
         assert!(!trace.exists(), "{shell:?}");
     }
 }
 
 #[test]
-fn looks_at_named_paths_only_when_asked_so() {
+fn look_mode_inspects_only_the_named_paths() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     write(root.join("a key"), "-----BEGIN PRIVATE KEY-----\n");
@@ -423,19 +423,19 @@ fn looks_at_named_paths_only_when_asked_so() {
     let (key, config) = (format!("secret={}/a key", root.display()), format!("config={}/etcd.yml", root.display()));
     for shell in shells() {
         let none = ["look", "-", "-", "-", "-"];
-        let answer = probe(&shell, &root, &[&none[..], &[&key, &config, "cert=/no/such", "data=relative"]].concat());
-        let secret = answer.file("secret", &format!("{}/a key", root.display())).unwrap();
+        let result = probe(&shell, &root, &[&none[..], &[&key, &config, "cert=/no/such", "data=relative"]].concat());
+        let secret = result.file("secret", &format!("{}/a key", root.display())).unwrap();
         assert_eq!(secret.content, b"-----BEGIN PRIVATE KEY-----\n", "{shell:?}");
-        assert!(answer.file("cert", "/no/such").unwrap().missing, "{shell:?}");
+        assert!(result.file("cert", "/no/such").unwrap().missing, "{shell:?}");
         // The config file names the data directory, so no further round trip is needed.
-        assert_eq!(answer.data.keys().collect::<Vec<_>>(), [&format!("{}/data", root.display())], "{shell:?}");
-        assert!(answer.processes.is_empty() && answer.store.is_none());
+        assert_eq!(result.data.keys().collect::<Vec<_>>(), [&format!("{}/data", root.display())], "{shell:?}");
+        assert!(result.processes.is_empty() && result.store.is_none());
     }
 }
 
 #[test]
 #[ignore = "needs shellcheck"]
-fn the_script_is_clean() {
+fn script_passes_shellcheck() {
     let mut child = Command::new("shellcheck")
         .args(["-s", "sh", "-"])
         .stdin(Stdio::piped())
@@ -453,7 +453,7 @@ fn openssl(args: &[&str]) -> bool {
 
 #[test]
 #[ignore = "needs openssl"]
-fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
+fn certificate_access_is_checked_as_the_members_account() {
     use std::os::unix::fs::PermissionsExt as _;
     // Another account must be able to reach the directory, and TMPDIR may be private.
     let dir = tempfile::tempdir_in("/tmp").unwrap();
@@ -462,18 +462,19 @@ fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
     let path = |name: &str| root.join(name).display().to_string();
     let (certificate, key, other, behind) = (path("a.crt"), path("a.key"), path("b.key"), path("shut/c.crt"));
     let new = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd", "-days", "2"];
-    let made = openssl(&[&new[..], &["-keyout", &key, "-out", &certificate]].concat())
+    let generated = openssl(&[&new[..], &["-keyout", &key, "-out", &certificate]].concat())
         && openssl(&["genpkey", "-algorithm", "RSA", "-out", &other]);
-    assert!(made, "openssl failed or is not installed");
+    assert!(generated, "openssl failed or is not installed");
     write(root.join("shut/c.crt"), "");
     let mode = |path: &str, mode| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).unwrap();
     [&certificate, &behind].into_iter().for_each(|path| mode(path, 0o644));
     [&key, &path("shut")].into_iter().for_each(|path| mode(path, 0o700));
-    let looks = [format!("cert={certificate}"), format!("cert={behind}"), format!("key={key}"), format!("key={other}")];
+    let path_args =
+        [format!("cert={certificate}"), format!("cert={behind}"), format!("key={key}"), format!("key={other}")];
     for shell in shells() {
-        let args = ["look", "nobody", "-", "-", "-"].into_iter().chain(looks.iter().map(String::as_str));
-        let answer = probe(&shell, &root, &args.collect::<Vec<_>>());
-        let file = |kind: &str, path: &str| answer.file(kind, path).unwrap().clone();
+        let args = ["look", "nobody", "-", "-", "-"].into_iter().chain(path_args.iter().map(String::as_str));
+        let result = probe(&shell, &root, &args.collect::<Vec<_>>());
+        let file = |kind: &str, path: &str| result.file(kind, path).unwrap().clone();
         let public = |kind: &str, path: &str| file(kind, path).public_key.unwrap();
         assert_eq!(public("cert", &certificate), public("key", &key), "{shell:?}");
         assert_ne!(public("cert", &certificate), public("key", &other), "{shell:?}");

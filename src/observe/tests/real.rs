@@ -10,24 +10,26 @@ use time::OffsetDateTime;
 use crate::etcd::testing::{eventually, free_port, release};
 use crate::host::Host;
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{OptionSource, Seen};
-use crate::observe::{Observation, ObserveOptions, QuickOptions, SeenFiles, conclude, look_at, quick};
+use crate::observe::inventory::{Observed, OptionSource};
+use crate::observe::{
+    FileCache, Observation, ObserveOptions, QuickOptions, combine_observations, observe_member, quick,
+};
 use crate::spec::model::{
     Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, Member, OnFailure, PreReleases, Process,
     RollbackPoints, Rollout, Runtime, SettingsPolicy, Toggle, Verify,
 };
 use crate::units::{Bytes, MemberName, Span, Version};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn observe(
     cluster: &Cluster,
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
     options: &ObserveOptions<'_>,
 ) -> Observation {
-    let each = cluster.members.iter().map(|member| look_at(cluster, member, &hosts[&member.name], options));
-    let looks = futures_util::future::join_all(each).await;
-    conclude(cluster, looks, options).await
+    let each = cluster.members.iter().map(|member| observe_member(cluster, member, &hosts[&member.name], options));
+    let observations = futures_util::future::join_all(each).await;
+    combine_observations(cluster, observations, options).await
 }
 
 /// Three members in one directory, in the layout of the process runtime. They are killed on drop.
@@ -36,7 +38,7 @@ struct Lab {
     cluster: Cluster,
     processes: BTreeMap<MemberName, Child>,
     knowledge: Knowledge,
-    seen_files: SeenFiles,
+    seen_files: FileCache,
 }
 
 /// Spawns a command, retrying while the binary is busy. Another test that forks during the copy briefly holds it open.
@@ -127,7 +129,7 @@ impl Lab {
             members.push(member(name));
         }
         let cluster = cluster(version, members, &root);
-        let (knowledge, seen_files) = (Knowledge::embedded().unwrap(), SeenFiles::default());
+        let (knowledge, seen_files) = (Knowledge::embedded().unwrap(), FileCache::default());
         Self { dir, cluster, processes, knowledge, seen_files }
     }
 
@@ -155,14 +157,14 @@ impl Lab {
 
     /// Polls until all members are healthy and have a leader, and the cluster version is decided.
     async fn settled(&self) -> Observation {
-        eventually("a settled cluster", PATIENCE, async || {
+        eventually("a settled cluster", TIMEOUT, async || {
             let observation = observe(&self.cluster, &self.hosts().await, &self.options()).await;
             for member in &observation.inventory.members {
                 match &member.etcd {
-                    Seen::Unknown { why } => return Err(why.clone()),
-                    Seen::Known(facts) => {
-                        if let Some(said) = &facts.unhealthy {
-                            return Err(format!("{}: {said}", member.name));
+                    Observed::Unknown { why: reasons } => return Err(reasons.clone()),
+                    Observed::Known(facts) => {
+                        if let Some(reason) = &facts.unhealthy {
+                            return Err(format!("{}: {reason}", member.name));
                         }
                         if facts.leader.is_none()
                             || facts.cluster_version.is_none()
@@ -239,7 +241,7 @@ async fn looks_at(version: &str, way: Way) {
     let release = release(version);
     let lab = Lab::start(version, &release, way);
     let observation = lab.settled().await;
-    one_look_is_few_exchanges(&lab, way).await;
+    check_round_trips(&lab, way).await;
     let expected: Version = version.parse().unwrap();
     let is_v3 = expected.minor().major() >= 3;
     for member in &observation.inventory.members {
@@ -277,48 +279,48 @@ async fn looks_at(version: &str, way: Way) {
         }
     }
     let mut lab = lab;
-    what_was_read_is_believed_while_its_file_is_the_same(&mut lab, &observation).await;
-    goes_down(lab, &observation).await;
+    check_file_cache(&mut lab, &observation).await;
+    check_killed_member(lab, &observation).await;
 }
 
 /// One probe is enough. Only the certificates for the etcd connection need a second round trip.
-async fn one_look_is_few_exchanges(lab: &Lab, way: Way) {
+async fn check_round_trips(lab: &Lab, way: Way) {
     let hosts = lab.hosts().await;
-    let begin = std::time::Instant::now();
+    let start = std::time::Instant::now();
     observe(&lab.cluster, &hosts, &lab.options()).await;
-    println!("observed three local members in {:?}", begin.elapsed());
+    println!("observed three local members in {:?}", start.elapsed());
     for host in hosts.values() {
-        let exchanges = host.as_ref().unwrap().round_trips();
-        assert_eq!(exchanges, if way == Way::Tls { 2 } else { 1 });
+        let round_trips = host.as_ref().unwrap().round_trips();
+        assert_eq!(round_trips, if way == Way::Tls { 2 } else { 1 });
     }
 }
 
 /// The next observation uses the cache instead of reading the binaries again, except for one that was touched.
-async fn what_was_read_is_believed_while_its_file_is_the_same(lab: &mut Lab, before: &Observation) {
+async fn check_file_cache(lab: &mut Lab, before: &Observation) {
     let version = before.inventory.members[0].etcd.known().unwrap().server_version.to_string();
     let kept = String::from_utf8(before.seen_files.text()).unwrap();
     assert!(kept.contains(&version) && !kept.contains("2.9.99"), "{kept}");
     // Put a false version into the cache, to show where each result comes from.
-    lab.seen_files = SeenFiles::read(kept.replace(&version, "2.9.99").as_bytes());
+    lab.seen_files = FileCache::read(kept.replace(&version, "2.9.99").as_bytes());
     let touched = lab.dir.path().join("m1/etcd");
     Command::new("touch").args(["-c", "-d", "2020-01-02"]).arg(&touched).status().unwrap();
     let again = observe(&lab.cluster, &lab.hosts().await, &lab.options()).await;
-    lab.seen_files = SeenFiles::default();
-    for (then, now) in before.inventory.members.iter().zip(&again.inventory.members) {
+    lab.seen_files = FileCache::default();
+    for (earlier, now) in before.inventory.members.iter().zip(&again.inventory.members) {
         let binary = |view: &crate::observe::inventory::MemberView| {
             let host = view.host.known().unwrap();
             let process = host.processes.iter().find(|process| process.is_declared_member).unwrap();
             let file = host.member.as_ref().unwrap().binary.clone();
             (file.version.unwrap().to_string(), file.sha256, process.exe_sha256)
         };
-        let (told, sha256, runs) = binary(now);
-        assert_eq!(told, if now.name.as_str() == "m1" { version.as_str() } else { "2.9.99" }, "{}", now.name);
-        assert_eq!((sha256, runs), (binary(then).1, binary(then).2));
+        let (reported, sha256, runs) = binary(now);
+        assert_eq!(reported, if now.name.as_str() == "m1" { version.as_str() } else { "2.9.99" }, "{}", now.name);
+        assert_eq!((sha256, runs), (binary(earlier).1, binary(earlier).2));
     }
 }
 
 /// Kills one member. The others still respond, and the dead one is reported with a reason.
-async fn goes_down(mut lab: Lab, before: &Observation) {
+async fn check_killed_member(mut lab: Lab, before: &Observation) {
     let gone: MemberName = "m2".parse().unwrap();
     let mut process = lab.processes.remove(&gone).unwrap();
     process.kill().unwrap();
@@ -335,8 +337,8 @@ async fn goes_down(mut lab: Lab, before: &Observation) {
         deadline: Duration::from_secs(2),
         last_versions: &last_versions,
     };
-    for (name, seen) in quick(&before.clients, &options).await {
-        assert_eq!(seen.known().is_some(), name != gone, "{name}: {seen:?}");
+    for (name, observed) in quick(&before.clients, &options).await {
+        assert_eq!(observed.known().is_some(), name != gone, "{name}: {observed:?}");
     }
     let observation = observe(&lab.cluster, &lab.hosts().await, &lab.options()).await;
     let view = observation.inventory.member(&gone).unwrap();
@@ -373,12 +375,12 @@ looks_at! {
 }
 
 #[tokio::test]
-async fn a_host_that_was_not_reached_is_a_fact() {
+async fn unreachable_host_is_a_fact() {
     let knowledge = Knowledge::embedded().unwrap();
     let cluster = cluster("3.1.20", vec![member("m1")], Path::new("/nowhere"));
     let options = ObserveOptions {
         knowledge: &knowledge,
-        seen_files: &SeenFiles::default(),
+        seen_files: &FileCache::default(),
         now: OffsetDateTime::UNIX_EPOCH,
         nonce: "n".to_owned(),
         probe_deadline: Duration::from_secs(5),

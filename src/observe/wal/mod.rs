@@ -10,8 +10,8 @@ use futures_util::future::join_all;
 
 use self::format::{Progress, Scan};
 use crate::host::{Command, Host};
-use crate::observe::inventory::{Seen, V2Entries};
-use crate::observe::look::Observation;
+use crate::observe::inventory::{Observed, V2Entries};
+use crate::observe::observation::Observation;
 use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// A plan must be quick, so it reads less than a run does. Its estimate then assumes that the log needs clearing.
@@ -38,7 +38,7 @@ pub(crate) struct WalTail<'a> {
 pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<MemberName, Result<Host, String>>) {
     let each = observation.inventory.members.iter_mut().map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;
-        let (Seen::Known(facts), Seen::Known(etcd)) = (&mut view.host, &view.etcd) else { return None };
+        let (Observed::Known(facts), Observed::Known(etcd)) = (&mut view.host, &view.etcd) else { return None };
         let data = &mut facts.member.as_mut()?.data_dir;
         let tail = WalTail {
             data_dir: &data.path,

@@ -3,12 +3,12 @@
 
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFile};
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::path::target::Way;
+use crate::observe::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings::{self, at_start};
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::SurveyedMember;
 use crate::settings::Rewrite;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
@@ -19,8 +19,8 @@ pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
 const OPTION: &str = "unsupported-arch";
 
 /// Returns the architecture, if `version` needs the variable on this host and a start with `facts` would not set it.
-fn missing<'a>(
-    member: &Surveyed<'a>,
+fn missing_arch<'a>(
+    member: &SurveyedMember<'a>,
     facts: &MemberFacts,
     version: &Version,
     knowledge: &Knowledge,
@@ -29,18 +29,25 @@ fn missing<'a>(
     // A wrapper script may set it, which only shows in the environment of a running process.
     let is_unknown = facts.started_by_other && facts.environment_unread;
     // etcd reads it even when a config file hides all other variables.
-    let is_it = |set: &OptionFact| set.name == OPTION && set.source == OptionSource::Environment && set.value == arch;
-    (!is_unknown && !facts.options.iter().any(is_it)).then_some(arch)
+    let sets_arch = |option: &OptionFact| {
+        option.name == OPTION && option.source == OptionSource::Environment && option.value == arch
+    };
+    (!is_unknown && !facts.options.iter().any(sets_arch)).then_some(arch)
 }
 
 /// Adds a file that sets the variable, if it is missing.
-pub fn with_variable(mut rewrite: Rewrite, member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge) -> Rewrite {
-    let Some(arch) = missing(member, &rewrite.after, version, knowledge) else { return rewrite };
+pub fn with_variable(
+    mut rewrite: Rewrite,
+    member: &SurveyedMember<'_>,
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Rewrite {
+    let Some(arch) = missing_arch(member, &rewrite.after, version, knowledge) else { return rewrite };
     let Some((file, edit)) = arch_override(member, arch) else { return rewrite };
     let args = &rewrite.after.args;
     let unchanged = || SettingsChange { files: Vec::new(), args_before: args.clone(), args: args.clone() };
     let change = rewrite.change.get_or_insert_with(unchanged);
-    if change.files.len() < MOST_FILES {
+    if change.files.len() < MAX_FILES {
         change.files.push(edit);
         rewrite.after.files.push(file);
         let (name, value) = (OPTION.to_owned(), arch.to_owned());
@@ -49,7 +56,7 @@ pub fn with_variable(mut rewrite: Rewrite, member: &Surveyed<'_>, version: &Vers
     rewrite
 }
 
-fn arch_override(member: &Surveyed<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
+fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
     let service = member.host()?.service()?;
     // A wrong value may come from an environment file, which overrides any drop-in.
     let is_set = at_start(member.facts()?).options.iter().any(|set| set.name == OPTION);
@@ -60,13 +67,19 @@ fn arch_override(member: &Surveyed<'_>, arch: &str) -> Option<(SettingsFile, Fil
 }
 
 /// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
-pub fn check_rung(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+pub fn check_rung(
+    cluster: &Cluster,
+    way: &Transition,
+    member: &SurveyedMember<'_>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
     // Return early, to avoid computing the rewrite for every member of every plan.
-    let Some(arch) = member.facts().and_then(|facts| missing(member, &at_start(facts), &way.to, knowledge)) else {
+    let Some(arch) = member.facts().and_then(|facts| missing_arch(member, &at_start(facts), &way.to, knowledge)) else {
         return;
     };
     let after = settings::after(cluster, way, member, knowledge);
-    if after.is_some_and(|after| missing(member, &after, &way.to, knowledge).is_none()) {
+    if after.is_some_and(|after| missing_arch(member, &after, &way.to, knowledge).is_none()) {
         return;
     }
     let could_rewrite = cluster.rollout.settings == SettingsPolicy::Keep && arch_override(member, arch).is_some();
@@ -79,21 +92,21 @@ pub fn check_rung(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge
 }
 
 /// Refuses to restore onto a member that would not start.
-pub fn check_restore(member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+pub fn check_restore(member: &SurveyedMember<'_>, version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
     let Some(facts) = member.facts().filter(|facts| facts.binary.version.as_ref() != Some(version)) else { return };
-    if let Some(arch) = missing(member, &at_start(facts), version, knowledge) {
+    if let Some(arch) = missing_arch(member, &at_start(facts), version, knowledge) {
         refuse(member, (version, arch), "", findings);
     }
 }
 
-fn refuse(member: &Surveyed<'_>, (version, arch): (&Version, &str), alternative: &str, findings: &mut Findings) {
+fn refuse(member: &SurveyedMember<'_>, (version, arch): (&Version, &str), alternative: &str, findings: &mut Findings) {
     let Some(host) = member.host() else { return };
     let by_wrapper = member.facts().is_some_and(|facts| facts.started_by_other);
     let fix = match host.service() {
         Some(service) => service.set_variable_hint(&format!("{ARCH_VARIABLE}={arch}"), by_wrapper),
         None => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
     };
-    let words = Words {
+    let words = RefusalText {
         seen: format!("the member would start without {ARCH_VARIABLE}={arch}"),
         must: format!("etcd {version} exits on {arch} unless that variable is set"),
         fix: format!("{fix}{alternative}"),

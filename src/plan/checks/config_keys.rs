@@ -3,10 +3,10 @@
 
 use crate::knowledge::{ConfigRule, ConfigRuleKind, Knowledge};
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::checks::options::place;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::options::describe_source;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::SurveyedMember;
 use crate::settings::{line_to_write, type_wanted};
 use crate::spec::model::Cluster;
 use crate::units::Version;
@@ -15,25 +15,25 @@ use crate::units::Version;
 /// entry controls access. `facts` describes the member as it will start on `to`.
 pub fn check(
     cluster: &Cluster,
-    (member, facts): (&Surveyed<'_>, &MemberFacts),
+    (member, facts): (&SurveyedMember<'_>, &MemberFacts),
     (present, to): (&Version, &Version),
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     for option in facts.options.iter().filter(|option| !option.value.is_empty()) {
         let OptionSource::ConfigFile { key, .. } = &option.source else { continue };
-        newly_read(option, member, (present, to), knowledge, findings);
+        check_newly_read_type(option, member, (present, to), knowledge, findings);
         let flag = knowledge.flag(&option.name).filter(|flag| flag.versions.contains(to));
         let guards = match flag {
             Some(flag) => flag.guards.as_deref(),
-            None => [present, to].into_iter().find_map(|version| guarded_by(key, version, knowledge)),
+            None => [present, to].into_iter().find_map(|version| protected_by_key(key, version, knowledge)),
         };
         if flag.is_none() && guards.is_none() {
             continue;
         }
         let reads = |version| match flag {
             Some(flag) => flag.key() == key && flag.is_read_from_config(version),
-            None => guarded_by(key, version, knowledge).is_some(),
+            None => protected_by_key(key, version, knowledge).is_some(),
         };
         let (what, fix) = match (reads(present), reads(to)) {
             (true, true) => continue,
@@ -59,11 +59,11 @@ pub fn check(
                 (line.map_or_else(|why| why, |line| format!("etcd ignores it there and expects {line}")), None)
             }
         };
-        let seen = format!("{} is set {}; {what}", option.name, place(option, member));
+        let seen = format!("{} is set {}; {what}", option.name, describe_source(option, member));
         match guards.zip(fix) {
             Some((guards, fix)) => {
                 let must = format!("a version change must not silently change access control. {guards}");
-                findings.refuse(PlanRule::OptionThatGuards, Some(member.view), Words { seen, must, fix }, None);
+                findings.refuse(PlanRule::OptionThatGuards, Some(member.view), RefusalText { seen, must, fix }, None);
             }
             None => findings.warn(PlanRule::OptionWithoutEffect, Some(&member.view.name), seen, None),
         }
@@ -71,7 +71,7 @@ pub fn check(
 }
 
 /// Returns what `key` protects in `version`, for a config key that has no corresponding flag.
-fn guarded_by<'k>(key: &str, version: &'k Version, knowledge: &'k Knowledge) -> Option<&'k str> {
+fn protected_by_key<'k>(key: &str, version: &'k Version, knowledge: &'k Knowledge) -> Option<&'k str> {
     knowledge.config_rules(version).find_map(|rule| match &rule.rule {
         ConfigRuleKind::ConfigKeysGuard { keys } if keys.iter().any(|known| known == key) => {
             Some(rule.fact.what.as_str())
@@ -82,25 +82,31 @@ fn guarded_by<'k>(key: &str, version: &'k Version, knowledge: &'k Knowledge) -> 
 
 /// Checks the type of an entry that `to` is the first to read. The running version ignores the entry, so it has never
 /// validated the type.
-fn newly_read(
+fn check_newly_read_type(
     option: &OptionFact,
-    member: &Surveyed<'_>,
+    member: &SurveyedMember<'_>,
     (present, to): (&Version, &Version),
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     let OptionSource::ConfigFile { key, yaml_type } = &option.source else { return };
-    let of_key = |key: &str| knowledge.flags().iter().find(|flag| flag.key() == key);
-    let above = || Some((of_key(key.rsplit_once('.')?.0)?, "map"));
-    let Some((flag, is)) = of_key(key).map(|flag| (flag, yaml_type.as_str())).or_else(above) else { return };
+    let flag_for_key = |key: &str| knowledge.flags().iter().find(|flag| flag.key() == key);
+    let parent = || Some((flag_for_key(key.rsplit_once('.')?.0)?, "map"));
+    let Some((flag, actual)) = flag_for_key(key).map(|flag| (flag, yaml_type.as_str())).or_else(parent) else { return };
     let reads = |version| flag.versions.contains(version) && flag.is_read_from_config(version);
-    let Some(wanted) = type_wanted(flag, is, to, knowledge).filter(|_| reads(to) && !reads(present)) else { return };
+    let Some(wanted) = type_wanted(flag, actual, to, knowledge).filter(|_| reads(to) && !reads(present)) else {
+        return;
+    };
     let line = line_to_write(&flag.name, &option.value, to, knowledge).ok().filter(|_| flag.key() == key);
     findings.refuse(
         PlanRule::ConfigValueType,
         Some(member.view),
-        Words {
-            seen: format!("{} has type {is} and is set {}; {present} ignores it", flag.key(), place(option, member)),
+        RefusalText {
+            seen: format!(
+                "{} has type {actual} and is set {}; {present} ignores it",
+                flag.key(),
+                describe_source(option, member)
+            ),
             must: format!("the value must be {wanted}, or {to} exits at startup"),
             fix: format!(
                 "write {}, or remove it; no restart is needed",
@@ -120,10 +126,11 @@ pub fn without_value<'f>(facts: &'f MemberFacts, keys: &'f [String]) -> impl Ite
 }
 
 /// Returns the option that a rule of the target version turns off, if the member has it on under `from`.
-pub fn goes_off<'r>(rule: &'r ConfigRule, facts: &MemberFacts, from: &Version) -> Option<&'r str> {
+pub fn option_turned_off<'r>(rule: &'r ConfigRule, facts: &MemberFacts, from: &Version) -> Option<&'r str> {
     let ConfigRuleKind::OffInConfigFile { option } = &rule.rule else { return None };
-    let is_named = facts.options.iter().any(|set| {
-        set.name == *option && matches!(&set.source, OptionSource::ConfigFile { yaml_type, .. } if yaml_type != "null")
+    let is_named = facts.options.iter().any(|entry| {
+        entry.name == *option
+            && matches!(&entry.source, OptionSource::ConfigFile { yaml_type, .. } if yaml_type != "null")
     });
     (facts.config_file.is_some() && !is_named && !rule.versions.contains(from)).then_some(option)
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::options::host_of;
 use crate::plan::rules::{PlanRule, RuleName};
 use crate::settings::{FEATURE_GATES, gates, older_form};
@@ -13,7 +13,7 @@ use crate::units::{Span, Version};
 
 /// A declared option that would keep a version from starting.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Slip {
+pub struct InvalidSetting {
     pub option: String,
     /// The option, with its value if the value is the problem.
     pub seen: String,
@@ -23,7 +23,7 @@ pub struct Slip {
     pub fix: String,
 }
 
-impl RuleName for &Slip {
+impl RuleName for &InvalidSetting {
     fn rule_name(&self) -> &str {
         &self.rule
     }
@@ -31,10 +31,14 @@ impl RuleName for &Slip {
 
 /// Returns the declared options that would make `version` exit at startup.
 #[must_use]
-pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: &Knowledge) -> Vec<Slip> {
+pub fn invalid_settings(
+    settings: &BTreeMap<String, String>,
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Vec<InvalidSetting> {
     let unknown = settings.iter().filter_map(|(option, value)| {
         let (must, fix) = unknown_setting((option, value), version, knowledge)?;
-        Some(Slip {
+        Some(InvalidSetting {
             option: option.clone(),
             seen: option.clone(),
             rule: PlanRule::OptionRemoved.name().to_owned(),
@@ -42,11 +46,11 @@ pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: 
             fix,
         })
     });
-    let mut slips: Vec<Slip> = unknown.collect();
+    let mut invalid_settings: Vec<InvalidSetting> = unknown.collect();
     for rule in knowledge.config_rules(version).filter(|rule| rule.effect == Effect::Exits) {
         for (option, why) in wrong_values(&rule.rule, |option| settings.get(option).map(String::as_str)) {
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
-            slips.push(Slip {
+            invalid_settings.push(InvalidSetting {
                 option: option.to_owned(),
                 seen: format!(
                     "{option}{}{why}",
@@ -58,7 +62,7 @@ pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: 
             });
         }
     }
-    slips
+    invalid_settings
 }
 
 /// Checks all declared options, because a new member starts with all of them.
@@ -68,9 +72,14 @@ pub fn check_all(
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
-    for slip in slips(settings, version, knowledge) {
-        let seen = format!("`settings` declares {}", slip.seen);
-        findings.refuse(&slip, None, Words { seen, must: slip.must.clone(), fix: slip.fix.clone() }, None);
+    for invalid in invalid_settings(settings, version, knowledge) {
+        let seen = format!("`settings` declares {}", invalid.seen);
+        findings.refuse(
+            &invalid,
+            None,
+            RefusalText { seen, must: invalid.must.clone(), fix: invalid.fix.clone() },
+            None,
+        );
     }
 }
 
@@ -83,7 +92,7 @@ pub fn refuse_setting(
 ) {
     if let Some((must, fix)) = unknown_setting((option, value), version, knowledge) {
         let seen = format!("`settings` declares {option}");
-        findings.refuse(PlanRule::OptionRemoved, None, Words { seen, must, fix }, None);
+        findings.refuse(PlanRule::OptionRemoved, None, RefusalText { seen, must, fix }, None);
     }
 }
 
@@ -94,7 +103,7 @@ pub fn wrong_values<'r, 'v>(
     value: impl Fn(&str) -> Option<&'v str>,
 ) -> Vec<(&'r str, Option<String>)> {
     let number = |option: &str| value(option).and_then(|value| value.parse::<u64>().ok());
-    let one = |option: &'r str, is_wrong: bool| is_wrong.then_some((option, None)).into_iter().collect();
+    let flag_if = |option: &'r str, is_wrong: bool| is_wrong.then_some((option, None)).into_iter().collect();
     match rule {
         ConfigRuleKind::UrlHostsAreIps { options } => wrong_hosts(options, value, |host| {
             (host != "localhost" && host.parse::<std::net::IpAddr>().is_err())
@@ -104,21 +113,26 @@ pub fn wrong_values<'r, 'v>(
             wrong_hosts(options, value, |host| host.is_empty().then(|| "a URL has no host".to_owned()))
         }
         ConfigRuleKind::ValueRefused { option, values, .. } => {
-            one(option, value(option).is_some_and(|value| values.iter().any(|refused| refused == value)))
+            flag_if(option, value(option).is_some_and(|value| values.iter().any(|refused| refused == value)))
         }
         ConfigRuleKind::ValueOneOf { option, values, any_case } => {
-            let is =
+            let matches_allowed =
                 |value: &str, allowed: &String| allowed == value || *any_case && allowed.eq_ignore_ascii_case(value);
-            one(option, value(option).is_some_and(|value| !values.iter().any(|allowed| is(value, allowed))))
+            flag_if(
+                option,
+                value(option).is_some_and(|value| !values.iter().any(|allowed| matches_allowed(value, allowed))),
+            )
         }
         ConfigRuleKind::NumberOrDuration { option, only_whole } => {
-            let is_good = |value| is_whole(value) || !only_whole && Takes::Duration.refuses(value).is_none();
-            one(option, value(option).is_some_and(|value| !is_good(value)))
+            let is_valid = |value| is_whole(value) || !only_whole && Takes::Duration.refuses(value).is_none();
+            flag_if(option, value(option).is_some_and(|value| !is_valid(value)))
         }
-        ConfigRuleKind::AtMost { option, limit } => one(option, number(option).is_some_and(|number| number > *limit)),
+        ConfigRuleKind::AtMost { option, limit } => {
+            flag_if(option, number(option).is_some_and(|number| number > *limit))
+        }
         ConfigRuleKind::AboveZero { options } => {
-            let is_above = |value: &str| !value.starts_with('-') && !value.trim_matches('0').is_empty();
-            let wrong = options.iter().filter(|option| value(option).is_some_and(|value| !is_above(value)));
+            let is_positive = |value: &str| !value.starts_with('-') && !value.trim_matches('0').is_empty();
+            let wrong = options.iter().filter(|option| value(option).is_some_and(|value| !is_positive(value)));
             wrong.map(|option| (option.as_str(), None)).collect()
         }
         ConfigRuleKind::ElectionTimeout { heartbeats, at_most } => {
@@ -166,7 +180,9 @@ pub fn unknown_setting(
                     if when_value.as_ref().is_none_or(|when| when == value)
                         && set.keys().all(|name| is_known(name)) =>
                 {
-                    let set = set.iter().map(|(name, is)| format!("{name} = \"{}\"", is.replace("{value}", value)));
+                    let set = set
+                        .iter()
+                        .map(|(name, template)| format!("{name} = \"{}\"", template.replace("{value}", value)));
                     Some(set.collect::<Vec<_>>().join(" and "))
                 }
                 _ => None,

@@ -14,13 +14,13 @@ pub struct Findings {
 }
 
 /// The text of a refusal, in display order: what was observed, what is expected, and the fix.
-pub struct Words {
+pub struct RefusalText {
     pub seen: String,
     pub must: String,
     pub fix: String,
 }
 
-impl Words {
+impl RefusalText {
     /// Prefers the underlying error's hints, if there are any, to the rule's default.
     pub fn with_hints(self, hints: &[String]) -> Self {
         if hints.is_empty() { self } else { Self { fix: format!("{}; then plan again", hints.join("; ")), ..self } }
@@ -28,13 +28,13 @@ impl Words {
 }
 
 /// Joins names with the matching verb form: `m1 is`, `m1 and m2 are`.
-pub fn whom(names: &[MemberName], one: &str, many: &str) -> String {
+pub fn names_with_verb(names: &[MemberName], singular: &str, plural: &str) -> String {
     match names {
-        [] => format!("no member {one}"),
-        [only] => format!("{only} {one}"),
-        [most @ .., last] => {
-            let most: Vec<&str> = most.iter().map(MemberName::as_str).collect();
-            format!("{} and {last} {many}", most.join(", "))
+        [] => format!("no member {singular}"),
+        [only] => format!("{only} {singular}"),
+        [rest @ .., last] => {
+            let rest: Vec<&str> = rest.iter().map(MemberName::as_str).collect();
+            format!("{} and {last} {plural}", rest.join(", "))
         }
     }
 }
@@ -44,7 +44,7 @@ impl Findings {
         &mut self,
         rule: impl RuleName,
         view: Option<&MemberView>,
-        words: Words,
+        words: RefusalText,
         source: Option<&str>,
     ) {
         let refusal = Refusal {
@@ -63,8 +63,8 @@ impl Findings {
     }
 
     /// Appends to a refusal, by index, the change that quorate would make if the spec allowed it.
-    pub fn propose(&mut self, place: usize, instead: &str, diff: impl Iterator<Item = String>) {
-        if let Some(refusal) = self.refusals.get_mut(place) {
+    pub fn propose(&mut self, index: usize, instead: &str, diff: impl Iterator<Item = String>) {
+        if let Some(refusal) = self.refusals.get_mut(index) {
             // The addition continues the sentence.
             refusal.fix.truncate(refusal.fix.trim_end_matches('.').len());
             refusal.fix.push_str(instead);

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, FailureKind, HostFacts, MemberFacts, MemberView, RollbackPointFacts};
-use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::checks::{advice, member_list};
-use crate::plan::create::in_the_way;
+use crate::plan::create::conflicts;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
@@ -17,36 +17,36 @@ pub const QUOTA_SHARE_PERCENT: u64 = 95;
 
 /// Runs all cluster-wide checks.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-    reachable(survey, findings);
-    answering(cluster, survey, findings);
-    let let_in = let_in(survey, findings);
+    check_reachable(survey, findings);
+    check_responding(cluster, survey, findings);
+    let let_in = all_authorized(survey, findings);
     if !one_cluster(survey, findings) {
         return;
     }
-    data_of_one_cluster(survey, findings);
+    check_data_cluster_ids(survey, findings);
     member_list::check(cluster, survey, findings);
-    let led = leader(survey, findings);
+    let has_leader = leader(survey, findings);
     let free_of_alarms = alarms(survey, findings);
     // Members report unhealthy when there is no leader, and from 3.3 on when an alarm is active, so that would only
     // repeat a refusal. A denied request also counts as unhealthy and has its own refusal.
-    if led && free_of_alarms && let_in {
+    if has_leader && free_of_alarms && let_in {
         healthy(survey, findings);
-    } else if !survey.anybody_serves() && survey.stopped().next().is_some() && survey.voters_out_of_sight() > 0 {
+    } else if !survey.any_serving() && survey.stopped().next().is_some() && survey.unobserved_voters() > 0 {
         // Members that could not be queried have their own refusals and may be healthy. Without this, the stopped
         // members would not be reported at all.
-        findings.later(PlanRule::MembersHealthy, format!("down: {}", started_first(survey)));
+        findings.later(PlanRule::MembersHealthy, format!("down: {}", describe_stopped(survey)));
     }
     quota(survey, knowledge, findings);
     equal_data(survey, findings);
 }
 
-fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
+fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        if let Standing::HostUnknown { why } = member.standing {
+        if let MemberState::HostUnknown { why } = member.standing {
             findings.refuse(
                 PlanRule::HostReachable,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: why.to_owned(),
                     must: "every host of the cluster must be reachable, because a gate cannot pass for a host that \
                          cannot be observed"
@@ -63,15 +63,15 @@ fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
 
 /// Checks that every responding member authorizes all requests that a run makes, and returns whether they do.
 /// Unresponsive members are reported elsewhere.
-pub fn let_in(survey: &Survey<'_>, findings: &mut Findings) -> bool {
-    let mut all = true;
+pub fn all_authorized(survey: &Survey<'_>, findings: &mut Findings) -> bool {
+    let mut authorized = true;
     for member in &survey.members {
         let Some((seen, hints)) = member.denial() else { continue };
-        all = false;
+        authorized = false;
         findings.refuse(
             PlanRule::LetIn,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: seen.to_owned(),
                 must: "quorate must be authorized for every request of the run, because a denied request would stop \
                      the run partway"
@@ -82,51 +82,51 @@ pub fn let_in(survey: &Survey<'_>, findings: &mut Findings) -> bool {
             None,
         );
     }
-    all
+    authorized
 }
 
-fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+fn check_responding(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     if survey.members.iter().all(|member| member.facts().is_none()) {
         hosts_empty(cluster, survey, findings);
         return;
     }
     for member in &survey.members {
         match member.standing {
-            Standing::Silent { why, kind, .. } if kind.is_not_asked() => findings.refuse(
+            MemberState::Silent { why, kind, .. } if kind.is_not_asked() => findings.refuse(
                 PlanRule::MemberAsked,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: format!("the process of {} is running, but {why}", member.view.name),
                     must: "quorate must be able to query every running member".to_owned(),
-                    fix: cure_of_not_asked(member).to_owned(),
+                    fix: query_failure_hint(member).to_owned(),
                 },
                 None,
             ),
-            Standing::Silent { kind: FailureKind::Denied { .. }, .. } => {}
-            Standing::Silent { why, facts, .. } => {
+            MemberState::Silent { kind: FailureKind::Denied { .. }, .. } => {}
+            MemberState::Silent { why, facts, .. } => {
                 findings.refuse(
                     PlanRule::MemberAnswers,
                     Some(member.view),
-                    silent(survey, member.view, (why, facts)),
+                    unresponsive_text(survey, member.view, (why, facts)),
                     None,
                 );
             }
-            Standing::Absent { host } => findings.refuse(
+            MemberState::Absent { host } => findings.refuse(
                 PlanRule::MemberFound,
                 Some(member.view),
-                Words {
-                    seen: not_recognized(cluster, host),
+                RefusalText {
+                    seen: describe_missing_member(cluster, host),
                     must: "each declared member of an existing cluster must be on its host; quorate never creates an \
                          empty member in place of an existing one"
                         .to_owned(),
-                    fix: advice::for_unreadable_member(host).unwrap_or_else(|| where_it_may_be(cluster, host)),
+                    fix: advice::for_unreadable_member(host).unwrap_or_else(|| missing_member_hint(cluster, host)),
                 },
                 None,
             ),
-            Standing::NeverStarted { facts } => findings.refuse(
+            MemberState::NeverStarted { facts } => findings.refuse(
                 PlanRule::MemberHasData,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: format!("the member is configured, but has no data in {}", facts.data_dir.path),
                     must: "a member must have its data to be upgraded; without it, it could not rejoin its cluster"
                         .to_owned(),
@@ -137,13 +137,13 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                 },
                 None,
             ),
-            Standing::HostUnknown { .. } | Standing::Stopped { .. } | Standing::Serving { .. } => {}
+            MemberState::HostUnknown { .. } | MemberState::Stopped { .. } | MemberState::Serving { .. } => {}
         }
     }
 }
 
 /// Returns the hint for a member that could not be queried, based on the reason.
-pub(crate) fn cure_of_not_asked(member: &Surveyed<'_>) -> &'static str {
+pub(crate) fn query_failure_hint(member: &SurveyedMember<'_>) -> &'static str {
     if member.view.failure.kind == FailureKind::FileMissing {
         "correct the path (in the `client` block, if it is set there), or create the file"
     } else if member.host().is_some_and(|host| host.unprivileged) {
@@ -157,15 +157,15 @@ pub(crate) fn cure_of_not_asked(member: &Surveyed<'_>) -> &'static str {
 /// Refuses if no declared member was found but a host has traces of etcd, so that nothing new is created next to them.
 pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        let Standing::Absent { host } = member.standing else { continue };
-        if in_the_way(cluster, host).is_empty() {
+        let MemberState::Absent { host } = member.standing else { continue };
+        if conflicts(cluster, host).is_empty() {
             continue;
         }
         findings.refuse(
             PlanRule::HostsEmpty,
             Some(member.view),
-            Words {
-                seen: not_recognized(cluster, host),
+            RefusalText {
+                seen: describe_missing_member(cluster, host),
                 must: if !cluster.runtime.is_managed() {
                     "with `adopt = true`, the declared unit must be the one that runs the member".to_owned()
                 } else {
@@ -185,8 +185,8 @@ pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findi
     }
 }
 
-fn not_recognized(cluster: &Cluster, host: &HostFacts) -> String {
-    let found = in_the_way(cluster, host);
+fn describe_missing_member(cluster: &Cluster, host: &HostFacts) -> String {
+    let found = conflicts(cluster, host);
     let mut seen = if found.is_empty() {
         "found no unit, process or data directory for this member".to_owned()
     } else {
@@ -206,7 +206,7 @@ fn not_recognized(cluster: &Cluster, host: &HostFacts) -> String {
     seen
 }
 
-fn where_it_may_be(cluster: &Cluster, host: &HostFacts) -> String {
+fn missing_member_hint(cluster: &Cluster, host: &HostFacts) -> String {
     let units: BTreeSet<&str> = host.processes.iter().filter_map(|process| process.unit.as_deref()).collect();
     if let ([unit], true) = (units.iter().collect::<Vec<_>>().as_slice(), !cluster.runtime.is_managed()) {
         return format!(
@@ -219,7 +219,7 @@ fn where_it_may_be(cluster: &Cluster, host: &HostFacts) -> String {
         .to_owned()
 }
 
-fn silent(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> Words {
+fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> RefusalText {
     let mut seen = format!("the process of {} is running, but etcd does not respond: {why}", view.name);
     let mut fix = format!(
         "check its log, its listen-client-urls ({}) and the `client` block of the spec",
@@ -232,23 +232,23 @@ fn silent(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFa
         seen.push_str(&format!(
             "; its data belongs to cluster {own}, but the serving members belong to cluster {live}"
         ));
-        FOREIGN_DATA.clone_into(&mut fix);
+        FOREIGN_DATA_HINT.clone_into(&mut fix);
     }
-    Words { seen, must: "a running member must respond on its client URL".to_owned(), fix }
+    RefusalText { seen, must: "a running member must respond on its client URL".to_owned(), fix }
         .with_hints(&view.failure.hints)
 }
 
 /// The hint for a member that has another cluster's data.
-const FOREIGN_DATA: &str = "find and restore the member's own data directory, or correct `data-dir`. If its data is lost, remove the member \
+const FOREIGN_DATA_HINT: &str = "find and restore the member's own data directory, or correct `data-dir`. If its data is lost, remove the member \
      from the cluster and add it again with an empty data directory";
 
 /// Describes members that run separate clusters under the same member ID.
-pub fn apart(names: &[&str], one: &EtcdFacts) -> String {
+pub fn describe_separate_clusters(names: &[&str], etcd: &EtcdFacts) -> String {
     format!(
         "{} do not form one cluster: each runs its own cluster as member {} ({})",
         crate::spec::listed(names.iter().copied()),
-        one.member_id,
-        match one.members.len() {
+        etcd.member_id,
+        match etcd.members.len() {
             1 => "alone".to_owned(),
             number => format!("one of {number}"),
         }
@@ -256,22 +256,22 @@ pub fn apart(names: &[&str], one: &EtcdFacts) -> String {
 }
 
 /// The hint for members that run separate clusters.
-pub const NEVER_JOINED: &str = "if a package started them on install and they hold no data, remove the package and its data directory so that \
+pub const SEPARATE_CLUSTERS_HINT: &str = "if a package started them on install and they hold no data, remove the package and its data directory so that \
      quorate can create the cluster. If one of them holds your data, declare only that member";
 
 /// Checks that all serving members belong to one cluster, and returns whether they do. A run must never touch a member
 /// of another cluster.
 pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
-    let namesakes = survey.namesakes();
-    if let Some((_, first)) = namesakes.first() {
-        let names: Vec<&str> = namesakes.iter().map(|(view, _)| view.name.as_str()).collect();
+    let duplicates = survey.duplicate_ids();
+    if let Some((_, first)) = duplicates.first() {
+        let names: Vec<&str> = duplicates.iter().map(|(view, _)| view.name.as_str()).collect();
         findings.refuse(
             PlanRule::OneCluster,
             None,
-            Words {
-                seen: apart(&names, first),
+            RefusalText {
+                seen: describe_separate_clusters(&names, first),
                 must: "all declared members must belong to the same cluster".to_owned(),
-                fix: NEVER_JOINED.to_owned(),
+                fix: SEPARATE_CLUSTERS_HINT.to_owned(),
             },
             None,
         );
@@ -280,13 +280,13 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     if survey.cluster_ids().len() <= 1 {
         return true;
     }
-    let each: Vec<String> =
+    let memberships: Vec<String> =
         survey.serving().map(|(view, etcd)| format!("{} belongs to cluster {}", view.name, etcd.cluster_id)).collect();
     findings.refuse(
         PlanRule::OneCluster,
         None,
-        Words {
-            seen: each.join(", "),
+        RefusalText {
+            seen: memberships.join(", "),
             must: "all declared members must belong to the same cluster".to_owned(),
             fix: "check the addresses in the spec. If they are right, stop the member that was started on another \
                  cluster's data, and find its own data"
@@ -298,29 +298,29 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
 }
 
 /// Checks that each stopped member has its own data, not another member's or a copy of it.
-fn data_of_own(survey: &Survey<'_>, findings: &mut Findings) {
-    let owner = |member: &Surveyed<'_>| {
-        let of_data = member.facts().and_then(|facts| facts.data_dir.member_id);
-        member.etcd().map(|etcd| etcd.member_id).or(of_data)
+fn check_own_data(survey: &Survey<'_>, findings: &mut Findings) {
+    let owner = |member: &SurveyedMember<'_>| {
+        let id_in_data = member.facts().and_then(|facts| facts.data_dir.member_id);
+        member.etcd().map(|etcd| etcd.member_id).or(id_in_data)
     };
     for member in survey.stopped() {
         let name = &member.view.name;
         let Some(id) = member.facts().and_then(|facts| facts.data_dir.member_id) else { continue };
-        let is_other = |other: &&Surveyed<'_>| other.view.name != *name && owner(other) == Some(id);
-        let twice = survey.members.iter().find(is_other).map(|other| other.view.name.to_string());
-        let list = survey.serving_together().next().map(|(_, etcd)| &etcd.members);
+        let is_other = |other: &&SurveyedMember<'_>| other.view.name != *name && owner(other) == Some(id);
+        let duplicate = survey.members.iter().find(is_other).map(|other| other.view.name.to_string());
+        let list = survey.serving_in_cluster().next().map(|(_, etcd)| &etcd.members);
         let own = list.and_then(|list| member.entry_in(list)).filter(|own| own.id != id);
         let listed = own.and_then(|_| survey.listed_name(id)).map(str::to_owned);
-        let is_of_points = |other: &&Surveyed<'_>| id_by_points(other) == Some(id);
-        let swapped = id_by_points(&member)
+        let has_id_in_points = |other: &&SurveyedMember<'_>| id_from_rollback_points(other) == Some(id);
+        let swapped = id_from_rollback_points(&member)
             .filter(|own| *own != id)
-            .and_then(|_| survey.members.iter().find(is_of_points))
+            .and_then(|_| survey.members.iter().find(has_id_in_points))
             .map(|other| other.view.name.to_string());
-        let Some(other) = twice.or(listed).or(swapped) else { continue };
+        let Some(other) = duplicate.or(listed).or(swapped) else { continue };
         findings.refuse(
             PlanRule::DataOfOneCluster,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!("{name} is down, and its data belongs to {other} (member {id})"),
                 must: "a member must start on its own data, because two members with the same ID lock each other out"
                     .to_owned(),
@@ -335,7 +335,7 @@ fn data_of_own(survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 /// Returns the member ID recorded in the member's rollback points, which is available even if no member is serving.
-fn id_by_points(member: &Surveyed<'_>) -> Option<MemberId> {
+fn id_from_rollback_points(member: &SurveyedMember<'_>) -> Option<MemberId> {
     let data = &member.facts()?.data_dir;
     let is_its_own =
         |point: &&RollbackPointFacts| point.member == member.view.name && point.cluster_id == data.cluster_id;
@@ -344,27 +344,28 @@ fn id_by_points(member: &Surveyed<'_>) -> Option<MemberId> {
 
 /// Checks that the data of stopped members belongs to the serving cluster, or to a single cluster if no member is
 /// serving.
-pub fn data_of_one_cluster(survey: &Survey<'_>, findings: &mut Findings) {
-    data_of_own(survey, findings);
-    let of_data = survey.stopped().filter_map(|member| Some((member.view, member.facts()?.data_dir.cluster_id?)));
-    let of_data: Vec<(&MemberView, ClusterId)> = of_data.collect();
-    let serves = survey.cluster_id();
-    let Some(expected) = serves.or_else(|| of_data.first().map(|(_, id)| *id)) else { return };
-    if of_data.iter().all(|(_, id)| *id == expected) {
+pub fn check_data_cluster_ids(survey: &Survey<'_>, findings: &mut Findings) {
+    check_own_data(survey, findings);
+    let data_ids = survey.stopped().filter_map(|member| Some((member.view, member.facts()?.data_dir.cluster_id?)));
+    let data_ids: Vec<(&MemberView, ClusterId)> = data_ids.collect();
+    let live_id = survey.cluster_id();
+    let Some(expected) = live_id.or_else(|| data_ids.first().map(|(_, id)| *id)) else { return };
+    if data_ids.iter().all(|(_, id)| *id == expected) {
         return;
     }
-    let each = of_data.iter().map(|(view, id)| format!("{} is down, and its data belongs to cluster {id}", view.name));
-    let serving = serves.map(|id| format!("the serving members belong to cluster {id}"));
+    let stopped =
+        data_ids.iter().map(|(view, id)| format!("{} is down, and its data belongs to cluster {id}", view.name));
+    let serving = live_id.map(|id| format!("the serving members belong to cluster {id}"));
     findings.refuse(
         PlanRule::DataOfOneCluster,
         None,
-        Words {
-            seen: serving.into_iter().chain(each).collect::<Vec<_>>().join("; "),
+        RefusalText {
+            seen: serving.into_iter().chain(stopped).collect::<Vec<_>>().join("; "),
             must:
                 "a member must start on its own cluster's data, or it would serve stale or wrong keys to clients, or \
                  fail to start"
                     .to_owned(),
-            fix: FOREIGN_DATA.to_owned(),
+            fix: FOREIGN_DATA_HINT.to_owned(),
         },
         None,
     );
@@ -372,7 +373,7 @@ pub fn data_of_one_cluster(survey: &Survey<'_>, findings: &mut Findings) {
 
 /// Checks that all serving members report the same leader, and returns whether they do.
 fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
-    if !survey.anybody_serves() {
+    if !survey.any_serving() {
         return false;
     }
     if let Some(leader) = survey.leader() {
@@ -387,7 +388,7 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
             format!(
                 "{serving} of {} voters up, so there is no quorum and no leader: {} started first, all at once",
                 survey.voters(),
-                whom(&down, "is", "are")
+                names_with_verb(&down, "is", "are")
             ),
         );
         return false;
@@ -400,14 +401,14 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let views: Vec<String> = survey
         .serving()
         .map(|(view, etcd)| {
-            let sees = etcd.leader.map_or_else(|| "no leader".to_owned(), |id| called(id, survey));
-            format!("{} reports {sees}", view.name)
+            let reported = etcd.leader.map_or_else(|| "no leader".to_owned(), |id| display_name(id, survey));
+            format!("{} reports {reported}", view.name)
         })
         .collect();
     findings.refuse(
         PlanRule::OneLeader,
         None,
-        Words {
+        RefusalText {
             seen: format!("{}{}", views.join(", "), down(survey)),
             must: "all members must report the same leader, which must be a declared member that is serving".to_owned(),
             fix: if down(survey).is_empty() {
@@ -421,12 +422,12 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     false
 }
 
-fn called(id: MemberId, survey: &Survey<'_>) -> String {
+fn display_name(id: MemberId, survey: &Survey<'_>) -> String {
     survey.listed_name(id).map_or_else(|| format!("member {id}"), str::to_owned)
 }
 
 fn is_down(id: MemberId, survey: &Survey<'_>) -> bool {
-    let name = called(id, survey);
+    let name = display_name(id, survey);
     survey.stopped().any(|stopped| stopped.view.name.as_str() == name)
 }
 
@@ -435,15 +436,15 @@ fn down(survey: &Survey<'_>) -> String {
 }
 
 fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
-    let mut well = 0;
+    let mut healthy_count = 0;
     for (view, etcd) in survey.serving() {
         match &etcd.unhealthy {
-            None => well += 1,
-            Some(said) => findings.refuse(
+            None => healthy_count += 1,
+            Some(reason) => findings.refuse(
                 PlanRule::MembersHealthy,
                 Some(view),
-                Words {
-                    seen: format!("{} reports that it is unhealthy: {said}", view.name),
+                RefusalText {
+                    seen: format!("{} reports that it is unhealthy: {reason}", view.name),
                     must: "all members must be healthy before one is stopped".to_owned(),
                     fix: "check its log, fix the cause, then plan again".to_owned(),
                 },
@@ -453,26 +454,29 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
     }
     let all = survey.members.len();
     let down = survey.stopped().count();
-    if well == all {
-        findings.pass(PlanRule::MembersHealthy, format!("{well} of {well} members healthy"));
-    } else if well + down == all {
-        findings.later(PlanRule::MembersHealthy, format!("{well} of {all} members healthy: {}", started_first(survey)));
+    if healthy_count == all {
+        findings.pass(PlanRule::MembersHealthy, format!("{healthy_count} of {healthy_count} members healthy"));
+    } else if healthy_count + down == all {
+        findings.later(
+            PlanRule::MembersHealthy,
+            format!("{healthy_count} of {all} members healthy: {}", describe_stopped(survey)),
+        );
     }
 }
 
 /// Lists the stopped members, with the reason that each exited if it is known.
-fn started_first(survey: &Survey<'_>) -> String {
+fn describe_stopped(survey: &Survey<'_>) -> String {
     let down: Vec<MemberName> = survey.stopped().map(|member| member.view.name.clone()).collect();
-    let why = |member: Surveyed<'_>| Some(format!("; {}: {}", member.view.name, member.host()?.ended.as_ref()?));
+    let why = |member: SurveyedMember<'_>| Some(format!("; {}: {}", member.view.name, member.host()?.ended.as_ref()?));
     let why: String = survey.stopped().filter_map(why).collect();
-    format!("{} started first{why}", whom(&down, "is", "are"))
+    format!("{} started first{why}", names_with_verb(&down, "is", "are"))
 }
 
 /// The alarm that etcd raises when a member exceeds its quota. It blocks all writes.
 pub(crate) const NO_SPACE: &str = "NOSPACE";
 
 /// Returns the hint for an alarm of this kind.
-pub(crate) fn cure_of_alarm(kind: &str) -> &'static str {
+pub(crate) fn alarm_hint(kind: &str) -> &'static str {
     match kind {
         NO_SPACE => {
             "compact, defragment each member, and run `etcdctl alarm disarm`; then raise quota-backend-bytes if needed"
@@ -486,13 +490,13 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let alarms: BTreeSet<_> = survey.serving().flat_map(|(_, etcd)| &etcd.alarms).collect();
     let none = alarms.is_empty();
     for alarm in alarms {
-        let about = survey.name_of(alarm.member).map_or_else(|| alarm.member.to_string(), MemberName::to_string);
-        let fix = cure_of_alarm(&alarm.kind);
+        let member_name = survey.name_of(alarm.member).map_or_else(|| alarm.member.to_string(), MemberName::to_string);
+        let fix = alarm_hint(&alarm.kind);
         findings.refuse(
             PlanRule::NoAlarm,
-            survey.members.iter().find(|member| member.view.name.as_str() == about).map(|member| member.view),
-            Words {
-                seen: format!("alarm {} on {about}", alarm.kind),
+            survey.members.iter().find(|member| member.view.name.as_str() == member_name).map(|member| member.view),
+            RefusalText {
+                seen: format!("alarm {} on {member_name}", alarm.kind),
                 must: "no alarm may be active when a rung starts".to_owned(),
                 fix: fix.to_owned(),
             },
@@ -509,9 +513,10 @@ fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
         let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else {
             continue;
         };
-        let set = facts.option(&flag.name).map(|option| option.value.as_str());
+        let configured = facts.option(&flag.name).map(|option| option.value.as_str());
         // A negative value disables the quota.
-        let Some(quota) = flag.effective(set, &etcd.server_version).and_then(|quota| quota.trim().parse().ok()) else {
+        let Some(quota) = flag.effective(configured, &etcd.server_version).and_then(|quota| quota.trim().parse().ok())
+        else {
             continue;
         };
         let quota = Bytes(quota);
@@ -521,7 +526,7 @@ fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
             findings.refuse(
                 PlanRule::QuotaRoom,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: format!(
                         "the database of {} is {size}: {} % of its quota of {quota}",
                         member.view.name,
@@ -553,12 +558,13 @@ fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
         }
         return;
     }
-    let each: Vec<String> = hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect();
+    let per_member: Vec<String> =
+        hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect();
     findings.refuse(
         PlanRule::DataEqual,
         None,
-        Words {
-            seen: format!("HashKV at revision {} differs: {}", first.revision, each.join(", ")),
+        RefusalText {
+            seen: format!("HashKV at revision {} differs: {}", first.revision, per_member.join(", ")),
             must: "all members must hold the same data".to_owned(),
             fix: "before changing the version, find the inconsistent member and replace it (remove it, then add it \
                  with an empty data directory)"

@@ -6,28 +6,28 @@ use std::time::Duration;
 
 use crate::knowledge::{FlagState, Knowledge};
 use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
-use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::checks::{advice, architecture, declared, packages, restart};
 use crate::plan::layout;
-use crate::plan::path::target::Way;
+use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
 use crate::plan::runtimes::planner;
 use crate::plan::steps::settings;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::settings::{is_as_declared, line_to_write, live};
 use crate::spec::model::{Cluster, Member, SettingsPolicy, Toggle};
 use crate::units::{Bytes, MemberName};
 
 /// Checks all hosts.
-pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Knowledge, findings: &mut Findings) {
+pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge, findings: &mut Findings) {
     let before = findings.refusals.len();
     let has_own_units = cluster.members.iter().any(|member| member.unit.is_some());
     for member in &survey.members {
         // A member that is already upgraded is not touched again.
         if way.left.contains(&member.view.name) {
             binary(member, findings);
-            binary_of_others(member, findings);
-            beside_the_binary(cluster, member, findings);
+            warn_shared_binary(member, findings);
+            warn_misleading_binary_path(cluster, member, findings);
             restart::check(member, findings);
             architecture::check_rung(cluster, way, member, knowledge, findings);
         }
@@ -39,9 +39,10 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
         planner(&runtime).check_member(cluster, member, knowledge, findings);
         certificates(member, findings);
     }
-    etcdctl_stays(cluster, survey, way, findings);
-    let is_replaced =
-        |member: &&Surveyed<'_>| member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&way.to));
+    warn_etcdctl_not_upgraded(cluster, survey, way, findings);
+    let is_replaced = |member: &&SurveyedMember<'_>| {
+        member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&way.to))
+    };
     packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
     if findings.refusals.len() == before {
         findings.pass(PlanRule::HostsReady, "units or processes found, certificates valid");
@@ -54,21 +55,21 @@ pub fn check_declared(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowle
     let has = |option: &str| {
         survey.members.iter().any(|member| member.facts().is_some_and(|facts| facts.option(option).is_some()))
     };
-    let is_slip = |option: &str| match knowledge.flag_state(option, &cluster.version) {
+    let is_invalid = |option: &str| match knowledge.flag_state(option, &cluster.version) {
         FlagState::Absent { .. } => true,
         FlagState::Unknown => !has(option),
         _ => false,
     };
-    for (option, value) in cluster.settings.iter().filter(|(option, _)| is_slip(option)) {
+    for (option, value) in cluster.settings.iter().filter(|(option, _)| is_invalid(option)) {
         declared::refuse_setting((option, value), &cluster.version, knowledge, findings);
     }
     for member in &survey.members {
-        options_declared(cluster, member, (knowledge, &is_slip), findings);
-        binary_in_place(member, findings);
+        check_declared_options(cluster, member, (knowledge, &is_invalid), findings);
+        check_binary_exists(member, findings);
     }
 }
 
-pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> Duration {
+pub(crate) fn election_timeout(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Duration {
     let version = member.etcd().map(|etcd| &etcd.server_version);
     let version = version.or_else(|| member.facts()?.binary.version.as_ref());
     let set = member.facts().and_then(|facts| facts.option("election-timeout")).map(|option| option.value.as_str());
@@ -77,12 +78,12 @@ pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> 
 }
 
 /// Warns if the binary's symlink target or directory name will no longer match the member's version.
-fn beside_the_binary(cluster: &Cluster, member: &Surveyed<'_>, findings: &mut Findings) {
+fn warn_misleading_binary_path(cluster: &Cluster, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { return };
     let (present, declared, path) = (&etcd.server_version, &cluster.version, &facts.binary.path);
     let own = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
     let file = own.map_or(path, |process| &process.exe);
-    let folder = file.rsplit_once('/').map_or("", |(folder, _)| folder);
+    let dir = file.rsplit_once('/').map_or("", |(dir, _)| dir);
     if present == declared {
         return;
     }
@@ -90,7 +91,7 @@ fn beside_the_binary(cluster: &Cluster, member: &Surveyed<'_>, findings: &mut Fi
         let new = layout::staged(&cluster.runtime, declared, "etcd");
         let text = format!("{path} is a symlink to {target}; it will point to {new}, and {target} is left unchanged");
         findings.warn(PlanRule::BinaryLink, Some(&member.view.name), text, None);
-    } else if folder.contains(&present.to_string()) {
+    } else if dir.contains(&present.to_string()) {
         let text = format!(
             "the new binary replaces the old one at {file}, in a directory named after {present}. To use a directory \
              named after {declared}, first have the unit start etcd from there"
@@ -100,20 +101,20 @@ fn beside_the_binary(cluster: &Cluster, member: &Surveyed<'_>, findings: &mut Fi
 }
 
 /// Warns that etcdctl is not upgraded, with one warning for all members that share a path.
-fn etcdctl_stays(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
-    let mut beside: BTreeMap<&str, Vec<MemberName>> = BTreeMap::new();
+fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
+    let mut by_dir: BTreeMap<&str, Vec<MemberName>> = BTreeMap::new();
     for member in survey.members.iter().filter(|member| way.left.contains(&member.view.name)) {
         let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { continue };
         if facts.binary.with_etcdctl && etcd.server_version.minor() != cluster.version.minor() {
-            let folder = facts.binary.path.rsplit_once('/').map_or("", |(folder, _)| folder);
-            beside.entry(folder).or_default().push(member.view.name.clone());
+            let dir = facts.binary.path.rsplit_once('/').map_or("", |(dir, _)| dir);
+            by_dir.entry(dir).or_default().push(member.view.name.clone());
         }
     }
-    for (folder, members) in beside {
+    for (dir, members) in by_dir {
         let text = format!(
-            "{folder}/etcdctl stays at the version that {} now, because quorate replaces only the server binary. The \
+            "{dir}/etcdctl stays at the version that {} now, because quorate replaces only the server binary. The \
              etcdctl for {} is in the release archive",
-            whom(&members, "has", "have"),
+            names_with_verb(&members, "has", "have"),
             cluster.version
         );
         findings.warn(PlanRule::EtcdctlStays, None, text, None);
@@ -121,7 +122,7 @@ fn etcdctl_stays(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &m
 }
 
 /// Warns if another etcd uses the member's binary, because it would run the new version at its next start.
-fn binary_of_others(member: &Surveyed<'_>, findings: &mut Findings) {
+fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return };
     let path = &facts.binary.path;
     // A process's executable path has all symlinks resolved, including those in its directories.
@@ -143,8 +144,8 @@ fn binary_of_others(member: &Surveyed<'_>, findings: &mut Findings) {
 }
 
 /// Refuses if a running member's binary is missing from disk, because the member could not restart.
-fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
-    let (Standing::Serving { facts, .. } | Standing::Silent { facts, .. }) = member.standing else {
+fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let (MemberState::Serving { facts, .. } | MemberState::Silent { facts, .. }) = member.standing else {
         return;
     };
     if facts.binary.size.is_some() {
@@ -154,7 +155,7 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
         findings.refuse(
             PlanRule::BinaryOnDisk,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: match facts.binary.path.as_str() {
                     "" => {
                         format!(
@@ -190,7 +191,7 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
     findings.refuse(
         PlanRule::BinaryOnDisk,
         Some(member.view),
-        Words {
+        RefusalText {
             seen: format!("{} is running, but its binary {} is missing", member.view.name, facts.binary.path),
             must: "the binary on disk must be the running one or the declared release".to_owned(),
             fix: format!("while the member is still running, {copy}; then plan again"),
@@ -207,7 +208,7 @@ pub fn rollback_point_size(facts: &MemberFacts) -> Bytes {
 
 /// Returns whether rollback points are taken. Either all members to be changed take one or none does, because a
 /// rollback needs the full set.
-pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way) -> Toggle {
+pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Transition) -> Toggle {
     let wanted = cluster.rollback_points.enabled == Toggle::On && way.is_rung();
     if wanted && too_large_for_rollback_points(cluster, survey, way).is_empty() { Toggle::On } else { Toggle::Off }
 }
@@ -216,8 +217,8 @@ pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way) 
 pub fn too_large_for_rollback_points<'s>(
     cluster: &Cluster,
     survey: &'s Survey<'_>,
-    way: &Way,
-) -> Vec<(&'s Surveyed<'s>, Bytes)> {
+    way: &Transition,
+) -> Vec<(&'s SurveyedMember<'s>, Bytes)> {
     let left = survey.members.iter().filter(|member| way.left.contains(&member.view.name));
     left.filter_map(|member| Some((member, rollback_point_size(member.facts()?))))
         .filter(|(_, size)| *size > cluster.rollback_points.max_size)
@@ -225,15 +226,15 @@ pub fn too_large_for_rollback_points<'s>(
 }
 
 /// Checks that a stopped member's binary can be identified, because the member will be started on it.
-fn binary(member: &Surveyed<'_>, findings: &mut Findings) {
-    let Standing::Stopped { facts } = member.standing else {
+fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let MemberState::Stopped { facts } = member.standing else {
         return;
     };
     if facts.binary.version.is_none() || facts.binary.sha256.is_none() {
         findings.refuse(
             PlanRule::MemberBinary,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!("{} is down, and {} is missing or does not run", member.view.name, facts.binary.path),
                 must: "the binary of a stopped member must report its version, so that quorate knows which version \
                      wrote its data"
@@ -246,26 +247,26 @@ fn binary(member: &Surveyed<'_>, findings: &mut Findings) {
     }
 }
 
-fn options_declared(
+fn check_declared_options(
     cluster: &Cluster,
-    member: &Surveyed<'_>,
-    (knowledge, is_slip): (&Knowledge, &dyn Fn(&str) -> bool),
+    member: &SurveyedMember<'_>,
+    (knowledge, is_invalid): (&Knowledge, &dyn Fn(&str) -> bool),
     findings: &mut Findings,
 ) {
     let Some(facts) = member.facts() else {
         return;
     };
     let may_change = cluster.rollout.settings == SettingsPolicy::Rewrite;
-    let beyond_reach = settings::beyond_reach(cluster, member, knowledge);
-    for (name, declared) in cluster.settings.iter().filter(|(name, _)| !is_slip(name)) {
+    let not_rewritable = settings::unsettable_options(cluster, member, knowledge);
+    for (name, declared) in cluster.settings.iter().filter(|(name, _)| !is_invalid(name)) {
         let live = live(facts, name, knowledge);
-        let why = beyond_reach.get(name);
-        let is_place = settings::is_place(name);
-        if is_as_declared(name, live, declared) || (may_change && why.is_none() && !is_place) {
+        let why = not_rewritable.get(name);
+        let is_location = settings::is_data_location(name);
+        if is_as_declared(name, live, declared) || (may_change && why.is_none() && !is_location) {
             continue;
         }
-        let is = live.map_or_else(|| "not set".to_owned(), |value| format!("\"{value}\""));
-        let as_told = if facts.is_guessed(name) {
+        let live_text = live.map_or_else(|| "not set".to_owned(), |value| format!("\"{value}\""));
+        let caveat = if facts.is_guessed(name) {
             ", according to its current unit (quorate's account cannot read the settings of the running process)"
         } else {
             ""
@@ -295,7 +296,7 @@ fn options_declared(
             },
         };
         let instead = match why {
-            _ if is_place => " (move the data too; it is not moved automatically)".to_owned(),
+            _ if is_location => " (move the data too; it is not moved automatically)".to_owned(),
             Some(why) => format!(" (quorate cannot change it: {why})"),
             None => "; or set settings = \"rewrite\" in the `rollout` block to have quorate set it and restart the \
                  members one at a time"
@@ -304,8 +305,8 @@ fn options_declared(
         findings.refuse(
             PlanRule::SettingsAsDeclared,
             Some(member.view),
-            Words {
-                seen: format!("{name} is {is} on {}{as_told}", member.view.name),
+            RefusalText {
+                seen: format!("{name} is {live_text} on {}{caveat}", member.view.name),
                 must: format!("the spec declares {name} = \"{declared}\""),
                 fix: format!("{fix}{instead}"),
             },
@@ -318,7 +319,7 @@ fn options_declared(
         findings.refuse(
             PlanRule::DataDirAsDeclared,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!("{} keeps its data in {actual}", member.view.name),
                 must: format!("the spec sets data_dir = \"{wanted}\""),
                 fix: "correct data_dir in the spec, or remove it".to_owned(),
@@ -328,26 +329,31 @@ fn options_declared(
     }
 }
 
-fn declared_data_dir<'c>(cluster: &'c Cluster, member: &Surveyed<'_>) -> Option<&'c str> {
-    let is_it = |declared: &&Member| declared.data_dir.is_some() && declared.name == member.view.name;
-    cluster.members.iter().find(is_it)?.data_dir.as_deref()
+fn declared_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
+    let is_match = |declared: &&Member| declared.data_dir.is_some() && declared.name == member.view.name;
+    cluster.members.iter().find(is_match)?.data_dir.as_deref()
 }
 
-pub fn certificates(member: &Surveyed<'_>, findings: &mut Findings) {
+pub fn certificates(member: &SurveyedMember<'_>, findings: &mut Findings) {
     if let Some(facts) = member.facts() {
         let fix = "fix the files (owner, mode, content), or correct the path";
-        certificates_hold(member.view, &facts.certificates, fix, findings);
+        check_certificate_files(member.view, &facts.certificates, fix, findings);
     }
 }
 
 /// Checks the certificates of an existing or new member. `fix` is the hint for an unusable one.
-pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], fix: &str, findings: &mut Findings) {
+pub fn check_certificate_files(
+    view: &MemberView,
+    certificates: &[CertificateFacts],
+    fix: &str,
+    findings: &mut Findings,
+) {
     for certificate in certificates {
         if let Some(problem) = &certificate.problem {
             findings.refuse(
                 PlanRule::CertificateReadable,
                 Some(view),
-                Words {
+                RefusalText {
                     seen: format!("{} ({}): {problem}", certificate.path, certificate.option),
                     must: "a member's certificates and keys must be readable and match each other, or it fails to \
                          restart"
@@ -360,7 +366,7 @@ pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], f
             findings.refuse(
                 PlanRule::CertificateValid,
                 Some(view),
-                Words {
+                RefusalText {
                     seen: format!(
                         "{} ({}) is valid from {} to {}",
                         certificate.path, certificate.option, certificate.not_before, certificate.not_after

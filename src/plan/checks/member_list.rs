@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 
 use crate::observe::inventory::ListedMember;
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
-    if !lists_agree(survey) && survey.anybody_serves() {
+    if !lists_agree(survey) && survey.any_serving() {
         findings.refuse(
             PlanRule::MemberListAgreed,
             None,
-            Words {
-                seen: format!("members report different member lists: {}", lists(survey)),
+            RefusalText {
+                seen: format!("members report different member lists: {}", describe_lists(survey)),
                 must: "all members must report the same member list".to_owned(),
                 fix: "wait for the membership change to finish, or check whether a member is partitioned from the \
                      others"
@@ -30,48 +30,48 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     };
     let before = findings.refusals.len();
     for listed in &etcd.members {
-        listed_member(listed, &etcd.members, survey, findings);
+        check_listed_member(listed, &etcd.members, survey, findings);
     }
-    duplicates(&etcd.members, findings);
-    names(survey, &etcd.members, findings);
-    missing(cluster, survey, &etcd.members, findings);
+    check_duplicate_names(&etcd.members, findings);
+    check_labels(survey, &etcd.members, findings);
+    check_all_listed(cluster, survey, &etcd.members, findings);
     if findings.refusals.len() == before {
         findings.pass(PlanRule::MemberListAgreed, format!("{} members, all declared, all agree", etcd.members.len()));
     }
 }
 
-fn lists(survey: &Survey<'_>) -> String {
+fn describe_lists(survey: &Survey<'_>) -> String {
     let list = |members: &[ListedMember]| {
         members.iter().map(|member| format!("{} {}", member.name, member.id)).collect::<Vec<_>>().join(", ")
     };
-    let each = survey.serving().map(|(view, etcd)| format!("{} lists [{}]", view.name, list(&etcd.members)));
-    each.collect::<Vec<_>>().join("; ")
+    let per_member = survey.serving().map(|(view, etcd)| format!("{} lists [{}]", view.name, list(&etcd.members)));
+    per_member.collect::<Vec<_>>().join("; ")
 }
 
 /// Returns whether all members report the same membership. Most lists are identical, so that is tested first.
 fn lists_agree(survey: &Survey<'_>) -> bool {
-    let mut lists = survey.serving_together().map(|(_, etcd)| &etcd.members);
-    let Some(first) = lists.next() else { return false };
-    lists.filter(|other| *other != first).all(|other| identities(other) == identities(first))
+    let mut reported = survey.serving_in_cluster().map(|(_, etcd)| &etcd.members);
+    let Some(first) = reported.next() else { return false };
+    reported.filter(|other| *other != first).all(|other| identities(other) == identities(first))
 }
 
 fn identities(members: &[ListedMember]) -> BTreeSet<(u64, Vec<String>, bool)> {
     members.iter().map(|member| (member.id.0, member.peer_urls.clone(), member.is_learner)).collect()
 }
 
-fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_>, findings: &mut Findings) {
+fn check_listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_>, findings: &mut Findings) {
     let urls = listed.peer_urls.join(",");
     let known = survey.name_of(listed.id);
     // A declared member that is not serving is reported separately.
-    let is_it = |member: &Surveyed<'_>| {
+    let is_match = |member: &SurveyedMember<'_>| {
         member.etcd().is_none() && member.entry_in(all).is_some_and(|entry| entry.id == listed.id)
     };
-    let stopped_one = known.is_none() && survey.members.iter().any(is_it);
+    let is_declared_but_down = known.is_none() && survey.members.iter().any(is_match);
     if listed.is_learner {
         findings.refuse(
             PlanRule::NoLearner,
             None,
-            Words {
+            RefusalText {
                 seen: if listed.name.is_empty() {
                     format!("member {} at {urls} is a learner that has never started", listed.id)
                 } else {
@@ -86,7 +86,7 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
         findings.refuse(
             PlanRule::MemberStarted,
             None,
-            Words {
+            RefusalText {
                 seen: format!("member {} at {urls} was added but has never started", listed.id),
                 must: "every listed member must have started; one that never responds blocks the cluster version from \
                      advancing and counts against quorum"
@@ -95,11 +95,11 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
             },
             None,
         );
-    } else if known.is_none() && !stopped_one && !shares_its_name(listed, all) {
+    } else if known.is_none() && !is_declared_but_down && !shares_its_name(listed, all) {
         findings.refuse(
             PlanRule::MemberDeclared,
             None,
-            Words {
+            RefusalText {
                 seen: format!(
                     "the cluster has a member {} ({}) at {urls} that the spec does not declare",
                     listed.name, listed.id
@@ -130,14 +130,14 @@ fn shares_its_name(listed: &ListedMember, all: &[ListedMember]) -> bool {
     all.iter().any(|other| other.id != listed.id && other.name == listed.name)
 }
 
-fn duplicates(members: &[ListedMember], findings: &mut Findings) {
+fn check_duplicate_names(members: &[ListedMember], findings: &mut Findings) {
     let mut seen = BTreeSet::new();
     for member in members.iter().filter(|member| !member.name.is_empty()) {
         if !seen.insert(&member.name) {
             findings.refuse(
                 PlanRule::MemberNamesUnique,
                 None,
-                Words {
+                RefusalText {
                     seen: format!(
                         "two members of the cluster are named {} ({})",
                         member.name,
@@ -155,7 +155,7 @@ fn duplicates(members: &[ListedMember], findings: &mut Findings) {
 
 /// Checks that each block's label is the member's name in etcd. Steps, messages and hints identify members by label, so
 /// a wrong label could get the wrong host stopped.
-fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings) {
+fn check_labels(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings) {
     for member in &survey.members {
         let view = member.view;
         let Some(listed) = member.entry_in(members) else { continue };
@@ -166,9 +166,9 @@ fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings)
         let taken = survey.members.iter().any(|member| member.view.name.as_str() == own);
         let fix = if taken {
             format!("the spec has another block labeled {own}, so check the addresses of {} and {own}", view.name)
-        } else if let Err(wrong) = own.parse::<MemberName>() {
+        } else if let Err(error) = own.parse::<MemberName>() {
             format!(
-                "{wrong}: restart the member with a different --name (this changes nothing else), and use that name \
+                "{error}: restart the member with a different --name (this changes nothing else), and use that name \
                  as the block's label"
             )
         } else {
@@ -177,7 +177,7 @@ fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings)
         findings.refuse(
             PlanRule::MemberNamed,
             Some(view),
-            Words {
+            RefusalText {
                 seen: format!("the member labeled {} in the spec is named {own} ({}) in etcd", view.name, listed.id),
                 must: "the label of a `member` block must be the member's name in etcd".to_owned(),
                 fix,
@@ -192,17 +192,17 @@ fn with_name(members: &[ListedMember], name: &str) -> String {
     named.map(|member| format!("{} at {}", member.id, member.peer_urls.join(","))).collect::<Vec<_>>().join(", ")
 }
 
-fn missing(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings) {
+fn check_all_listed(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings) {
     for declared in &cluster.members {
         let Some(surveyed) = survey.member(&declared.name) else {
             continue;
         };
         let is_listed = surveyed.entry_in(members).is_some();
-        if !is_listed && matches!(surveyed.standing, Standing::Stopped { .. } | Standing::Serving { .. }) {
+        if !is_listed && matches!(surveyed.standing, MemberState::Stopped { .. } | MemberState::Serving { .. }) {
             findings.refuse(
                 PlanRule::MemberListed,
                 Some(surveyed.view),
-                Words {
+                RefusalText {
                     seen: format!("{} is not in the cluster's member list", declared.name),
                     must: "every declared member must be in the cluster's member list".to_owned(),
                     fix: "if it was removed on purpose, remove it from the spec too; the cluster can no longer use \

@@ -1,10 +1,10 @@
 //! Preconditions. Each check passes, warns or refuses, and all findings are reported together.
 
 pub(crate) mod advice;
-pub(crate) mod anew;
 pub(crate) mod architecture;
 pub(crate) mod config_keys;
 pub(crate) mod declared;
+pub(crate) mod disk_space;
 pub(crate) mod findings;
 pub(crate) mod health;
 pub(crate) mod hosts;
@@ -15,4 +15,4 @@ pub(crate) mod packages;
 pub(crate) mod requirements;
 pub(crate) mod restart;
 pub(crate) mod restartable;
-pub(crate) mod room;
+pub(crate) mod safe_start;

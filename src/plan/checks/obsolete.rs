@@ -25,7 +25,7 @@ pub fn is_obsolete(option: &str, value: &str, version: &Version, knowledge: &Kno
 }
 
 /// Returns the cluster without its obsolete settings, and a warning for each of them.
-pub fn set_aside<'c>(
+pub fn without_obsolete_settings<'c>(
     cluster: &'c Cluster,
     inventory: &Inventory,
     knowledge: &Knowledge,
@@ -66,8 +66,8 @@ fn is_no_longer_read(
     knowledge: &Knowledge,
 ) -> bool {
     let Some(flag) = knowledge.flag(option).filter(|flag| flag.not_in_config.is_some()) else { return false };
-    let is_entry = |set: &OptionFact| {
-        set.name == option && set.value == value && matches!(set.source, OptionSource::ConfigFile { .. })
+    let is_entry = |entry: &OptionFact| {
+        entry.name == option && entry.value == value && matches!(entry.source, OptionSource::ConfigFile { .. })
     };
     let reads = |release: &&Version| flag.versions.contains(release) && flag.is_read_from_config(release);
     let last_to_read = knowledge.rungs().iter().filter_map(|rung| knowledge.latest(rung.to)).filter(reads).max();
@@ -80,7 +80,7 @@ fn is_no_longer_read(
 fn agrees(facts: &MemberFacts, (option, value): (&str, &str), version: &Version, knowledge: &Knowledge) -> bool {
     let has = |name: &str, value: &str| is_as_declared(name, live(facts, name, knowledge), value);
     // The v2 API is disabled in a separate restart, while the old version still recognizes the option.
-    let enables_v2 = v2_content::option_that_serves(knowledge) == Some(option) && value != "false";
+    let enables_v2 = v2_content::v2_api_option(knowledge) == Some(option) && value != "false";
     if has(option, value) || enables_v2 {
         return true;
     }

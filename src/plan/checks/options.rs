@@ -8,18 +8,24 @@ use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::observe::peer_names;
 use crate::plan::checks::config_keys;
 use crate::plan::checks::declared::wrong_values;
-use crate::plan::checks::findings::{Findings, Words, whom};
-use crate::plan::path::target::Way;
+use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::plan::path::target::Transition;
 use crate::plan::rules::{FactRule, PlanRule};
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade;
-use crate::plan::survey::Surveyed;
-use crate::settings::{FEATURE_GATES, Rewrite, Unfit, gates, line_to_write, older_form};
+use crate::plan::survey::SurveyedMember;
+use crate::settings::{FEATURE_GATES, Rewrite, UnrewritableOption, gates, line_to_write, older_form};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
 
 /// Checks the members that have not been changed yet.
-pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: &Knowledge, findings: &mut Findings) {
+pub fn check(
+    cluster: &Cluster,
+    way: &Transition,
+    members: &[SurveyedMember<'_>],
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
     let before = findings.refusals.len();
     let mut options = 0;
     for member in members.iter().filter(|member| way.left.contains(&member.view.name)) {
@@ -38,14 +44,16 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
         let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
         let mut remaining = Findings::default();
         check(Some(&rewritten), &mut remaining);
-        let is_resolved = |place: &usize| {
-            let refusal = &findings.refusals[*place];
+        let is_resolved_by_rewrite = |index: &usize| {
+            let refusal = &findings.refusals[*index];
             !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.seen == refusal.seen)
         };
-        if let Some((place, change)) = (first..findings.refusals.len()).rfind(is_resolved).zip(rewritten.change) {
+        if let Some((index, change)) =
+            (first..findings.refusals.len()).rfind(is_resolved_by_rewrite).zip(rewritten.change)
+        {
             let instead = "; or set settings = \"rewrite\" in the `rollout` block to have quorate edit the file as shown \
                  during the member's step, and revert the edit on rollback";
-            findings.propose(place, instead, change.diff());
+            findings.propose(index, instead, change.diff());
         }
     }
     if findings.refusals.len() == before && options > 0 {
@@ -53,7 +61,7 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
             FactRule::OptionsAccepted,
             format!("{options} options across all members are recognized by {}", way.to),
         );
-        if members.iter().any(|member| upgrade::is_to_change(member, way)) {
+        if members.iter().any(|member| upgrade::needs_change(member, way)) {
             findings.later(
                 FactRule::OptionsAccepted,
                 format!("the options are tested against the flag parser of {} before any member is stopped", way.to),
@@ -65,8 +73,8 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
 /// Checks the options that the member would start with, after applying `rewritten` if given. Returns the number of
 /// options.
 fn check_member(
-    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
-    member: &Surveyed<'_>,
+    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
+    member: &SurveyedMember<'_>,
     rewritten: Option<&Rewrite>,
     findings: &mut Findings,
 ) -> usize {
@@ -75,10 +83,10 @@ fn check_member(
         Some(rewrite) => Cow::Borrowed(&rewrite.after),
         None => settings::at_start(facts),
     };
-    config_keys::check(cluster, (member, &at_start), (present(member, way), &way.to), knowledge, findings);
+    config_keys::check(cluster, (member, &at_start), (current_version(member, way), &way.to), knowledge, findings);
     for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
-        let stays = rewritten.and_then(|rewrite| why_it_stays(option, rewrite));
-        flag(option, way, member, &at_start, stays, knowledge, findings);
+        let not_rewritable = rewritten.and_then(|rewrite| why_not_rewritable(option, rewrite));
+        flag(option, way, member, &at_start, not_rewritable, knowledge, findings);
     }
     if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
         let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
@@ -107,16 +115,16 @@ fn check_member(
 
 /// Checks that the member's previous binary would start with its current config file. The flag parser test before the
 /// first stop does not read that file.
-pub fn check_file(member: &Surveyed<'_>, back_to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+pub fn check_file(member: &SurveyedMember<'_>, back_to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
     let Some(facts) = member.facts().map(settings::at_start) else { return };
     for rule in knowledge.config_rules(back_to).filter(|rule| rule.effect == Effect::Exits) {
         let ConfigRuleKind::ConfigKeyType { keys, yaml_type } = &rule.rule else { continue };
-        for (key, is) in config_types(&facts, keys, *yaml_type) {
+        for (key, actual) in config_types(&facts, keys, *yaml_type) {
             findings.refuse(
                 &rule.fact,
                 Some(member.view),
-                Words {
-                    seen: of_type(key, is, member),
+                RefusalText {
+                    seen: describe_wrong_type(key, actual, member),
                     must: rule.fact.what.clone(),
                     fix: rule.fact.fix.clone().unwrap_or_default(),
                 },
@@ -127,9 +135,9 @@ pub fn check_file(member: &Surveyed<'_>, back_to: &Version, knowledge: &Knowledg
 }
 
 /// Returns why quorate cannot rewrite the option, if it cannot.
-fn why_it_stays<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str> {
-    let is_it = |unfit: &&Unfit| unfit.option == option.name && unfit.source == option.source;
-    rewrite.unfit.iter().find(is_it).map(|unfit| unfit.why.as_str())
+fn why_not_rewritable<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str> {
+    let is_match = |unfit: &&UnrewritableOption| unfit.option == option.name && unfit.source == option.source;
+    rewrite.unfit.iter().find(is_match).map(|unfit| unfit.why.as_str())
 }
 
 fn is_in_file(option: &OptionFact) -> bool {
@@ -138,10 +146,10 @@ fn is_in_file(option: &OptionFact) -> bool {
 
 fn flag(
     option: &OptionFact,
-    way: &Way,
-    member: &Surveyed<'_>,
+    way: &Transition,
+    member: &SurveyedMember<'_>,
     facts: &MemberFacts,
-    stays: Option<&str>,
+    not_rewritable: Option<&str>,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
@@ -157,30 +165,30 @@ fn flag(
     }
     // If the running version does not recognize the option either, it already has no effect and the rung changes
     // nothing.
-    let known_today = member.etcd().is_none_or(|etcd| {
+    let known_to_running = member.etcd().is_none_or(|etcd| {
         !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
     });
-    let place = place(option, member);
-    let since = match (gone_after, comes_with.filter(|_| way.goes_down())) {
+    let location = describe_source(option, member);
+    let since = match (gone_after, comes_with.filter(|_| way.is_downgrade())) {
         (_, Some(first)) => format!(" (added in {first})"),
         (Some(last), None) => format!(" (last supported in {last})"),
         (None, None) => String::new(),
     };
-    let unguarded = guards.filter(|_| !guarded_otherwise(option, instead, facts));
+    let unguarded = guards.filter(|_| !has_equivalent_replacement(option, instead, facts));
     let other = if is_empty {
         Vec::new()
-    } else if way.goes_down() {
+    } else if way.is_downgrade() {
         older_form(&option.name, &option.value, &way.to, knowledge).into_iter().flatten().collect()
     } else {
         newer_form(option, instead, facts)
     };
-    let present = present(member, way);
-    let instead = mend(option, &other, (present, &way.to), knowledge);
+    let present = current_version(member, way);
+    let instead = removed_option_hint(option, &other, (present, &way.to), knowledge);
     let advice = advice
-        .filter(|_| !way.goes_down())
+        .filter(|_| !way.is_downgrade())
         .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
-    let stays = stays.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
-    let then = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
+    let not_rewritable = not_rewritable.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
+    let next_step = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
         format!(
             "do not restart the member before its upgrade ({present} does not start without this option once it has \
              used it), and plan again"
@@ -192,34 +200,34 @@ fn flag(
         OptionSource::Argument => findings.refuse(
             PlanRule::OptionRemoved,
             Some(member.view),
-            Words {
-                seen: format!("--{} is set {place}", option.name),
+            RefusalText {
+                seen: format!("--{} is set {location}", option.name),
                 must: format!("{} does not recognize this option{since} and would exit with code 2", way.to),
-                fix: format!("{instead}{advice}{stays}; {then}"),
+                fix: format!("{instead}{advice}{not_rewritable}; {next_step}"),
             },
             None,
         ),
-        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_today && unguarded.is_some() => {
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running && unguarded.is_some() => {
             findings.refuse(
                 PlanRule::OptionThatGuards,
                 Some(member.view),
-                Words {
-                    seen: format!("{} is set {place}", option.name),
+                RefusalText {
+                    seen: format!("{} is set {location}", option.name),
                     must: format!(
                         "{} does not recognize this option{since} and silently ignores it. {}",
                         way.to,
                         unguarded.unwrap_or_default()
                     ),
-                    fix: format!("{instead}{advice}{stays}; {then}"),
+                    fix: format!("{instead}{advice}{not_rewritable}; {next_step}"),
                 },
                 None,
             );
         }
-        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_today => findings.warn(
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => findings.warn(
             PlanRule::OptionWithoutEffect,
             Some(&member.view.name),
             format!(
-                "{} is set {place}; {} does not recognize it{since} and silently ignores it: {instead}{advice}{stays}",
+                "{} is set {location}; {} does not recognize it{since} and silently ignores it: {instead}{advice}{not_rewritable}",
                 option.name, way.to
             ),
             None,
@@ -229,47 +237,47 @@ fn flag(
 }
 
 /// Returns whether the option's replacement is already set to an equivalent value.
-fn guarded_otherwise(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> bool {
+fn has_equivalent_replacement(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> bool {
     let Some(Replacement::Options { set, .. }) = instead else { return false };
     set.iter().all(|(name, value)| {
         let wanted = value.replace("{value}", &option.value);
-        facts.option(name).is_some_and(|there| there.value == wanted)
+        facts.option(name).is_some_and(|existing| existing.value == wanted)
     })
 }
 
 /// Returns the hint for an option that the target version does not recognize. The running version may not recognize the
 /// replacement, and a member restarted with it would fail to start.
-fn mend(
+fn removed_option_hint(
     option: &OptionFact,
-    other: &[(String, String)],
-    (present, to): (&Version, &Version),
+    replacements: &[(String, String)],
+    (current_version, to): (&Version, &Version),
     knowledge: &Knowledge,
 ) -> String {
-    if other.is_empty() {
+    if replacements.is_empty() {
         return "remove it".to_owned();
     }
     let text = if is_in_file(option) {
         let lines: Result<Vec<_>, _> =
-            other.iter().map(|(name, value)| line_to_write(name, value, to, knowledge)).collect();
+            replacements.iter().map(|(name, value)| line_to_write(name, value, to, knowledge)).collect();
         match lines {
             Ok(lines) => lines.join(" and "),
             Err(why) => return format!("remove it ({why})"),
         }
     } else {
-        other.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ")
+        replacements.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ")
     };
-    let takes = |name: &str| !matches!(knowledge.flag_state(name, present), FlagState::Absent { .. });
-    if other.iter().all(|(name, _)| takes(name)) {
+    let accepts = |name: &str| !matches!(knowledge.flag_state(name, current_version), FlagState::Absent { .. });
+    if replacements.iter().all(|(name, _)| accepts(name)) {
         format!("write {text} instead")
     } else {
-        format!("remove it ({present} does not accept {text}, so add that once {to} is running)")
+        format!("remove it ({current_version} does not accept {text}, so add that once {to} is running)")
     }
 }
 
 /// Returns the member's version at the start of the rung.
-fn present<'a>(member: &Surveyed<'a>, way: &'a Way) -> &'a Version {
-    let runs = member.etcd().map(|etcd| &etcd.server_version);
-    runs.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&way.from)
+fn current_version<'a>(member: &SurveyedMember<'a>, way: &'a Transition) -> &'a Version {
+    let running = member.etcd().map(|etcd| &etcd.server_version);
+    running.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&way.from)
 }
 
 /// Returns the options that replace a removed option in a newer version.
@@ -295,7 +303,7 @@ pub(in crate::plan) fn newer_form(
     }
 }
 
-pub fn place(option: &OptionFact, member: &Surveyed<'_>) -> String {
+pub fn describe_source(option: &OptionFact, member: &SurveyedMember<'_>) -> String {
     match &option.source {
         OptionSource::Argument => format!("as an argument of {}", member.view.name),
         OptionSource::Environment => format!("in the environment of {}", member.view.name),
@@ -310,12 +318,14 @@ fn report(
     rule: &ConfigRule,
     broken: &str,
     is_declared: bool,
-    (way, member, facts): (&Way, &Surveyed<'_>, &MemberFacts),
+    (way, member, facts): (&Transition, &SurveyedMember<'_>, &MemberFacts),
     findings: &mut Findings,
 ) {
     let fact = &rule.fact;
     let instead = match &rule.rule {
-        ConfigRuleKind::FeatureGatesKnown { gates } => facts.option(FEATURE_GATES).map(|set| known_gates(set, gates)),
+        ConfigRuleKind::FeatureGatesKnown { gates } => {
+            facts.option(FEATURE_GATES).map(|set| unknown_gates_hint(set, gates))
+        }
         _ => None,
     };
     let source = fact.sources.first().map(ToString::to_string);
@@ -323,7 +333,7 @@ fn report(
         Effect::Exits | Effect::RefusesConnections => findings.refuse(
             fact,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: broken.to_owned(),
                 must: match rule.versions.since(&way.to) {
                     Some(since) if !rule.versions.is_all() => format!("since {since}: {}", fact.what),
@@ -349,23 +359,23 @@ fn report(
 }
 
 /// Returns the hint for feature gates that the target version does not recognize.
-fn known_gates(set: &OptionFact, known: &[String]) -> String {
-    let left: Vec<String> = gates(&set.value)
+fn unknown_gates_hint(set: &OptionFact, known: &[String]) -> String {
+    let remaining: Vec<String> = gates(&set.value)
         .filter(|(gate, _)| known.iter().any(|known| known == gate))
         .map(|(gate, value)| format!("{gate}={value}"))
         .collect();
-    let write = match left.as_slice() {
+    let write = match remaining.as_slice() {
         [] => format!("remove {FEATURE_GATES}"),
-        left => format!("write {FEATURE_GATES}={} instead", left.join(",")),
+        remaining => format!("write {FEATURE_GATES}={} instead", remaining.join(",")),
     };
     format!("{write}, restart the member on its current version, then plan again")
 }
 
 /// Returns one sentence for each violation of `rule` in the member's configuration.
 fn violations(
-    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
     rule: &ConfigRule,
-    member: &Surveyed<'_>,
+    member: &SurveyedMember<'_>,
     facts: &MemberFacts,
 ) -> Vec<String> {
     if rule.looks_at == LooksAt::ArgumentsAndEnvironment && facts.config_file.is_some() {
@@ -373,8 +383,8 @@ fn violations(
     }
     let name = &member.view.name;
     let value = |option: &str| facts.option(option).map(|set| set.value.as_str());
-    let shown = |option: &str| match facts.option(option) {
-        Some(set) => format!("{option} is \"{}\", set {}", set.value, place(set, member)),
+    let describe = |option: &str| match facts.option(option) {
+        Some(set) => format!("{option} is \"{}\", set {}", set.value, describe_source(set, member)),
         None => format!("{option} is not set on {name}"),
     };
     match &rule.rule {
@@ -382,13 +392,13 @@ fn violations(
             .into_iter()
             .map(|option| format!("{option} is set both as an argument and in the environment of {name}"))
             .collect(),
-        ConfigRuleKind::ConfigKeyType { keys, yaml_type } => {
-            config_types(facts, keys, *yaml_type).map(|(key, is)| of_type(key, is, member)).collect()
-        }
+        ConfigRuleKind::ConfigKeyType { keys, yaml_type } => config_types(facts, keys, *yaml_type)
+            .map(|(key, actual)| describe_wrong_type(key, actual, member))
+            .collect(),
         ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
             .map(|key| format!("{key} has no value in the config file of {name}"))
             .collect(),
-        ConfigRuleKind::OffInConfigFile { .. } => config_keys::goes_off(rule, facts, &way.from)
+        ConfigRuleKind::OffInConfigFile { .. } => config_keys::option_turned_off(rule, facts, &way.from)
             .map(|option| {
                 format!("the config file of {name} does not set {option}, which is on by default in {}", way.from)
             })
@@ -396,7 +406,7 @@ fn violations(
             .collect(),
         ConfigRuleKind::Needs { option, needs } => {
             let wrong = value(option).is_some() && value(needs).is_none();
-            wrong.then(|| format!("{}, but {needs} is not set", shown(option))).into_iter().collect()
+            wrong.then(|| format!("{}, but {needs} is not set", describe(option))).into_iter().collect()
         }
         ConfigRuleKind::AtMostOneOf { options } => {
             // etcd's sample config file sets some of them to empty values.
@@ -405,8 +415,8 @@ fn violations(
             (set.len() > 1).then(|| format!("{} are set on {name}", set.join(" and "))).into_iter().collect()
         }
         ConfigRuleKind::DataDirMode { mode } => {
-            let is = facts.data_dir.mode.trim_start_matches('0');
-            let wrong = facts.data_dir.has_member && is != mode.trim_start_matches('0');
+            let actual = facts.data_dir.mode.trim_start_matches('0');
+            let wrong = facts.data_dir.has_member && actual != mode.trim_start_matches('0');
             wrong.then(|| format!("{} has mode {}", facts.data_dir.path, facts.data_dir.mode)).into_iter().collect()
         }
         ConfigRuleKind::PeerCertificatesNameHosts { unless } => {
@@ -447,11 +457,11 @@ fn violations(
         ConfigRuleKind::UnknownConfigKeys {}
         | ConfigRuleKind::ConfigKeysGuard { .. }
         | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
-        of_values => wrong_values(of_values, value)
+        value_rule => wrong_values(value_rule, value)
             .into_iter()
             .map(|(option, why)| match why {
-                Some(why) => format!("{}: {why}", shown(option)),
-                None => shown(option),
+                Some(why) => format!("{}: {why}", describe(option)),
+                None => describe(option),
             })
             .collect(),
     }
@@ -485,7 +495,7 @@ pub fn host_of(url: &str) -> Option<&str> {
     }
     let authority = rest.split('/').next().unwrap_or_default();
     match authority.strip_prefix('[') {
-        Some(six) => six.split(']').next(),
+        Some(ipv6) => ipv6.split(']').next(),
         None => Some(authority.rsplit_once(':').map_or(authority, |(host, _)| host)),
     }
 }
@@ -502,8 +512,8 @@ fn set_twice(facts: &MemberFacts) -> Vec<String> {
     arguments.intersection(&environment).map(|&name| name.to_owned()).collect()
 }
 
-fn of_type(key: &str, is: &str, member: &Surveyed<'_>) -> String {
-    format!("{key} in the config file of {} has type {is}", member.view.name)
+fn describe_wrong_type(key: &str, actual: &str, member: &SurveyedMember<'_>) -> String {
+    format!("{key} in the config file of {} has type {actual}", member.view.name)
 }
 
 fn config_types<'f>(
@@ -521,12 +531,13 @@ fn config_types<'f>(
 
 /// The options that make a member require certificates from its peers. Without one of them, no peer presents a
 /// certificate.
-const ASKS_PEERS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
+const PEER_AUTH_OPTIONS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
 
 /// Checks that a member's peer certificate names the address that it connects from, or a DNS name that resolves to it.
-fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFacts) -> Vec<String> {
-    let asks = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
-    let Some(certificate) = peer_names::shown_to_peers(&facts.certificates).filter(|_| ASKS_PEERS.iter().any(asks))
+fn peer_certificate(cluster: &Cluster, member: &SurveyedMember<'_>, facts: &MemberFacts) -> Vec<String> {
+    let is_enabled = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
+    let Some(certificate) =
+        peer_names::shown_to_peers(&facts.certificates).filter(|_| PEER_AUTH_OPTIONS.iter().any(is_enabled))
     else {
         return Vec::new();
     };
@@ -547,9 +558,9 @@ fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFact
     if certificate.not_found_by.is_empty() {
         return Vec::new();
     }
-    let finders = whom(&certificate.not_found_by, "resolves", "resolve");
+    let resolvers = names_with_verb(&certificate.not_found_by, "resolves", "resolve");
     vec![format!(
-        "{path} names [{named}], but {finders} none of these names to {address}, from which {name} connects to its \
+        "{path} names [{named}], but {resolvers} none of these names to {address}, from which {name} connects to its \
          peers"
     )]
 }

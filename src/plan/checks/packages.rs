@@ -3,30 +3,33 @@
 use std::collections::BTreeMap;
 
 use crate::observe::inventory::{OwningPackage, PackageManager};
-use crate::plan::checks::findings::{Findings, whom};
+use crate::plan::checks::findings::{Findings, names_with_verb};
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::SurveyedMember;
 use crate::units::MemberName;
 
 /// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced.
-pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s Surveyed<'a>>, findings: &mut Findings) {
+pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s SurveyedMember<'a>>, findings: &mut Findings) {
     let mut groups: BTreeMap<(&str, &str, String), Vec<MemberName>> = BTreeMap::new();
     for member in members {
         let Some(binary) = member.facts().map(|facts| &facts.binary) else { continue };
         let Some(package) = binary.package.as_ref().filter(|package| !package.is_protected) else { continue };
-        groups.entry((&binary.path, &package.name, protection(package))).or_default().push(member.view.name.clone());
+        groups
+            .entry((&binary.path, &package.name, protection_hint(package)))
+            .or_default()
+            .push(member.view.name.clone());
     }
     for ((path, package, protection), names) in groups {
         let text = format!(
             "{} {path}, which belongs to the package {package}. Updating or reinstalling the package restores its \
              binary, and an older etcd cannot start in an upgraded cluster. To prevent that, {protection}",
-            whom(&names, "runs", "run"),
+            names_with_verb(&names, "runs", "run"),
         );
         findings.warn(PlanRule::BinaryOfPackage, None, text, None);
     }
 }
 
-fn protection(package: &OwningPackage) -> String {
+fn protection_hint(package: &OwningPackage) -> String {
     match package.manager {
         // `apt-mark hold` does not stop a reinstall.
         PackageManager::Dpkg => {

@@ -5,18 +5,18 @@ use crate::knowledge::{
 };
 use crate::observe::inventory::MemberFacts;
 use crate::plan::checks::advice;
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::Note;
-use crate::plan::path::target::Way;
+use crate::plan::path::target::Transition;
 use crate::plan::steps::v2_content;
 use crate::plan::steps::{first_write, raft_snapshots, settings};
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::spec::model::{Cluster, SettingsPolicy, Users};
 
 /// Checks every requirement, hazard and silent change of a rung against the cluster.
 pub fn check(
     rung: &Rung,
-    way: &Way,
+    way: &Transition,
     survey: &Survey<'_>,
     (cluster, knowledge): (&Cluster, &Knowledge),
     findings: &mut Findings,
@@ -24,19 +24,19 @@ pub fn check(
     let can_switch_api = || v2_content::can_switch_api(cluster, survey, way, knowledge);
     let check_v2 = |requirement: &Requirement, findings: &mut Findings| {
         let alternative = || can_switch_api().then(|| advice::to_retire_v2_api(cluster, survey));
-        with_alternative(findings, |findings| one(requirement, way, survey, findings), alternative);
+        with_alternative(findings, |findings| check_requirement(requirement, way, survey, findings), alternative);
     };
     for requirement in rung.requirements_for(&way.to) {
         match &requirement.check {
             Check::V2UsersSetOption { option } => {
-                v2_users_set(requirement, option, (cluster, way, knowledge), survey, findings);
+                check_v2_option_set(requirement, option, (cluster, way, knowledge), survey, findings);
             }
-            Check::OptionOff { option } if v2_content::option_that_serves(knowledge) == Some(option) => {
+            Check::OptionOff { option } if v2_content::v2_api_option(knowledge) == Some(option) => {
                 check_v2(requirement, findings);
             }
             Check::NoV2Content {} => {
                 check_v2(requirement, findings);
-                v2_keys_out_of_sight(requirement, (cluster, way, knowledge), survey, findings);
+                check_unserved_v2_keys(requirement, (cluster, way, knowledge), survey, findings);
             }
             Check::AuthFrozen {} if cluster.rollout.users == Users::Frozen => {
                 if is_authentication_on(survey) {
@@ -47,20 +47,20 @@ pub fn check(
                     findings.warn(&requirement.fact, None, text, None);
                 }
             }
-            _ => one(requirement, way, survey, findings),
+            _ => check_requirement(requirement, way, survey, findings),
         }
     }
     for hazard in rung.hazards_for(&way.to) {
-        hazard_of(hazard, (knowledge, way), survey, findings);
+        check_hazard(hazard, (knowledge, way), survey, findings);
     }
     let specific = rung.changes_for(&way.to).filter(|change| !change.general);
-    findings.warnings.extend(specific.filter_map(|change| silent_change(change, survey)));
+    findings.warnings.extend(specific.filter_map(|change| warn_silent_change(change, survey)));
 }
 
 /// The changes of a rung that apply to nearly every cluster. A plan lists them as advisories.
-pub fn general_changes(rung: &Rung, way: &Way, survey: &Survey<'_>) -> Vec<Note> {
+pub fn general_changes(rung: &Rung, way: &Transition, survey: &Survey<'_>) -> Vec<Note> {
     let general = rung.changes_for(&way.to).filter(|change| change.general);
-    general.filter_map(|change| silent_change(change, survey)).collect()
+    general.filter_map(|change| warn_silent_change(change, survey)).collect()
 }
 
 /// Appends a sentence to the hints of the refusals that `check` adds. The hints in `modules/etcd` cover only the manual
@@ -79,13 +79,13 @@ fn with_alternative(
 }
 
 /// Checks the requirements of a downgrade.
-pub fn check_down(downgrade: &Downgrade, way: &Way, survey: &Survey<'_>, findings: &mut Findings) {
+pub fn check_downgrade(downgrade: &Downgrade, way: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
     for requirement in downgrade.requirements.iter().filter(|requirement| requirement.targets.contains(&way.to)) {
-        one(requirement, way, survey, findings);
+        check_requirement(requirement, way, survey, findings);
     }
 }
 
-fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut Findings) {
+fn check_requirement(requirement: &Requirement, way: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
     match &requirement.check {
         Check::MinimumPatch { at_least, when } => {
             if !applies(*when, survey) {
@@ -96,7 +96,7 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
                     && etcd.server_version.minor() == way.live_minor()
                     && etcd.server_version < *at_least
                 {
-                    broken(
+                    report_violation(
                         requirement,
                         Some(member),
                         format!("{} runs {}", member.view.name, etcd.server_version),
@@ -110,7 +110,7 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
                 if let Some(set) = member.facts().and_then(|facts| facts.option(option))
                     && set.value != "false"
                 {
-                    broken(
+                    report_violation(
                         requirement,
                         Some(member),
                         format!("{option} is \"{}\" on {}", set.value, member.view.name),
@@ -121,14 +121,14 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
         }
         Check::AuthFrozen {} | Check::AuthDisabled {} => {
             if is_authentication_on(survey) {
-                broken(requirement, None, "authentication is enabled".to_owned(), findings);
+                report_violation(requirement, None, "authentication is enabled".to_owned(), findings);
             }
         }
         Check::NoV2Content {} => {
             let (keys, others) = (v2_keys(survey), v2_content::others(survey));
             if keys.is_some() || !others.is_empty() {
                 let hidden = v2_content::hidden(survey);
-                let which = match hidden.as_slice() {
+                let hidden_text = match hidden.as_slice() {
                     [] => String::new(),
                     paths => format!(", including hidden keys under {} that listings do not show", paths.join(", ")),
                 };
@@ -137,7 +137,7 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
                     names => format!(", and other v2 content that the new version does not allow: {}", names.join(", ")),
                 };
                 let keys = keys.unwrap_or_default();
-                broken(requirement, None, format!("the cluster has {keys} v2 keys{which}{others}"), findings);
+                report_violation(requirement, None, format!("the cluster has {keys} v2 keys{hidden_text}{others}"), findings);
             }
         }
         // On every rung, these are covered by the health, path and option checks, or by the steps themselves.
@@ -161,21 +161,21 @@ fn is_authentication_on(survey: &Survey<'_>) -> bool {
 
 /// Checks the files of members that do not serve the v2 API for remaining v2 keys. Keys found only in the newest raft
 /// snapshot may have been deleted since, so they cause just a warning.
-fn v2_keys_out_of_sight(
+fn check_unserved_v2_keys(
     requirement: &Requirement,
-    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
     let serve_again = advice::to_serve_v2_again(cluster);
-    if let Some(left) = v2_content::out_of_sight(survey) {
+    if let Some(remaining) = v2_content::unserved_keys(survey) {
         let fix = if v2_content::can_switch_api(cluster, survey, way, knowledge) {
             format!("to read them first, {serve_again}. {}", advice::to_retire_v2_api(cluster, survey))
         } else {
             "enable the v2 API by hand, restart the members one at a time, and migrate or delete the keys".to_owned()
         };
-        let words = Words {
-            seen: format!("the members have {}, but do not serve the v2 API", v2_content::counted(left)),
+        let words = RefusalText {
+            seen: format!("the members have {}, but do not serve the v2 API", v2_content::describe_keys(remaining)),
             must: requirement.fact.what.clone(),
             fix,
         };
@@ -183,12 +183,13 @@ fn v2_keys_out_of_sight(
         findings.refuse(&requirement.fact, None, words, source.as_deref());
         return;
     }
-    let holds = |member: &&Surveyed<'_>| {
+    let has_keys_in_snapshot = |member: &&SurveyedMember<'_>| {
         let facts = member.facts().map(|facts| &facts.data_dir);
         let snap = facts.filter(|facts| facts.v2_left.is_none()).and_then(|facts| facts.newest_snap.as_ref());
         member.etcd().is_some_and(|etcd| etcd.v2_keys.is_none()) && snap.is_some_and(|snap| snap.v2_keys)
     };
-    let names: Vec<&str> = survey.members.iter().filter(holds).map(|member| member.view.name.as_str()).collect();
+    let names: Vec<&str> =
+        survey.members.iter().filter(has_keys_in_snapshot).map(|member| member.view.name.as_str()).collect();
     if !names.is_empty() {
         let fact = &requirement.fact;
         let text = format!(
@@ -202,10 +203,10 @@ fn v2_keys_out_of_sight(
     }
 }
 
-fn v2_users_set(
+fn check_v2_option_set(
     requirement: &Requirement,
     option: &str,
-    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
@@ -214,7 +215,7 @@ fn v2_users_set(
     if is_declared_off && cluster.rollout.settings == SettingsPolicy::Rewrite {
         let seen = format!("the cluster has {keys} v2 keys, but `settings` declares {option} = \"false\"");
         let fix = format!("remove {option} from `settings`; quorate then sets it when it installs the new binary");
-        findings.refuse(&requirement.fact, None, Words { seen, must: requirement.fact.what.clone(), fix }, None);
+        findings.refuse(&requirement.fact, None, RefusalText { seen, must: requirement.fact.what.clone(), fix }, None);
         return;
     }
     let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
@@ -231,7 +232,7 @@ fn v2_users_set(
                     .to_owned(),
             )
         };
-        with_alternative(findings, |findings| broken(requirement, Some(member), seen, findings), alternative);
+        with_alternative(findings, |findings| report_violation(requirement, Some(member), seen, findings), alternative);
     }
 }
 
@@ -247,14 +248,19 @@ fn v2_keys(survey: &Survey<'_>) -> Option<u64> {
     survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().filter(|keys| *keys > 0)
 }
 
-fn broken(requirement: &Requirement, member: Option<&Surveyed<'_>>, seen: String, findings: &mut Findings) {
+fn report_violation(
+    requirement: &Requirement,
+    member: Option<&SurveyedMember<'_>>,
+    seen: String,
+    findings: &mut Findings,
+) {
     let fact = &requirement.fact;
     let source = fact.sources.first().map(ToString::to_string);
     match requirement.severity {
         Severity::Refuse => findings.refuse(
             fact,
             member.map(|member| member.view),
-            Words {
+            RefusalText {
                 seen,
                 must: fact.what.clone(),
                 fix: fact.fix.clone().or_else(|| fact.why.clone()).unwrap_or_else(|| "see the cited source".to_owned()),
@@ -270,7 +276,12 @@ fn broken(requirement: &Requirement, member: Option<&Surveyed<'_>>, seen: String
     }
 }
 
-fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Survey<'_>, findings: &mut Findings) {
+fn check_hazard(
+    hazard: &Hazard,
+    (knowledge, way): (&Knowledge, &Transition),
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+) {
     let fact = &hazard.fact;
     let source = fact.sources.first().map(ToString::to_string);
     match &hazard.hazard {
@@ -278,11 +289,11 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase
             if matches!(hazard.cure, Cure::V3WriteOnOldVersion) => {}
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase => {
-            let names = first_write::concerned(&hazard.hazard, way, survey);
+            let names = first_write::affected(&hazard.hazard, way, survey);
             if !names.is_empty() {
                 let seen = format!("nothing has ever been written through the v3 API ({})", names.join(", "));
                 let fix = fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned());
-                findings.refuse(fact, None, Words { seen, must: fact.what.clone(), fix }, source.as_deref());
+                findings.refuse(fact, None, RefusalText { seen, must: fact.what.clone(), fix }, source.as_deref());
             }
         }
         HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
@@ -293,7 +304,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
             Cure::V3WriteOnOldVersion | Cure::PatchFirst { .. } | Cure::Abstain => findings.refuse(
                 fact,
                 None,
-                Words {
+                RefusalText {
                     seen: "quorate cannot determine whether the members' WALs contain entries that the new version \
                          cannot read"
                         .to_owned(),
@@ -317,11 +328,11 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
     }
 }
 
-fn silent_change(change: &Change, survey: &Survey<'_>) -> Option<Note> {
-    let sets = |member: &Surveyed<'_>, options: &[String]| {
+fn warn_silent_change(change: &Change, survey: &Survey<'_>) -> Option<Note> {
+    let sets = |member: &SurveyedMember<'_>, options: &[String]| {
         member.facts().is_some_and(|facts| options.iter().any(|option| facts.option(option).is_some()))
     };
-    let affected = |member: &Surveyed<'_>| match &change.affects {
+    let affected = |member: &SurveyedMember<'_>| match &change.affects {
         Affected::EveryMember {} => true,
         Affected::MembersWithout { options } => member.facts().is_some() && !sets(member, options),
         Affected::MembersWith { options } => sets(member, options),
@@ -337,7 +348,12 @@ fn silent_change(change: &Change, survey: &Survey<'_>) -> Option<Note> {
     if names.is_empty() {
         return None;
     }
-    let whom = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
+    let affected_names = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
     let source = change.fact.sources.first().map(ToString::to_string);
-    Some(Note { rule: change.fact.name.clone(), member: None, text: format!("{} ({whom})", change.fact.what), source })
+    Some(Note {
+        rule: change.fact.name.clone(),
+        member: None,
+        text: format!("{} ({affected_names})", change.fact.what),
+        source,
+    })
 }

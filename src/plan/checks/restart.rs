@@ -1,53 +1,53 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
 use crate::observe::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::SurveyedMember;
 
 /// Checks a member that will be stopped and started.
-pub fn check(member: &Surveyed<'_>, findings: &mut Findings) {
+pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
     for file in &facts.restart.denied {
         refuse_denied(member, file, findings);
     }
-    match other_data_by_options(facts).or_else(|| other_data_by_config_file(facts)) {
-        Some(seen) => refuse_other_data(member, &seen, findings),
-        None => warn_of_changes(member, facts, findings),
+    match data_dir_change_in_options(facts).or_else(|| data_dir_change_in_config_file(facts)) {
+        Some(seen) => refuse_data_dir_change(member, &seen, findings),
+        None => warn_pending_changes(member, facts, findings),
     }
 }
 
 /// Checks that a running member writes to its configured data directory, before that directory is read.
-pub fn check_data_dir(member: &Surveyed<'_>, findings: &mut Findings) {
-    if let Some(seen) = member.facts().and_then(other_data_by_config_file) {
-        refuse_other_data(member, &seen, findings);
+pub fn check_data_dir(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    if let Some(seen) = member.facts().and_then(data_dir_change_in_config_file) {
+        refuse_data_dir_change(member, &seen, findings);
     }
 }
 
-fn other_data_by_options(facts: &MemberFacts) -> Option<String> {
+fn data_dir_change_in_options(facts: &MemberFacts) -> Option<String> {
     // There is nothing to compare if the options for the next start are unknown.
     let next = facts.next_start.as_ref().filter(|next| !next.options.is_empty())?;
     ["data-dir", "wal-dir"].into_iter().find_map(|name| {
-        let of = |options: &[OptionFact]| {
+        let value_in = |options: &[OptionFact]| {
             let set = options.iter().find(|option| option.name == name && option.effective);
             set.map_or("none", |option| option.value.trim_end_matches('/')).to_owned()
         };
-        let (now, then) = (of(&facts.options), of(&next.options));
-        (now != then).then(|| format!("runs with {name} {now}, but would restart with {name} {then}"))
+        let (now, at_restart) = (value_in(&facts.options), value_in(&next.options));
+        (now != at_restart).then(|| format!("runs with {name} {now}, but would restart with {name} {at_restart}"))
     })
 }
 
-fn other_data_by_config_file(facts: &MemberFacts) -> Option<String> {
+fn data_dir_change_in_config_file(facts: &MemberFacts) -> Option<String> {
     let (open, file) = facts.restart.open_elsewhere.as_ref().zip(facts.config_file.as_ref())?;
     let wal = facts.data_dir.wal_dir.as_ref().map(|wal| format!(" and wal-dir {wal}")).unwrap_or_default();
     Some(format!("writes to {open}, but {file} would restart it with data-dir {}{wal}", facts.data_dir.path))
 }
 
-fn refuse_other_data(member: &Surveyed<'_>, seen: &str, findings: &mut Findings) {
+fn refuse_data_dir_change(member: &SurveyedMember<'_>, seen: &str, findings: &mut Findings) {
     findings.refuse(
         PlanRule::DataAtNextStart,
         Some(member.view),
-        Words {
+        RefusalText {
             seen: format!("{} {seen}, because its configuration changed after it started", member.view.name),
             must: "a member must find its data after a restart".to_owned(),
             fix: "revert that option. To move the data, do so first as a separate change: stop the member, move the \
@@ -58,7 +58,7 @@ fn refuse_other_data(member: &Surveyed<'_>, seen: &str, findings: &mut Findings)
     );
 }
 
-fn refuse_denied(member: &Surveyed<'_>, file: &DeniedFile, findings: &mut Findings) {
+fn refuse_denied(member: &SurveyedMember<'_>, file: &DeniedFile, findings: &mut Findings) {
     let DeniedFile { path, needs, account, owner, mode } = file;
     let verb = match needs {
         Permission::Read => "read",
@@ -67,7 +67,7 @@ fn refuse_denied(member: &Surveyed<'_>, file: &DeniedFile, findings: &mut Findin
     findings.refuse(
         PlanRule::StartPermitted,
         Some(member.view),
-        Words {
+        RefusalText {
             seen: format!(
                 "the account {account}, which runs {}, cannot {verb} {path} (owner {owner}, mode {mode}; a parent \
                  directory may also deny access)",
@@ -80,9 +80,9 @@ fn refuse_denied(member: &Surveyed<'_>, file: &DeniedFile, findings: &mut Findin
     );
 }
 
-fn warn_of_changes(member: &Surveyed<'_>, facts: &MemberFacts, findings: &mut Findings) {
+fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findings: &mut Findings) {
     let name = &member.view.name;
-    let by_other = facts.started_by_other.then(|| {
+    let via_wrapper = facts.started_by_other.then(|| {
         format!(
             "the unit of {name} does not start etcd directly, so quorate cannot tell whether {name} would restart \
              with its current options. Check that its configuration has not changed since it started"
@@ -94,10 +94,10 @@ fn warn_of_changes(member: &Surveyed<'_>, facts: &MemberFacts, findings: &mut Fi
              what that changes. If the change should not be part of this run, revert the file first"
         )
     });
-    let in_options = facts.changes_at_next_start().map(|(brings, drops)| {
-        format!("its configuration changed after it started: the restart adds {brings} and drops {drops}")
+    let in_options = facts.changes_at_next_start().map(|(added, dropped)| {
+        format!("its configuration changed after it started: the restart adds {added} and drops {dropped}")
     });
-    for text in [by_other, in_file, in_options].into_iter().flatten() {
+    for text in [via_wrapper, in_file, in_options].into_iter().flatten() {
         findings.warn(PlanRule::NextStart, Some(name), text, None);
     }
 }

@@ -8,12 +8,12 @@ use std::path::Path;
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::Inventory;
 use crate::plan::checks::findings::Findings;
-use crate::plan::checks::{anew, health};
+use crate::plan::checks::{health, safe_start};
 use crate::plan::model::{Refusal, ReleasePin};
-use crate::plan::path::target::{self, Direction, Way};
+use crate::plan::path::target::{self, Direction, Transition};
 use crate::plan::steps::upgrade;
 use crate::plan::survey::Survey;
-use crate::plan::{Creation, Input, checks_before_change};
+use crate::plan::{Creation, Input, run_preflight_checks};
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Version};
@@ -28,18 +28,18 @@ pub fn restart_refusals(
     knowledge: &Knowledge,
     releases: &[ReleasePin],
 ) -> Vec<Refusal> {
-    let survey = Survey::of(inventory);
+    let survey = Survey::from_inventory(inventory);
     let mut findings = Findings::default();
-    anew::check(&survey, &mut findings);
+    safe_start::check(&survey, &mut findings);
     health::check(cluster, &survey, knowledge, &mut findings);
 
     // A reboot restarts a member too, and rewrites nothing.
     let mut cluster = Cluster { settings: BTreeMap::new(), ..cluster.clone() };
     cluster.rollout.settings = SettingsPolicy::Keep;
-    let mut of_restart = Findings::default();
+    let mut restart_findings = Findings::default();
     if let Some(newest) = survey.serving().map(|(_, etcd)| &etcd.server_version).max() {
         cluster.version = newest.clone();
-        target::find(&cluster, &survey, knowledge, &mut of_restart);
+        target::find(&cluster, &survey, knowledge, &mut restart_findings);
     }
     let templates = Templates::default();
     for (version, left) in members_by_version(&survey, &cluster.version.clone()) {
@@ -60,7 +60,7 @@ pub fn restart_refusals(
         };
         let sizes = releases.iter().filter(|pin| pin.version == version).map(upgrade::release_size);
         let release_size = sizes.max().unwrap_or_default();
-        let way = Way {
+        let way = Transition {
             from: version.clone(),
             to: version,
             left,
@@ -68,9 +68,9 @@ pub fn restart_refusals(
             direction: Direction::Up,
             told_down_to: None,
         };
-        checks_before_change(&input, &survey, &way, release_size, &mut of_restart);
+        run_preflight_checks(&input, &survey, &way, release_size, &mut restart_findings);
     }
-    findings.refusals.extend(of_restart.refusals.into_iter().filter(|refusal| refusal.member.is_some()));
+    findings.refusals.extend(restart_findings.refusals.into_iter().filter(|refusal| refusal.member.is_some()));
     findings.refusals
 }
 

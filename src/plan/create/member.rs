@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::Feature;
 use crate::plan::checks::architecture::ARCH_VARIABLE;
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::CreateAction;
 use crate::plan::rules::PlanRule;
 use crate::plan::runtimes::planner;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{Input, layout};
 use crate::runtime::{CreateSpec, Site, member_args};
 use crate::spec::model::{Cluster, Member};
@@ -21,7 +21,7 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
     for declared in &input.cluster.members {
         let surveyed = survey.member(&declared.name);
         if let Some(surveyed) = surveyed {
-            another_build(input, surveyed, findings);
+            check_existing_binary(input, surveyed, findings);
         }
         let arch = surveyed.and_then(|member| member.host()).map(|host| host.arch.clone()).unwrap_or_default();
         let variable = features.unsupported_arch(&arch).map(|arch| (ARCH_VARIABLE.to_owned(), arch.to_owned()));
@@ -46,7 +46,7 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
             Err(error) => findings.refuse(
                 PlanRule::MemberCanBeMade,
                 surveyed.map(|member| member.view),
-                Words {
+                RefusalText {
                     seen: error.to_string(),
                     must: "quorate must be able to generate a new member's arguments and unit".to_owned(),
                     fix: "correct the spec".to_owned(),
@@ -61,16 +61,16 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
 
 /// Refuses to overwrite an existing binary at the new member's path, because it may be in use. An identical build is
 /// accepted.
-fn another_build(input: &Input<'_>, surveyed: &Surveyed<'_>, findings: &mut Findings) {
-    let Standing::Absent { host } = surveyed.standing else { return };
-    let Some(there) = &host.binary_without_member else { return };
+fn check_existing_binary(input: &Input<'_>, surveyed: &SurveyedMember<'_>, findings: &mut Findings) {
+    let MemberState::Absent { host } = surveyed.standing else { return };
+    let Some(existing) = &host.binary_without_member else { return };
     let version = &input.cluster.version;
     let pin = input.releases.iter().find(|pin| pin.version == *version && pin.arch == host.arch);
-    let Some(ours) = pin.and_then(|pin| pin.binaries.get("etcd")) else { return };
-    if there.sha256 == Some(ours.sha256) {
+    let Some(pinned) = pin.and_then(|pin| pin.binaries.get("etcd")) else { return };
+    if existing.sha256 == Some(pinned.sha256) {
         return;
     }
-    let what = match &there.version {
+    let what = match &existing.version {
         Some(other) if other == version => format!("and is a different build of etcd {other}"),
         Some(other) => format!("and is etcd {other}"),
         None => "and does not identify itself as etcd".to_owned(),
@@ -78,8 +78,8 @@ fn another_build(input: &Input<'_>, surveyed: &Surveyed<'_>, findings: &mut Find
     findings.refuse(
         PlanRule::HostsEmpty,
         Some(surveyed.view),
-        Words {
-            seen: format!("{} already exists {what}", there.path),
+        RefusalText {
+            seen: format!("{} already exists {what}", existing.path),
             must: format!(
                 "that path must be free for the new member's etcd {version}, because quorate does not overwrite an \
                  existing file"
@@ -95,25 +95,25 @@ fn another_build(input: &Input<'_>, surveyed: &Surveyed<'_>, findings: &mut Find
 /// gets a new token, so that a recreated cluster does not accept the old one's data. An interrupted creation keeps the
 /// token of its existing members.
 fn token(input: &Input<'_>, survey: &Survey<'_>) -> String {
-    let made =
-        survey.members.iter().filter_map(Surveyed::facts).find_map(|facts| facts.option("initial-cluster-token"));
-    made.map_or_else(
+    let existing =
+        survey.members.iter().filter_map(SurveyedMember::facts).find_map(|facts| facts.option("initial-cluster-token"));
+    existing.map_or_else(
         || {
-            let moment: String = input
+            let timestamp: String = input
                 .inventory
                 .taken_at
                 .chars()
                 .take_while(|c| *c != '.')
                 .filter(char::is_ascii_alphanumeric)
                 .collect();
-            format!("{}-{moment}", token_of_all(input.cluster))
+            format!("{}-{timestamp}", token_prefix(input.cluster))
         },
         |option| option.value.clone(),
     )
 }
 
 /// Returns the prefix shared by the tokens of all clusters created from this spec.
-pub fn token_of_all(cluster: &Cluster) -> String {
+pub fn token_prefix(cluster: &Cluster) -> String {
     format!("quorate-{}", cluster.name)
 }
 

@@ -1,13 +1,13 @@
 //! Plans a new cluster on hosts that have no trace of one. A new, empty cluster never replaces an existing one.
 
-mod found;
+mod existing;
 mod member;
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::checks::hosts::certificates_hold;
-use crate::plan::checks::{declared, health, room};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::hosts::check_certificate_files;
+use crate::plan::checks::{declared, disk_space, health};
 use crate::plan::model::{
     Action, CreateAction, Gate, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, Rung, Step, StepId, Summary, Undo,
 };
@@ -17,22 +17,22 @@ use crate::plan::rules::PlanRule;
 use crate::plan::steps::start;
 use crate::plan::steps::upgrade::release_size;
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey};
+use crate::plan::survey::{MemberState, Survey};
 use crate::plan::{Input, basis};
 use crate::spec::model::Cluster;
 use crate::spec::schemes::{self, Misfit};
 use crate::units::{MemberName, Span, Version};
 
-pub use found::{
-    created_once, in_the_way, leftovers, made_but_not_started, made_otherwise, nothing_is_there, take_in_never_served,
-    tell_how_to_begin_anew,
+pub use existing::{
+    add_start_over_hint, conflicts, created_from_older_spec, hosts_are_empty, leftovers, mark_never_served_as_stopped,
+    only_needs_start, refuse_recreation,
 };
 pub use member::{actions, scheme_and_port, site};
 
 /// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
-    let (survey, mut findings) = (Survey::of(input.inventory), Findings::default());
-    created_once(input, &survey, &mut findings);
+    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    refuse_recreation(input, &survey, &mut findings);
     disks_mounted(&survey, &mut findings);
     health::hosts_empty(input.cluster, &survey, &mut findings);
     start::ports_free(input.cluster, &survey, &mut findings);
@@ -42,13 +42,13 @@ pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
 /// Checks that URL schemes match the declared certificates, so that a member with certificates really uses them.
 fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
     for member in &cluster.members {
-        for (of_peers, url) in [(false, cluster.client_url(member)), (true, cluster.peer_url(member))] {
-            let Some(misfit) = schemes::misfit(&url, of_peers, &cluster.settings) else { continue };
+        for (is_peer, url) in [(false, cluster.client_url(member)), (true, cluster.peer_url(member))] {
+            let Some(misfit) = schemes::misfit(&url, is_peer, &cluster.settings) else { continue };
             let (Misfit::InClear { why, fix } | Misfit::WithoutCertificate { why, fix }) = misfit;
             findings.refuse(
                 PlanRule::CertificatesFitUrls,
                 None,
-                Words { seen: format!("member {} would use {url}", member.name), must: why, fix },
+                RefusalText { seen: format!("member {} would use {url}", member.name), must: why, fix },
                 None,
             );
         }
@@ -58,12 +58,12 @@ fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
 /// Plans the creation of a cluster.
 pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let cluster = input.cluster;
-    created_once(input, survey, &mut findings);
+    refuse_recreation(input, survey, &mut findings);
     if !cluster.runtime.is_managed() {
         findings.refuse(
             PlanRule::NothingToAdopt,
             None,
-            Words {
+            RefusalText {
                 seen: "no declared host has an etcd unit, process or data directory".to_owned(),
                 must: "`adopt = true` needs an existing cluster".to_owned(),
                 fix: "check the addresses and the unit name; to create a new cluster, set `adopt = false`".to_owned(),
@@ -74,14 +74,14 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     target::known_release(cluster, input.knowledge, &mut findings);
     let pins = pins(input, survey, &mut findings);
     let size = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
-    room::check_store(input, survey, size, &mut findings);
+    disk_space::check_store(input, survey, size, &mut findings);
     declared::check_all(&cluster.settings, &cluster.version, input.knowledge, &mut findings);
     certificates_fit_urls(cluster, &mut findings);
     start::ports_free(cluster, survey, &mut findings);
     disks_mounted(survey, &mut findings);
-    let fix = readable_by_its_account(cluster);
+    let fix = certificate_hint(cluster);
     for (view, host) in survey.members.iter().filter_map(|member| Some((member.view, member.host()?))) {
-        certificates_hold(view, &host.certificates_without_member, &fix, &mut findings);
+        check_certificate_files(view, &host.certificates_without_member, &fix, &mut findings);
     }
     for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
         let text = "the search for an existing member on its host timed out, so check by hand that there is none";
@@ -112,16 +112,16 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
 pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         let data = match member.standing {
-            Standing::Absent { host } => host.data_without_member.as_ref(),
+            MemberState::Absent { host } => host.data_without_member.as_ref(),
             _ => member.facts().map(|facts| &facts.data_dir),
         };
-        let Some((data, place)) = data.and_then(|data| Some((data, data.unmounted.as_ref()?))) else { continue };
+        let Some((data, mount_point)) = data.and_then(|data| Some((data, data.unmounted.as_ref()?))) else { continue };
         findings.refuse(
             PlanRule::DataDiskMounted,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!(
-                    "/etc/fstab lists a disk for {place} that is not mounted, and {} would be created under that \
+                    "/etc/fstab lists a disk for {mount_point} that is not mounted, and {} would be created under that \
                      mount point",
                     data.path
                 ),
@@ -129,7 +129,7 @@ pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
                      to it"
                     .to_owned(),
                 fix: format!(
-                    "run `mount {place}` and find out why it was not mounted, or remove the line from /etc/fstab"
+                    "run `mount {mount_point}` and find out why it was not mounted, or remove the line from /etc/fstab"
                 ),
             },
             None,
@@ -138,7 +138,7 @@ pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 /// Returns the hint for a certificate or key that a new member could not use.
-fn readable_by_its_account(cluster: &Cluster) -> String {
+fn certificate_hint(cluster: &Cluster) -> String {
     let files = "copy the certificates and keys to the host first, because quorate does not generate them";
     match cluster.runtime.service_account() {
         Some(user) => {
@@ -157,11 +157,11 @@ pub(super) fn step(action: Action, why: String, after: Vec<Gate>, undo: Undo, es
 }
 
 /// Returns the step that tests the new members' options against the binary that they will run.
-pub(super) fn preflight(version: &Version, to_make: &[CreateAction]) -> Option<Step> {
-    let members: Vec<MemberName> = to_make.iter().map(|create| create.member.clone()).collect();
+pub(super) fn preflight(version: &Version, to_create: &[CreateAction]) -> Option<Step> {
+    let members: Vec<MemberName> = to_create.iter().map(|create| create.member.clone()).collect();
     let why = "finds any option or value that this version rejects before anything is created";
     let action = Action::Preflight { version: version.clone(), members };
-    (!to_make.is_empty()).then(|| step(action, why.to_owned(), Vec::new(), Undo::NothingToUndo, Span::from_secs(1)))
+    (!to_create.is_empty()).then(|| step(action, why.to_owned(), Vec::new(), Undo::NothingToUndo, Span::from_secs(1)))
 }
 
 fn stage_step(input: &Input<'_>, survey: &Survey<'_>, size: crate::units::Bytes) -> Step {
@@ -204,7 +204,7 @@ pub(super) fn assemble(
         state_dir: input.state_dir.to_owned(),
         modules_dir: input.modules_dir.map(std::path::Path::to_owned),
         declared: input.cluster.sealed(),
-        basis: basis::of(input.inventory),
+        basis: basis::from_inventory(input.inventory),
         summary: Summary {
             from: None,
             to: input.cluster.version.clone(),

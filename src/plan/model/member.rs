@@ -32,8 +32,8 @@ pub struct MemberAction {
 impl MemberAction {
     /// Returns the re-add that this step performs or finishes.
     pub fn readds(&self) -> Option<&Replacement> {
-        let begins = |operation: &Operation| matches!(operation, Operation::StartJoining { .. });
-        self.readd.as_deref().filter(|_| self.operations.iter().any(begins))
+        let starts_joining = |operation: &Operation| matches!(operation, Operation::StartJoining { .. });
+        self.readd.as_deref().filter(|_| self.operations.iter().any(starts_joining))
     }
 
     /// Returns whether the member already has the right binary and is started or restarted only to change its options.

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::Inventory;
 use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{Action, Plan, Refusal, ReleasePin};
-use crate::plan::path::climb;
-use crate::plan::path::target::Way;
+use crate::plan::path::multi_version;
+use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::{backup, repair};
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::spec::model::{Cluster, ReleaseSource, Verify};
 use crate::units::Version;
 
@@ -22,8 +22,8 @@ pub fn declared_releases(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<(
 
 /// Returns the releases to fetch before planning, by version and architecture, including intermediate versions.
 pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> BTreeSet<(Version, String)> {
-    let mut versions = climb::legs(cluster, inventory, knowledge);
-    versions.extend(climb::tools_on_the_way_down(cluster, inventory, knowledge));
+    let mut versions = multi_version::legs(cluster, inventory, knowledge);
+    versions.extend(multi_version::extra_downgrade_release(cluster, inventory, knowledge));
     let mut wanted = for_each_host(inventory, &versions);
     wanted.extend(repair::wanted_releases(cluster, inventory, knowledge));
     wanted
@@ -51,13 +51,13 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
             None => findings.refuse(
                 PlanRule::ReleaseAvailable,
                 None,
-                Words {
+                RefusalText {
                     seen: why_missing(input, &input.cluster.version, arch),
                     must: format!(
                         "etcd {} for linux-{arch} must be available from a declared source",
                         input.cluster.version
                     ),
-                    fix: where_to_put_it(input).to_owned(),
+                    fix: missing_release_hint(input).to_owned(),
                 },
                 None,
             ),
@@ -66,7 +66,7 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
     found
 }
 
-pub(in crate::plan) fn where_to_put_it(input: &Input<'_>) -> &'static str {
+pub(in crate::plan) fn missing_release_hint(input: &Input<'_>) -> &'static str {
     if input.cluster.releases.iter().all(ReleaseSource::is_upstream) {
         "give this machine access to the upstream releases, or set another source with a `release` block in the \
          cluster: release { url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }"
@@ -79,8 +79,8 @@ pub(in crate::plan) fn where_to_put_it(input: &Input<'_>) -> &'static str {
 pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
     let number = version.to_string();
     let is_number = |word: &str| word.trim_matches(|c: char| c.is_ascii_punctuation()) == number;
-    let names_it = |why: &&String| why.split_whitespace().any(is_number);
-    let own: Vec<&str> = input.missing_releases.iter().filter(names_it).map(String::as_str).collect();
+    let is_for_version = |why: &&String| why.split_whitespace().any(is_number);
+    let own: Vec<&str> = input.missing_releases.iter().filter(is_for_version).map(String::as_str).collect();
     match (own.as_slice(), input.missing_releases) {
         ([], []) => format!("etcd {version} for linux-{arch} is not available"),
         ([], all) => all.join("; "),
@@ -90,21 +90,21 @@ pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &
 
 /// Checks that the running release is available for a downgrade's test restore, because the older release cannot read
 /// its backup.
-pub fn tools_at_hand(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
+pub fn check_test_restore_release(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
     let tools = backup::tools(input.cluster, way);
     if *tools == way.to {
         return;
     }
     let Some(action) = backup::action(input.cluster, survey, input.knowledge, tools) else { return };
     let member = survey.member(&action.member);
-    let Some(arch) = member.and_then(Surveyed::host).map(|host| host.arch.as_str()) else { return };
+    let Some(arch) = member.and_then(SurveyedMember::host).map(|host| host.arch.as_str()) else { return };
     if input.releases.iter().any(|pin| pin.version == *tools && pin.arch == arch) {
         return;
     }
     findings.refuse(
         PlanRule::ReleaseAvailable,
         None,
-        Words {
+        RefusalText {
             seen: why_missing(input, tools, arch),
             must: format!(
                 "the running release, etcd {tools} for linux-{arch}, must be available from a declared source: the \
@@ -135,7 +135,7 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
     let mut findings = Findings::default();
     for (version, _) in test_restore_releases(plan, arch) {
         let Some(pin) = input.releases.iter().find(|pin| pin.version == version && pin.arch == arch) else {
-            let words = Words {
+            let words = RefusalText {
                 seen: why_missing(input, &version, arch),
                 must: format!(
                     "etcd {version} for linux-{arch} must be available, because the test restore runs on this \
@@ -143,7 +143,7 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
                 ),
                 fix: format!(
                     "{}; or set verify = \"hash\" in the `backup` block to skip the test restore",
-                    where_to_put_it(input)
+                    missing_release_hint(input)
                 ),
             };
             findings.refuse(PlanRule::ReleaseAvailable, None, words, None);

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Knowledge, ReleaseStanding, Rung};
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::path::{descent, no_way_down};
+use crate::knowledge::{Knowledge, ReleaseStatus, Rung};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::path::{downgrade_path, unsupported_downgrade};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, PreReleases, SettingsPolicy};
 use crate::units::{MemberName, Minor, Version};
 
 /// The transition from the cluster's current state to the declared version.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Way {
+pub struct Transition {
     /// The version of the members that still have to change. If they differ, the lowest, or the highest in a downgrade.
     pub from: Version,
     pub to: Version,
@@ -36,19 +36,19 @@ pub enum Direction {
     Down,
 }
 
-impl Way {
+impl Transition {
     /// Returns whether nothing is left to do.
     pub fn is_done(&self) -> bool {
         self.left.is_empty() && !self.cluster_version_behind && !self.cancels()
     }
 
-    pub fn goes_down(&self) -> bool {
+    pub fn is_downgrade(&self) -> bool {
         self.direction == Direction::Down
     }
 
     /// Returns whether the run must cancel an enabled downgrade, which would hold the cluster version below the target.
     pub fn cancels(&self) -> bool {
-        !self.goes_down() && self.told_down_to.is_some_and(|minor| minor < self.to.minor())
+        !self.is_downgrade() && self.told_down_to.is_some_and(|minor| minor < self.to.minor())
     }
 
     /// Returns the knowledge about the rung that is upgraded or downgraded.
@@ -70,7 +70,12 @@ impl Way {
 }
 
 /// Checks the declared version and returns the transition to it, or `None` if it is refused.
-pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) -> Option<Way> {
+pub fn find(
+    cluster: &Cluster,
+    survey: &Survey<'_>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) -> Option<Transition> {
     let to = &cluster.version;
     let before = findings.refusals.len();
     known_release(cluster, knowledge, findings);
@@ -89,46 +94,46 @@ pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findi
         return None;
     };
     let live = minor_of_new_cluster(survey).unwrap_or(cluster_version.minor());
-    if let Some(rung) = descent::rung(to.minor(), live, survey, knowledge) {
-        return descent::way(to, live, rung, survey, findings);
+    if let Some(rung) = downgrade_path::rung(to.minor(), live, survey, knowledge) {
+        return downgrade_path::way(to, live, rung, survey, findings);
     }
     if to.minor() < live {
-        no_way_down::refuse(cluster, live, (survey, knowledge), findings);
+        unsupported_downgrade::refuse(cluster, live, (survey, knowledge), findings);
         return None;
     }
     let next = knowledge.next_minor(live);
     if to.minor() > live && next != Some(to.minor()) {
-        refuse_many_rungs(to, live, next, survey, findings);
+        refuse_skipped_minor(to, live, next, survey, findings);
         return None;
     }
     let left: BTreeSet<_> =
         survey.members.iter().filter(|member| !runs(member, to)).map(|m| m.view.name.clone()).collect();
     for member in &survey.members {
-        stays_on_the_way(member, to, live, knowledge, findings);
+        check_member_version(member, to, live, knowledge, findings);
     }
-    not_newer(survey, to, live, findings);
+    refuse_older_release(survey, to, live, findings);
     let from = survey.serving().map(|(_, etcd)| &etcd.server_version).min().cloned().unwrap_or_else(|| to.clone());
     // All members may run the new binary before the cluster version has advanced, so the rung still starts from `live`.
     // A stopped member may be what holds it back.
     let down = survey.members.iter().filter_map(|member| match member.standing {
-        Standing::Stopped { facts } => facts.binary.version.clone().filter(|version| version.minor() == live),
+        MemberState::Stopped { facts } => facts.binary.version.clone().filter(|version| version.minor() == live),
         _ => None,
     });
     // Otherwise the rollback points record which version the members ran before.
     let before = || {
         let points =
-            survey.members.iter().filter_map(Surveyed::facts).flat_map(|facts| &facts.data_dir.rollback_points);
+            survey.members.iter().filter_map(SurveyedMember::facts).flat_map(|facts| &facts.data_dir.rollback_points);
         points.map(|point| &point.version).filter(|version| version.minor() == live).max().cloned()
     };
     let from = if from.minor() > live { down.min().or_else(before).unwrap_or(cluster_version.clone()) } else { from };
     // The cluster version drops as soon as the first downgraded member serves, so upgrading again is a full rung.
-    let from = below(survey, live, knowledge).filter(|below| **below < from).cloned().unwrap_or(from);
+    let from = oldest_downgraded(survey, live, knowledge).filter(|below| **below < from).cloned().unwrap_or(from);
     let cluster_version_behind = to.minor() != cluster_version.minor() || to.minor() != from.minor();
     let mut left = left;
     if !cluster_version_behind {
         left.extend(to_restart(cluster, survey, knowledge));
     }
-    Some(Way {
+    Some(Transition {
         from,
         to: to.clone(),
         left,
@@ -140,26 +145,27 @@ pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findi
 
 /// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them.
 fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeSet<MemberName> {
-    let may = cluster.rollout.settings == SettingsPolicy::Rewrite;
-    let differs =
-        |member: &&Surveyed<'_>| may && member.facts().is_some_and(|facts| settings::differ(cluster, facts, knowledge));
+    let may_rewrite = cluster.rollout.settings == SettingsPolicy::Rewrite;
+    let differs = |member: &&SurveyedMember<'_>| {
+        may_rewrite && member.facts().is_some_and(|facts| settings::differ(cluster, facts, knowledge))
+    };
     survey.members.iter().filter(differs).map(|member| member.view.name.clone()).collect()
 }
 
 /// Returns the members' minor version if one of them was created but has never served. Such a member holds a new
 /// cluster's version at etcd's minimum, although no upgrade is in progress.
 pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
-    let never_served = |member: &Surveyed<'_>| match member.standing {
-        Standing::Stopped { facts } | Standing::NeverStarted { facts } => !facts.data_dir.has_member,
+    let never_served = |member: &SurveyedMember<'_>| match member.standing {
+        MemberState::Stopped { facts } | MemberState::NeverStarted { facts } => !facts.data_dir.has_member,
         _ => false,
     };
-    let runs = survey.agreed(|etcd| etcd.server_version.minor());
-    runs.filter(|_| survey.members.iter().any(never_served))
+    let running = survey.agreed(|etcd| etcd.server_version.minor());
+    running.filter(|_| survey.members.iter().any(never_served))
 }
 
-pub fn runs(member: &Surveyed<'_>, to: &Version) -> bool {
-    matches!(member.standing, Standing::Serving { etcd, .. } if etcd.server_version == *to)
-        && !member.runs_something_else_than_its_file()
+pub fn runs(member: &SurveyedMember<'_>, to: &Version) -> bool {
+    matches!(member.standing, MemberState::Serving { etcd, .. } if etcd.server_version == *to)
+        && !member.binary_was_replaced()
 }
 
 /// Checks that the declared version may be installed.
@@ -167,26 +173,26 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
     let version = &cluster.version;
     let mut refuse = |seen: String, fix: String, source: Option<String>| {
         let must = "the declared version must be a known good release".to_owned();
-        findings.refuse(PlanRule::ReleaseKnown, None, Words { seen, must, fix }, source.as_deref());
+        findings.refuse(PlanRule::ReleaseKnown, None, RefusalText { seen, must, fix }, source.as_deref());
     };
-    match knowledge.standing(version) {
-        ReleaseStanding::Latest => {
+    match knowledge.release_status(version) {
+        ReleaseStatus::Latest => {
             findings.pass(PlanRule::ReleaseKnown, format!("{version} is the latest known patch of its minor version"))
         }
-        ReleaseStanding::Older { latest, mentions } => {
+        ReleaseStatus::Older { latest, mentions } => {
             let mut text = format!("{version} is not the latest patch of its minor version; {latest} is");
             for defect in mentions {
                 text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
             }
             findings.warn(PlanRule::ReleaseKnown, None, text, None);
         }
-        ReleaseStanding::NewerPatch { latest } => findings.warn(
+        ReleaseStatus::NewerPatch { latest } => findings.warn(
             PlanRule::ReleaseKnown,
             None,
             format!("{version} is newer than {latest}, the latest patch known to this version of quorate"),
             None,
         ),
-        ReleaseStanding::KnownBad { defects } => {
+        ReleaseStatus::KnownBad { defects } => {
             let why: Vec<_> = defects.iter().map(|defect| defect.fact.what.as_str()).collect();
             let instead = defects.iter().map(|defect| &defect.use_instead).max();
             refuse(
@@ -195,7 +201,7 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
                 defects.first().and_then(|defect| defect.fact.sources.first()).map(ToString::to_string),
             );
         }
-        ReleaseStanding::UnknownMinor { newest } => refuse(
+        ReleaseStatus::UnknownMinor { newest } => refuse(
             format!("the spec declares {version}, but quorate has no knowledge of {}", version.minor()),
             format!(
                 "declare {newest} or older, or use a quorate version or knowledge directory that supports {}",
@@ -203,7 +209,7 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
             ),
             None,
         ),
-        ReleaseStanding::PreRelease { latest } => {
+        ReleaseStatus::PreRelease { latest } => {
             let seen = match version.pre_release() {
                 Some(_) => format!("the spec declares {version}, which is a pre-release"),
                 None => format!(
@@ -229,7 +235,7 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
 }
 
 fn refuse_cluster_version(survey: &Survey<'_>, seen: String, findings: &mut Findings) {
-    let answers: Vec<_> = survey
+    let reported: Vec<_> = survey
         .serving()
         .map(|(view, etcd)| {
             let version = etcd.cluster_version.as_ref().map_or_else(|| "not decided".to_owned(), Version::to_string);
@@ -239,8 +245,8 @@ fn refuse_cluster_version(survey: &Survey<'_>, seen: String, findings: &mut Find
     findings.refuse(
         PlanRule::ClusterVersionDecided,
         None,
-        Words {
-            seen: format!("{seen} ({})", answers.join(", ")),
+        RefusalText {
+            seen: format!("{seen} ({})", reported.join(", ")),
             must: "the cluster version must be decided and the same on all members before planning".to_owned(),
             fix: "wait a few seconds and plan again; if the problem persists, find the member whose peer URL does not \
                  respond to /version"
@@ -250,12 +256,12 @@ fn refuse_cluster_version(survey: &Survey<'_>, seen: String, findings: &mut Find
     );
 }
 
-pub fn who_runs_what(survey: &Survey<'_>) -> String {
+pub fn describe_versions(survey: &Survey<'_>) -> String {
     let versions = survey.serving().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version));
     versions.collect::<Vec<_>>().join(", ")
 }
 
-fn refuse_many_rungs(to: &Version, live: Minor, next: Option<Minor>, survey: &Survey<'_>, findings: &mut Findings) {
+fn refuse_skipped_minor(to: &Version, live: Minor, next: Option<Minor>, survey: &Survey<'_>, findings: &mut Findings) {
     let fix = match next {
         Some(next) => format!("declare a {next} release and apply it first, then continue from there"),
         None => format!("use a knowledge directory that has the rungs from {live} onward"),
@@ -263,8 +269,8 @@ fn refuse_many_rungs(to: &Version, live: Minor, next: Option<Minor>, survey: &Su
     findings.refuse(
         PlanRule::OneMinorAtATime,
         None,
-        Words {
-            seen: format!("the spec declares {to}, but the cluster version is {live} ({})", who_runs_what(survey)),
+        RefusalText {
+            seen: format!("the spec declares {to}, but the cluster version is {live} ({})", describe_versions(survey)),
             must: "a cluster must be upgraded one minor version at a time; etcd does not support skipping one, but \
                  does not prevent it either"
                 .to_owned(),
@@ -275,28 +281,34 @@ fn refuse_many_rungs(to: &Version, live: Minor, next: Option<Minor>, survey: &Su
 }
 
 /// Returns the oldest release among the members that are below the cluster version and configured to accept it.
-pub fn below<'a>(survey: &Survey<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
-    survey.members.iter().filter_map(|member| bears(member, live, knowledge)).min()
+pub fn oldest_downgraded<'a>(survey: &Survey<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
+    survey.members.iter().filter_map(|member| downgraded_version(member, live, knowledge)).min()
 }
 
 /// Returns the member's running or installed version, if it is below the cluster version and the member has the option
 /// to accept that. An interrupted downgrade leaves this state.
-fn bears<'a>(member: &Surveyed<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
+fn downgraded_version<'a>(member: &SurveyedMember<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
     let (facts, version) = match member.standing {
-        Standing::Serving { etcd, .. } => (member.facts()?, &etcd.server_version),
-        Standing::Stopped { facts } => (facts, facts.binary.version.as_ref()?),
+        MemberState::Serving { etcd, .. } => (member.facts()?, &etcd.server_version),
+        MemberState::Stopped { facts } => (facts, facts.binary.version.as_ref()?),
         _ => return None,
     };
-    let option = knowledge.rung(version.minor(), live).and_then(Rung::borne_by)?;
+    let option = knowledge.rung(version.minor(), live).and_then(Rung::compatibility_option)?;
     facts.option(option).is_some_and(|set| set.value != "false").then_some(version)
 }
 
 /// Checks that a member runs the live or the target minor version. For a stopped member, checks the binary on disk.
-fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge: &Knowledge, findings: &mut Findings) {
-    if bears(member, live, knowledge).is_some() {
+fn check_member_version(
+    member: &SurveyedMember<'_>,
+    to: &Version,
+    live: Minor,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    if downgraded_version(member, live, knowledge).is_some() {
         return;
     }
-    if let Standing::Stopped { facts } = member.standing
+    if let MemberState::Stopped { facts } = member.standing
         && let Some(version) = facts.binary.version.as_ref()
         && version.minor() != live
         && version.minor() != to.minor()
@@ -304,7 +316,7 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
         findings.refuse(
             PlanRule::BinaryOnDisk,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!(
                     "{} is down, and {} is {version}, but the cluster version is {live}",
                     member.view.name, facts.binary.path
@@ -321,14 +333,14 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
     let Some(etcd) = member.etcd() else {
         return;
     };
-    let runs = &etcd.server_version;
-    if runs.minor() != live && runs.minor() != to.minor() {
+    let running = &etcd.server_version;
+    if running.minor() != live && running.minor() != to.minor() {
         findings.refuse(
             PlanRule::MembersNearClusterVersion,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!(
-                    "{} runs {runs}, but the cluster version is {live} and the spec declares {to}",
+                    "{} runs {running}, but the cluster version is {live} and the spec declares {to}",
                     member.view.name
                 ),
                 must: match to.minor() == live {
@@ -337,7 +349,7 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
                         format!("every member must run a {live} release or a release of the declared {}", to.minor())
                     }
                 },
-                fix: if runs.minor() > live && knowledge.next_minor(live) != Some(runs.minor()) {
+                fix: if running.minor() > live && knowledge.next_minor(live) != Some(running.minor()) {
                     format!(
                         "{} has skipped a minor version: restore a {live} binary at the path that it starts from, \
                          restart it, then plan again",
@@ -346,7 +358,7 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
                 } else {
                     format!(
                         "declare a {} release to finish the upgrade, or run `quorate rollback` to return to {live}",
-                        runs.minor()
+                        running.minor()
                     )
                 },
             },
@@ -357,21 +369,22 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
 
 /// Refuses members that run a newer patch than the declared one. They share one refusal, because one spec change fixes
 /// them all.
-fn not_newer(survey: &Survey<'_>, to: &Version, live: Minor, findings: &mut Findings) {
-    let astray = |runs: &Version| runs.minor() != live && runs.minor() != to.minor();
+fn refuse_older_release(survey: &Survey<'_>, to: &Version, live: Minor, findings: &mut Findings) {
+    let is_off_path = |running: &Version| running.minor() != live && running.minor() != to.minor();
     let newer: Vec<_> =
-        survey.serving().filter(|(_, etcd)| etcd.server_version > *to && !astray(&etcd.server_version)).collect();
+        survey.serving().filter(|(_, etcd)| etcd.server_version > *to && !is_off_path(&etcd.server_version)).collect();
     let Some(newest) = newer.iter().map(|(_, etcd)| &etcd.server_version).max() else {
         return;
     };
-    let each: Vec<_> = newer.iter().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version)).collect();
+    let per_member: Vec<_> =
+        newer.iter().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version)).collect();
     findings.refuse(
         PlanRule::NoStepDown,
         if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
-        Words {
-            seen: format!("{} already, but the spec declares {to}", each.join(", ")),
+        RefusalText {
+            seen: format!("{} already, but the spec declares {to}", per_member.join(", ")),
             must: "a member must not move to an older release than it runs".to_owned(),
-            fix: format!("declare {newest} or a newer patch; otherwise {}", no_way_down::other_ways(to)),
+            fix: format!("declare {newest} or a newer patch; otherwise {}", unsupported_downgrade::alternatives(to)),
         },
         None,
     );

@@ -3,24 +3,24 @@
 use std::collections::BTreeMap;
 
 use crate::observe::inventory::{ListedMember, MemberFacts};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
 use crate::plan::restore::RestoreInput;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{Input, create, layout};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, is_below};
 
 /// Returns the actions that create the absent members.
-pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
+pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
     let mut absent = Vec::new();
     for member in &survey.members {
         match member.standing {
-            Standing::HostUnknown { why } => findings.refuse(
+            MemberState::HostUnknown { why } => findings.refuse(
                 PlanRule::HostReachable,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: why.to_owned(),
                     must: "every host must be reachable, because either all members are restored or none".to_owned(),
                     fix: "bring the host back online, or declare the member at another address".to_owned(),
@@ -28,18 +28,18 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
                 .with_hints(&member.view.failure.hints),
                 None,
             ),
-            Standing::Absent { host } => {
-                let left = create::leftovers(input.cluster, host);
-                if !input.cluster.runtime.is_managed() || !left.is_empty() {
-                    let seen = if left.is_empty() {
+            MemberState::Absent { host } => {
+                let remains = create::leftovers(input.cluster, host);
+                if !input.cluster.runtime.is_managed() || !remains.is_empty() {
+                    let seen = if remains.is_empty() {
                         "the member was not found on its host".to_owned()
                     } else {
-                        left.join(", ")
+                        remains.join(", ")
                     };
                     findings.refuse(
                         PlanRule::MemberFound,
                         Some(member.view),
-                        Words {
+                        RefusalText {
                             seen,
                             must: "a restored member must already exist (`adopt = true`), or have an empty host on \
                                  which quorate can create it (`adopt = false`)"
@@ -77,7 +77,7 @@ pub(super) fn members(
             findings.refuse(
                 PlanRule::MemberName,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: format!("the member is configured with the name {}", own.value),
                     must: "a restored member must have its declared name".to_owned(),
                     fix: format!("declare it as member \"{}\"", own.value),
@@ -85,15 +85,15 @@ pub(super) fn members(
                 None,
             );
         }
-        if let Standing::HostUnknown { .. } = member.standing {
+        if let MemberState::HostUnknown { .. } = member.standing {
             // The data location is unknown, so there is nothing to check.
             continue;
         }
-        let seen = facts.map(|facts| (facts.data_dir.path.clone(), facts.data_dir.wal_dir.clone()));
-        let made = || create::site(cluster, name).map(|site| (site.data_dir, site.wal_dir));
-        let Some((data_dir, mut wal_dir)) = seen.or_else(made) else { continue };
+        let configured = facts.map(|facts| (facts.data_dir.path.clone(), facts.data_dir.wal_dir.clone()));
+        let generated = || create::site(cluster, name).map(|site| (site.data_dir, site.wal_dir));
+        let Some((data_dir, mut wal_dir)) = configured.or_else(generated) else { continue };
         if let Some(inner) = wal_dir.take_if(|wal| is_below(wal, &data_dir)) {
-            wal_in_an_odd_place(member, (&data_dir, &inner), findings);
+            refuse_nested_wal_dir(member, (&data_dir, &inner), findings);
         }
         members.insert(
             name.clone(),
@@ -109,9 +109,9 @@ pub(super) fn members(
 }
 
 /// Returns the member's peer URLs from the member list, otherwise from its configuration, otherwise from the spec.
-fn peer_urls(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>) -> Vec<String> {
+fn peer_urls(cluster: &Cluster, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
     let name = member.view.name.as_str();
-    let listed = survey.serving_together().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name);
+    let listed = survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name);
     if let Some(listed) = listed.filter(|listed| !listed.peer_urls.is_empty()) {
         return listed.peer_urls.clone();
     }
@@ -146,7 +146,7 @@ pub(super) fn binaries(
             findings.refuse(
                 PlanRule::BinaryOnDisk,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: format!("{} is not an etcd binary that runs on this host", facts.binary.path),
                     must: format!("quorate must be able to identify the member's binary before replacing it with {to}"),
                     fix: format!("install etcd {to} at that path"),
@@ -172,7 +172,7 @@ pub(super) fn binaries(
 
 /// Refuses a custom WAL directory inside the data directory. A restored WAL goes to etcd's default location, or is
 /// staged next to an external WAL directory.
-fn wal_in_an_odd_place(member: &Surveyed<'_>, (data, wal): (&str, &str), findings: &mut Findings) {
+fn refuse_nested_wal_dir(member: &SurveyedMember<'_>, (data, wal): (&str, &str), findings: &mut Findings) {
     let usual = format!("{}/member/wal", data.trim_end_matches('/'));
     if wal == usual {
         return;
@@ -184,7 +184,7 @@ fn wal_in_an_odd_place(member: &Surveyed<'_>, (data, wal): (&str, &str), finding
     findings.refuse(
         PlanRule::WalDir,
         Some(member.view),
-        Words {
+        RefusalText {
             seen: format!("its WAL is in {wal}, inside its data directory {data}"),
             must: format!("a restored member's WAL must be in {usual} or outside the data directory"),
             fix: fix.to_owned(),
@@ -195,7 +195,7 @@ fn wal_in_an_odd_place(member: &Surveyed<'_>, (data, wal): (&str, &str), finding
 
 /// Refuses if the undeclared members have a quorum. They are not stopped, so they would keep serving next to the
 /// restored cluster.
-pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+pub(super) fn refuse_undeclared_quorum(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     let voting: Vec<&str> =
         not_declared(input, survey).filter(|listed| !listed.is_learner).map(|listed| listed.name.as_str()).collect();
     if voting.len() < survey.quorum() {
@@ -204,7 +204,7 @@ pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings
     findings.refuse(
         PlanRule::MemberNotDeclared,
         None,
-        Words {
+        RefusalText {
             seen: format!(
                 "{} of {} voters are not declared: {}. They would be neither stopped nor restored",
                 voting.len(),
@@ -220,16 +220,16 @@ pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings
     );
 }
 
-pub(super) fn say_who_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
-    for stranger in not_declared(input, survey) {
+pub(super) fn warn_undeclared(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+    for undeclared in not_declared(input, survey) {
         findings.warn(
             PlanRule::MemberNotDeclared,
             None,
             format!(
                 "{} ({}) is a member of the existing cluster but is not declared, so it is neither stopped nor \
                  restored. Make sure that it is not running",
-                stranger.name,
-                stranger.peer_urls.join(", ")
+                undeclared.name,
+                undeclared.peer_urls.join(", ")
             ),
             None,
         );
@@ -238,7 +238,7 @@ pub(super) fn say_who_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &m
 
 /// Returns the members that the cluster lists but the spec does not declare.
 fn not_declared<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Iterator<Item = &'a ListedMember> {
-    let listed = survey.serving_together().next().into_iter().flat_map(|(_, etcd)| etcd.members.iter());
+    let listed = survey.serving_in_cluster().next().into_iter().flat_map(|(_, etcd)| etcd.members.iter());
     let declared = |name: &str| input.cluster.members.iter().any(|member| member.name.as_str() == name);
     listed.filter(move |listed| !listed.name.is_empty() && !declared(&listed.name))
 }

@@ -5,27 +5,27 @@
 //! file, decide on a revision bump, and turn all of that into steps.
 
 mod members;
+mod resume;
 mod revisions;
 mod steps;
-mod under_way;
 
 use std::collections::BTreeMap;
 
 use crate::knowledge::{KeySpace, Knowledge, RestoreMeans, RestoreRule};
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::checks::{anew, health, hosts, room};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::{disk_space, health, hosts, safe_start};
 use crate::plan::model::{
     CheckOutcome, Kind, PLAN_FORMAT, Plan, Proof, Refusal, ReleasePin, RestoreSource, Rung, Step, Summary,
 };
 use crate::plan::path::releases::pins;
 use crate::plan::path::target;
-use crate::plan::path::target::{Direction, Way};
+use crate::plan::path::target::{Direction, Transition};
 use crate::plan::replacing::Notes;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::start;
 use crate::plan::steps::upgrade::release_size;
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey};
+use crate::plan::survey::{MemberState, Survey};
 use crate::plan::{Input, basis, replacing};
 use crate::runtime::room_for_restore;
 use crate::units::{Bytes, Version};
@@ -52,16 +52,16 @@ pub enum Begin {
 /// Returns the restore plan, or every reason to refuse.
 pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let input = &from.input;
-    let survey = Survey::of(input.inventory);
+    let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
-    let noted = under_way::find(from, &mut findings);
+    let marker = resume::find(from, &mut findings);
     // A resumed restore keeps the bump that it started with.
-    let bump_revision = noted.as_ref().map_or(from.backup.bump_revision, |note| note.bump_revision);
+    let bump_revision = marker.as_ref().map_or(from.backup.bump_revision, |note| note.bump_revision);
     let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
     let from = &RestoreInput { backup, ..*from };
     revisions::check_bump(from, &mut findings);
-    let phase_told = noted.as_ref().map(|note| note.phase);
-    let under_way = noted.map(|note| under_way::as_it_is(note, &survey, &mut findings));
+    let recorded_phase = marker.as_ref().map(|note| note.phase);
+    let under_way = marker.map(|note| resume::with_actual_phase(note, &survey, &mut findings));
     // During a replacement, some members may serve their new data and others their old. Otherwise, never move aside the
     // data of another cluster's member, because the spec may have a wrong address.
     if replacing::notes(input.inventory) == Notes::None {
@@ -71,7 +71,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let means = means(from, &mut findings);
     let pins = pins(input, &survey, &mut findings);
     hosts_ready(input, &survey, &mut findings);
-    survey.members.iter().for_each(|member| anew::forced(member, &mut findings));
+    survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
     for member in &survey.members {
         crate::plan::checks::architecture::check_restore(
             member,
@@ -80,34 +80,34 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
             &mut findings,
         );
     }
-    members::one_cluster_stays(input, &survey, &mut findings);
-    let to_make = members::to_make(input, &survey, &mut findings);
+    members::refuse_undeclared_quorum(input, &survey, &mut findings);
+    let to_create = members::to_create(input, &survey, &mut findings);
     start::ports_free(input.cluster, &survey, &mut findings);
     let members = members::members(from, &survey, &mut findings);
     let binaries = members::binaries(input, &survey, &pins, &mut findings);
     if let Some(note) = &under_way {
-        under_way::check(note, from, &survey, (&members, &to_make), &mut findings);
+        resume::check(note, from, &survey, (&members, &to_create), &mut findings);
     }
-    if under_way.as_ref().is_none_or(under_way::replaces) {
+    if under_way.as_ref().is_none_or(resume::replaces) {
         let release = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
-        let beside = room_for_restore(backup.size());
-        room::check_restore(input, &survey, (release, beside), &binaries, &mut findings);
+        let extra_space = room_for_restore(backup.size());
+        disk_space::check_restore(input, &survey, (release, extra_space), &binaries, &mut findings);
     }
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };
-    say_what_is_lost(from, &survey, under_way.is_some(), &mut findings);
-    members::say_who_stays(input, &survey, &mut findings);
-    let under_way = under_way.filter(|note| under_way::can_go_on(from, note, means));
-    let ingredients = steps::Ingredients {
+    warn_data_loss(from, &survey, under_way.is_some(), &mut findings);
+    members::warn_undeclared(input, &survey, &mut findings);
+    let under_way = under_way.filter(|note| resume::can_resume(from, note, means));
+    let ingredients = steps::StepInputs {
         input,
         survey: &survey,
         backup,
         means,
-        tells_phase: under_way.as_ref().is_some_and(|note| Some(note.phase) != phase_told),
+        tells_phase: under_way.as_ref().is_some_and(|note| Some(note.phase) != recorded_phase),
         id: under_way.as_ref().and_then(|note| note.id.clone()),
-        replacement: under_way::replacement(from, &survey, under_way.as_ref(), &members, &binaries),
+        replacement: resume::replacement(from, &survey, under_way.as_ref(), &members, &binaries),
         members,
         binaries,
-        to_make,
+        to_make: to_create,
         pins: &pins,
     };
     let steps = steps::steps(&ingredients);
@@ -121,10 +121,10 @@ fn hosts_ready(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
         return;
     }
     // The binaries of stopped members are checked when their replacement is planned.
-    let up = survey.members.iter().filter(|member| !matches!(member.standing, Standing::Stopped { .. }));
+    let up = survey.members.iter().filter(|member| !matches!(member.standing, MemberState::Stopped { .. }));
     let to = &input.cluster.version;
     let left = up.map(|member| member.view.name.clone()).collect();
-    let way = Way {
+    let way = Transition {
         from: to.clone(),
         to: to.clone(),
         left,
@@ -136,32 +136,32 @@ fn hosts_ready(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
 }
 
 /// Returns the key space that selects the restore rule. A v2 restore covers both, because it includes the v3 database.
-fn saves(with_v2_keys: bool) -> KeySpace {
+fn key_space(with_v2_keys: bool) -> KeySpace {
     if with_v2_keys { KeySpace::V2 } else { KeySpace::V3 }
 }
 
 /// Returns whether a backup, with or without v2 keys, is known to be restorable from the version that took it into
 /// `to`.
 #[must_use]
-pub fn is_known(knowledge: &Knowledge, of: &Version, with_v2_keys: bool, to: &Version) -> bool {
-    knowledge.restore_rule(saves(with_v2_keys), of, to).is_some()
+pub fn is_known(knowledge: &Knowledge, taken_by: &Version, with_v2_keys: bool, to: &Version) -> bool {
+    knowledge.restore_rule(key_space(with_v2_keys), taken_by, to).is_some()
 }
 
 /// Returns the method that restores the backup into the declared version.
 fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMeans> {
     let (knowledge, backup, to) = (from.input.knowledge, from.backup, &from.input.cluster.version);
-    let saves = saves(backup.v2.is_some());
+    let saves = key_space(backup.v2.is_some());
     if let Some(rule) = knowledge.restore_rule(saves, &backup.version, to) {
         findings.pass(PlanRule::RestoreKnown, format!("{}: {}", rule.fact.name, rule.fact.what));
         return Some(rule.means);
     }
-    let ways: Vec<&RestoreRule> = knowledge.restore_rules(saves, &backup.version).collect();
-    let into: Vec<String> = ways.iter().map(|rule| rule.into.to_string()).collect();
+    let rules: Vec<&RestoreRule> = knowledge.restore_rules(saves, &backup.version).collect();
+    let into: Vec<String> = rules.iter().map(|rule| rule.into.to_string()).collect();
     let what = if saves == KeySpace::V2 { "v2 keys" } else { "v3 keys" };
     findings.refuse(
         PlanRule::RestoreKnown,
         None,
-        Words {
+        RefusalText {
             seen: format!(
                 "the spec declares {to}, but the backup {} has {what} from {}",
                 backup.id,
@@ -173,12 +173,12 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
                 into => format!("declare a version in {}", into.join(", ")),
             },
         },
-        ways.first().and_then(|rule| rule.fact.sources.first()).map(ToString::to_string).as_deref(),
+        rules.first().and_then(|rule| rule.fact.sources.first()).map(ToString::to_string).as_deref(),
     );
     None
 }
 
-fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, findings: &mut Findings) {
+fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, findings: &mut Findings) {
     let backup = from.backup;
     let is_foreign = backup.cluster != from.input.cluster.name;
     let now = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
@@ -186,15 +186,15 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
         (Some(now), Some(v3)) if now > v3.revision => format!(" ({} revisions)", now.0 - v3.revision.0),
         _ => String::new(),
     };
-    let is_something_there = survey.members.iter().any(|member| match member.standing {
-        Standing::HostUnknown { .. } => true,
-        Standing::Absent { host } => host.data_without_member.as_ref().is_some_and(|data| data.has_member),
+    let has_existing_data = survey.members.iter().any(|member| match member.standing {
+        MemberState::HostUnknown { .. } => true,
+        MemberState::Absent { host } => host.data_without_member.as_ref().is_some_and(|data| data.has_member),
         _ => member.facts().is_some_and(|facts| facts.data_dir.has_member),
     });
     // Revisions of different clusters are not comparable.
-    let lost = match is_foreign && is_something_there {
+    let lost = match is_foreign && has_existing_data {
         true => format!("all current data is replaced by the data of cluster {}", backup.cluster),
-        false if backup.snapshot_file.is_some() && is_something_there => {
+        false if backup.snapshot_file.is_some() && has_existing_data => {
             "all current data is replaced by the snapshot. Check that it is from this cluster, because the file does \
              not record that"
                 .to_owned()
@@ -229,10 +229,10 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
             None,
         );
     }
-    let other = survey.cluster_id().zip(backup.cluster_id).filter(|(live, of_backup)| live != of_backup && !is_foreign);
-    if let Some((live, of_backup)) = other {
+    let other = survey.cluster_id().zip(backup.cluster_id).filter(|(live, backup_id)| live != backup_id && !is_foreign);
+    if let Some((live, backup_id)) = other {
         let text = format!(
-            "the backup has cluster ID {of_backup}, but this cluster has {live}: it predates a restore, or is from \
+            "the backup has cluster ID {backup_id}, but this cluster has {live}: it predates a restore, or is from \
              another cluster with the same name"
         );
         findings.warn(PlanRule::BackupOfAnotherCluster, None, text, None);
@@ -248,7 +248,7 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
 }
 
 /// Returns the newest running version, or the newest installed version if no member is serving.
-pub fn version_there(survey: &Survey<'_>) -> Option<Version> {
+pub fn existing_version(survey: &Survey<'_>) -> Option<Version> {
     let running = survey.serving().map(|(_, etcd)| etcd.server_version.clone()).max();
     running.or_else(|| survey.members.iter().filter_map(|member| member.facts()?.binary.version.clone()).max())
 }
@@ -274,9 +274,9 @@ fn assemble(
         state_dir: input.state_dir.to_owned(),
         modules_dir: input.modules_dir.map(std::path::Path::to_owned),
         declared: input.cluster.sealed(),
-        basis: basis::of(input.inventory),
+        basis: basis::from_inventory(input.inventory),
         summary: Summary {
-            from: version_there(survey),
+            from: existing_version(survey),
             to: to.clone(),
             members: survey.members.len(),
             leader: survey.leader().cloned(),
@@ -308,3 +308,7 @@ fn assemble(
         warnings: findings.warnings,
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::existing_version as version_there;

@@ -1,7 +1,7 @@
 //! Decides whether a restore can bump the revision, and warns about the effect on watchers if it does not.
 
 use crate::knowledge::{Feature, Knowledge};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::RestoreSource;
 use crate::plan::restore::RestoreInput;
 use crate::plan::rules::PlanRule;
@@ -19,7 +19,7 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     let Some((seen, fix)) = bump_obstacle(from.backup, knowledge, to) else { return };
     let must = "-bump-revision needs a restore tool that has --bump-revision and --mark-compacted".to_owned();
     let fix = format!("{fix}, or restore without -bump-revision and restart every client that watches keys");
-    findings.refuse(PlanRule::BumpRevisionSupported, None, Words { seen, must, fix }, None);
+    findings.refuse(PlanRule::BumpRevisionSupported, None, RefusalText { seen, must, fix }, None);
 }
 
 /// Returns why this backup cannot be restored into `to` with a bump, and a hint.

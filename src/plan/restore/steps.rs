@@ -9,15 +9,15 @@ use crate::plan::model::{
     Action, BinaryChange, CreateAction, DowngradeOrder, Gate, Proof, ReleasePin, ReplaceAction, Replacement,
     ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, StepId, Undo,
 };
-use crate::plan::path::descent;
-use crate::plan::restore::under_way;
+use crate::plan::path::downgrade_path;
+use crate::plan::restore::resume;
 use crate::plan::summary::estimate;
 use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
 use crate::units::{MemberName, Sha256, Span, Version};
 
 /// The decisions that the steps are built from.
-pub struct Ingredients<'a> {
+pub struct StepInputs<'a> {
     pub input: &'a Input<'a>,
     pub survey: &'a Survey<'a>,
     pub backup: &'a RestoreSource,
@@ -34,15 +34,15 @@ pub struct Ingredients<'a> {
 }
 
 /// Returns all steps, numbered.
-pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
+pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     let mut steps = Vec::new();
-    if under_way::replaces(&from.replacement) {
-        make_ready(from, &mut steps);
+    if resume::replaces(&from.replacement) {
+        add_preparation(from, &mut steps);
         stop_and_replace(from, &mut steps);
     } else if from.tells_phase {
-        steps.push(tell_all_have_it(from));
+        steps.push(mark_starting_step(from));
     }
-    start_and_prove(from, &mut steps);
+    start_and_verify(from, &mut steps);
     for (number, step) in (1..).zip(&mut steps) {
         step.id = StepId(number);
     }
@@ -54,7 +54,7 @@ fn step(action: Action, why: &str, undo: Undo, estimate: Span) -> Step {
 }
 
 /// Adds the preparation steps, which do not affect clients.
-fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
+fn add_preparation(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let cluster = from.input.cluster;
     let size = from.pins.values().map(|pin| crate::plan::steps::upgrade::release_size(pin)).max().unwrap_or_default();
     let programs = programs(from);
@@ -114,7 +114,7 @@ fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
 
 /// Returns the programs needed on the hosts: the restore tool, `etcd` if a binary is replaced, or all programs for a
 /// new member.
-fn programs(from: &Ingredients<'_>) -> Vec<String> {
+fn programs(from: &StepInputs<'_>) -> Vec<String> {
     if !from.to_make.is_empty() {
         return create::programs(from.input.releases);
     }
@@ -128,18 +128,18 @@ fn programs(from: &Ingredients<'_>) -> Vec<String> {
     programs
 }
 
-fn stop_and_replace(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
+fn stop_and_replace(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let rollout = &from.input.cluster.rollout;
-    let there: Vec<MemberName> = from
+    let existing: Vec<MemberName> = from
         .survey
         .members
         .iter()
         .filter(|member| member.facts().is_some())
         .map(|member| member.view.name.clone())
         .collect();
-    if !there.is_empty() {
+    if !existing.is_empty() {
         steps.push(step(
-            Action::StopAll { members: there, timeout: rollout.stop_timeout },
+            Action::StopAll { members: existing, timeout: rollout.stop_timeout },
             "no member may serve the old data while others serve the restored data",
             Undo::StopAgain,
             Span::from_secs(1),
@@ -170,10 +170,10 @@ fn stop_and_replace(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
             Span::from_secs(1),
         ));
     }
-    steps.push(tell_all_have_it(from));
+    steps.push(mark_starting_step(from));
 }
 
-fn tell_all_have_it(from: &Ingredients<'_>) -> Step {
+fn mark_starting_step(from: &StepInputs<'_>) -> Step {
     step(
         Action::MarkReplacement(Box::new(Replacement {
             phase: ReplacementPhase::Starting,
@@ -185,14 +185,14 @@ fn tell_all_have_it(from: &Ingredients<'_>) -> Step {
     )
 }
 
-fn version_of(from: &Ingredients<'_>, name: &MemberName) -> Version {
+fn version_of(from: &StepInputs<'_>, name: &MemberName) -> Version {
     let member = from.survey.member(name);
     let running = member.and_then(|member| member.etcd()).map(|etcd| etcd.server_version.clone());
     let on_disk = || member.and_then(|member| member.facts()).and_then(|facts| facts.binary.version.clone());
     running.or_else(on_disk).unwrap_or_else(|| from.replacement.from.clone())
 }
 
-fn start_and_prove(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
+fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let rollout = &from.input.cluster.rollout;
     let (within, all) = (rollout.ready_timeout, names(from));
     let mut start = step(
@@ -212,7 +212,7 @@ fn start_and_prove(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     ]);
     steps.push(start);
     if let Some(to) = from.backup.v3.as_ref().and_then(|v3| v3.told_down_to) {
-        let fact = descent::fact_of_way_down(from.input.knowledge, to);
+        let fact = downgrade_path::downgrade_fact_name(from.input.knowledge, to);
         steps.push(step(
             Action::CancelDowngrade(DowngradeOrder { to, fact, within: rollout.version_timeout }),
             "the backup records a downgrade in progress, which would hold the cluster version back",
@@ -249,7 +249,7 @@ fn may_be_full(backup: &RestoreSource) -> bool {
 }
 
 /// Returns the digest of the binary that the member will run: the new one, or the one already installed.
-fn binary_of(from: &Ingredients<'_>, name: &MemberName) -> Option<Sha256> {
+fn binary_of(from: &StepInputs<'_>, name: &MemberName) -> Option<Sha256> {
     if let Some(change) = from.binaries.get(name) {
         return Some(change.new_sha256);
     }
@@ -259,6 +259,6 @@ fn binary_of(from: &Ingredients<'_>, name: &MemberName) -> Option<Sha256> {
     on_disk.or_else(|| Some(from.pins.get(arch)?.binaries.get("etcd")?.sha256))
 }
 
-fn names(from: &Ingredients<'_>) -> Vec<MemberName> {
+fn names(from: &StepInputs<'_>) -> Vec<MemberName> {
     from.input.cluster.members.iter().map(|member| member.name.clone()).collect()
 }

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::knowledge::{Rung, WayBack};
+use crate::knowledge::{RollbackMethod, Rung};
 use crate::observe::inventory::RollbackPointFacts;
-use crate::plan::rollback::ground::Ground;
+use crate::plan::rollback::binaries::MemberVersions;
 use crate::plan::rollback::{BackupTaken, RollbackInput, points};
 use crate::plan::survey::Survey;
 use crate::units::{ClusterName, MemberName, Minor, Version};
@@ -54,7 +54,13 @@ impl PointSet {
     }
 }
 
-pub fn of(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, to: &Version, rung: &Rung) -> Choices {
+pub fn collect(
+    from: &RollbackInput<'_>,
+    survey: &Survey<'_>,
+    ground: &MemberVersions,
+    to: &Version,
+    rung: &Rung,
+) -> Choices {
     Choices {
         cluster: from.input.cluster.name.clone(),
         from: ground.newest.clone(),
@@ -63,22 +69,23 @@ pub fn of(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, to: &V
         no_swap: rung.rollback.fact.what.clone(),
         source: rung.rollback.fact.sources.first().map(ToString::to_string).unwrap_or_default(),
         points: points::find(survey, to),
-        restore: from.left(to).and_then(|run| run.backup.as_ref()).or_else(|| from.backups.get(to)).cloned(),
+        restore: from.last_run_from(to).and_then(|run| run.backup.as_ref()).or_else(|| from.backups.get(to)).cloned(),
         downgrade: downgrade(rung),
-        declare: declare(from, to, rung),
+        declare: version_to_declare(from, to, rung),
     }
 }
 
 /// Returns the version to declare for a downgrade: the previous one, or the latest patch of its minor version if the
 /// previous one is too old.
-fn declare(from: &RollbackInput<'_>, to: &Version, rung: &Rung) -> Option<Version> {
-    let least = rung.downgrade.as_ref()?.old_at_least.as_ref();
-    let can_be = |version: &&Version| least.is_none_or(|least| *version >= least);
-    Some(to).filter(can_be).or_else(|| from.input.knowledge.latest(to.minor()).filter(can_be)).cloned()
+fn version_to_declare(from: &RollbackInput<'_>, to: &Version, rung: &Rung) -> Option<Version> {
+    let minimum = rung.downgrade.as_ref()?.old_at_least.as_ref();
+    let is_supported = |version: &&Version| minimum.is_none_or(|minimum| *version >= minimum);
+    Some(to).filter(is_supported).or_else(|| from.input.knowledge.latest(to.minor()).filter(is_supported)).cloned()
 }
 
 fn downgrade(rung: &Rung) -> Option<String> {
-    let own = |way: &WayBack| matches!(way, WayBack::DowngradeApi | WayBack::NextVersionCompatible);
-    rung.rollback.after_completion.iter().any(own).then_some(())?;
+    let is_downgrade =
+        |way: &RollbackMethod| matches!(way, RollbackMethod::DowngradeApi | RollbackMethod::NextVersionCompatible);
+    rung.rollback.after_completion.iter().any(is_downgrade).then_some(())?;
     rung.downgrade.as_ref().map(|downgrade| downgrade.fact.what.clone())
 }

@@ -6,45 +6,45 @@
 //! choose. The live cluster determines which case applies. The last run only supplies the previous version and its
 //! backup.
 
+mod binaries;
 mod choices;
-mod ground;
+mod from_points;
 mod points;
 mod steps;
 mod swap_back;
-mod whole;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use choices::{Choices, PointSet};
 #[doc(hidden)]
 #[allow(deprecated)]
-pub use ground::NOT_KEPT;
+pub use binaries::NOT_KEPT;
+pub use choices::{Choices, PointSet};
 pub(super) use steps::has_process;
-pub(super) use swap_back::declared_well;
+pub(super) use swap_back::health_gates_by_name;
 
 use crate::knowledge::Rung;
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::checks::{anew, health};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::{health, safe_start};
 use crate::plan::model::{Kind, PLAN_FORMAT, Plan, Refusal, ReplacementKind, Rung as PlannedRung, Step, Summary};
 use crate::plan::replacing::{self, Notes};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::readd;
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::plan::{Input, basis};
 use crate::units::{MemberName, Minor, Revision, Sha256, Version};
-use ground::Ground;
+use binaries::MemberVersions;
 
 /// The rollback that the user requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Asked {
+pub struct RollbackRequest {
     /// The version to roll back to, if it is ambiguous.
     pub to: Option<Version>,
-    pub by: By,
+    pub by: RollbackMethod,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum By {
+pub enum RollbackMethod {
     /// Any method that loses no data.
     #[default]
     Swap,
@@ -101,7 +101,7 @@ pub struct RollbackInput<'a> {
     pub runs: &'a [LastRun],
     /// The newest backup for each etcd version.
     pub backups: &'a BTreeMap<Version, BackupTaken>,
-    pub asked: &'a Asked,
+    pub asked: &'a RollbackRequest,
     /// The latest run was an unfinished rollback. It still has to be verified, even if all members are rolled back.
     pub is_unproved: bool,
 }
@@ -112,7 +112,7 @@ impl<'a> RollbackInput<'a> {
     }
 
     /// Returns the last run that moved members off `version`.
-    fn left(&self, version: &Version) -> Option<&'a LastRun> {
+    fn last_run_from(&self, version: &Version) -> Option<&'a LastRun> {
         self.runs.iter().find(|run| run.from == *version)
     }
 }
@@ -121,7 +121,7 @@ impl<'a> RollbackInput<'a> {
 /// run a newer one, and the cluster version has not advanced.
 #[must_use]
 pub fn is_declared(input: &Input<'_>) -> bool {
-    let (survey, to) = (Survey::of(input.inventory), &input.cluster.version);
+    let (survey, to) = (Survey::from_inventory(input.inventory), &input.cluster.version);
     let runs = |is_wanted: fn(&Version, &Version) -> bool| {
         survey.serving().any(|(_, etcd)| is_wanted(&etcd.server_version, to))
     };
@@ -130,7 +130,7 @@ pub fn is_declared(input: &Input<'_>) -> bool {
 
 /// Plans the rollback, or returns every reason to refuse.
 pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
-    let survey = Survey::of(from.input.inventory);
+    let survey = Survey::from_inventory(from.input.inventory);
     match replacing::notes(from.input.inventory) {
         Notes::None => {}
         Notes::Wrong(why) => {
@@ -138,32 +138,32 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
             replacing::refuse_wrong(&why, &mut findings);
             return Err(findings.refusals);
         }
-        Notes::One(note) if note.kind == ReplacementKind::Rollback => return whole::finish(from, &survey, &note),
-        Notes::One(note) if note.kind == ReplacementKind::Readd && from.asked.by != By::Cancel => {
+        Notes::One(note) if note.kind == ReplacementKind::Rollback => return from_points::finish(from, &survey, &note),
+        Notes::One(note) if note.kind == ReplacementKind::Readd && from.asked.by != RollbackMethod::Cancel => {
             return readd::finish(&from.input, &note).map(|plan| Rollback::Plan(Box::new(plan)));
         }
-        Notes::One(note) if note.kind == ReplacementKind::Restore && from.asked.by == By::Cancel => {
-            return whole::cancel(from, &survey, &note, Findings::default());
+        Notes::One(note) if note.kind == ReplacementKind::Restore && from.asked.by == RollbackMethod::Cancel => {
+            return from_points::cancel(from, &survey, &note, Findings::default());
         }
         Notes::One(_) => return Err(replacing::refusals(from.input.inventory)),
     }
-    if from.asked.by == By::Cancel {
+    if from.asked.by == RollbackMethod::Cancel {
         return Ok(Rollback::Nothing("there is no rollback in progress to cancel".to_owned()));
     }
     let mut findings = Findings::default();
     // A member of another cluster is never rolled back with the others, by any method, because it does not share their
     // history.
-    let is_one = health::one_cluster(&survey, &mut findings);
-    if is_one && from.asked.by == By::Swap {
-        health::data_of_one_cluster(&survey, &mut findings);
-        anew::check(&survey, &mut findings);
+    let is_one_cluster = health::one_cluster(&survey, &mut findings);
+    if is_one_cluster && from.asked.by == RollbackMethod::Swap {
+        health::check_data_cluster_ids(&survey, &mut findings);
+        safe_start::check(&survey, &mut findings);
     } else {
-        survey.members.iter().for_each(|member| anew::forced(member, &mut findings));
+        survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
     }
-    if is_one && refuse_on_the_way_down(from, &survey, &mut findings) {
+    if is_one_cluster && refuse_during_downgrade(from, &survey, &mut findings) {
         return Err(findings.refusals);
     }
-    let Some(ground) = Ground::of(&survey, &mut findings) else {
+    let Some(ground) = MemberVersions::from_survey(&survey, &mut findings) else {
         return Err(findings.refusals);
     };
     let to = match target(from, &survey, &ground, &mut findings) {
@@ -174,10 +174,12 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
     match situation(from, &survey, &ground, &to, &mut findings) {
         Some(Situation::Mixed) => swap_back::plan(from, &survey, &ground, &to, findings),
         Some(Situation::Completed { rung }) => match from.asked.by {
-            By::Points => whole::begin(from, &survey, &ground, &to, findings),
-            By::Swap | By::Cancel => Ok(Rollback::Choices(Box::new(choices::of(from, &survey, &ground, &to, rung)))),
+            RollbackMethod::Points => from_points::begin(from, &survey, &ground, &to, findings),
+            RollbackMethod::Swap | RollbackMethod::Cancel => {
+                Ok(Rollback::Choices(Box::new(choices::collect(from, &survey, &ground, &to, rung))))
+            }
         },
-        Some(Situation::Down) => whole::begin(from, &survey, &ground, &to, findings),
+        Some(Situation::Down) => from_points::begin(from, &survey, &ground, &to, findings),
         None => Err(findings.refusals),
     }
 }
@@ -185,32 +187,32 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
 /// Returns the releases to fetch because a host did not keep the old binary, by version and architecture.
 #[must_use]
 pub fn wanted_releases(from: &RollbackInput<'_>) -> BTreeSet<(Version, String)> {
-    let (survey, mut findings) = (Survey::of(from.input.inventory), Findings::default());
-    let Some(ground) = Ground::of(&survey, &mut findings) else { return BTreeSet::new() };
+    let (survey, mut findings) = (Survey::from_inventory(from.input.inventory), Findings::default());
+    let Some(ground) = MemberVersions::from_survey(&survey, &mut findings) else { return BTreeSet::new() };
     let Target::To(to) = target(from, &survey, &ground, &mut findings) else { return BTreeSet::new() };
-    let changed = survey.members.iter().filter(|member| !ground::is_on(member, &to));
-    let hosts = changed.filter_map(Surveyed::host).filter(|host| !host.staged.contains_key(&to));
+    let changed = survey.members.iter().filter(|member| !binaries::is_on(member, &to));
+    let hosts = changed.filter_map(SurveyedMember::host).filter(|host| !host.staged.contains_key(&to));
     hosts.map(|host| (to.clone(), host.arch.clone())).collect()
 }
 
 /// Refuses a rollback during an unfinished downgrade, because reverting that is an upgrade. The downgrade is detected
 /// from etcd's downgrade state, or from the last run, because a leader on the older version may have cleared that state
 /// early.
-fn refuse_on_the_way_down(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Findings) -> bool {
+fn refuse_during_downgrade(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let by_last_run = from.last().filter(|last| last.goes_down()).map(|last| last.to.minor());
     let Some(to) = survey.downgrade_to().or(by_last_run) else { return false };
     if cluster_version(survey).is_some_and(|live| live > to && survey.downgrade_to().is_none()) {
         return false;
     }
     let above: Vec<&Version> =
-        survey.serving().map(|(_, etcd)| &etcd.server_version).filter(|runs| runs.minor() > to).collect();
+        survey.serving().map(|(_, etcd)| &etcd.server_version).filter(|running| running.minor() > to).collect();
     let Some(newest) = above.iter().max() else { return false };
     let lower = from.last().map(|last| &last.to).filter(|version| version.minor() == to);
     let lower = lower.map_or_else(|| format!("to a {to} release"), |version| format!("= \"{version}\""));
     findings.refuse(
         PlanRule::DowngradeUnderWay,
         None,
-        Words {
+        RefusalText {
             seen: format!(
                 "a downgrade to {to} is in progress, and {} of {} members still run {newest}",
                 above.len(),
@@ -235,18 +237,18 @@ enum Target {
 
 /// Returns the version to roll back to: the requested one, otherwise the oldest in a mixed cluster, otherwise the
 /// version before the last run, otherwise that of the rollback points.
-fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findings: &mut Findings) -> Target {
+fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &MemberVersions, findings: &mut Findings) -> Target {
     let newest = &ground.newest;
     if let Some(asked) = &from.asked.to {
         if asked > newest {
-            refuse_upward(asked, newest, findings);
+            refuse_newer_target(asked, newest, findings);
             return Target::Refused;
         }
-        return if ground.all_run(asked) { already(from, ground, asked) } else { Target::To(asked.clone()) };
+        return if ground.all_run(asked) { already_at(from, ground, asked) } else { Target::To(asked.clone()) };
     }
     if ground.oldest < *newest {
         if ground.different > 2 {
-            refuse_unclear(ground, findings);
+            refuse_ambiguous_target(ground, findings);
             return Target::Refused;
         }
         return Target::To(ground.oldest.clone());
@@ -261,10 +263,10 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findin
                  \"{0}\" and apply",
                 last.from
             );
-            return nothing(from, ground, newest, why);
+            return nothing_or_start(from, ground, newest, why);
         }
         if last.from == *newest {
-            return already(from, ground, newest);
+            return already_at(from, ground, newest);
         }
     }
     match points::newest_version_below(survey, newest) {
@@ -274,32 +276,32 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findin
                 "all members run {newest}, and no recorded run or rollback point shows the previous version (pass it \
                  with `-to VERSION`)"
             );
-            nothing(from, ground, newest, why)
+            nothing_or_start(from, ground, newest, why)
         }
     }
 }
 
 /// Handles a cluster whose members all have `version`. A member that an interrupted upgrade or rollback left stopped is
 /// started. Using rollback points would needlessly lose later writes.
-fn already(from: &RollbackInput<'_>, ground: &Ground, version: &Version) -> Target {
-    if from.is_unproved && from.asked.by == By::Swap {
+fn already_at(from: &RollbackInput<'_>, ground: &MemberVersions, version: &Version) -> Target {
+    if from.is_unproved && from.asked.by == RollbackMethod::Swap {
         return Target::To(version.clone());
     }
-    nothing(from, ground, version, format!("all members already run {version}"))
+    nothing_or_start(from, ground, version, format!("all members already run {version}"))
 }
 
-fn nothing(from: &RollbackInput<'_>, ground: &Ground, version: &Version, why: String) -> Target {
-    if !ground.all_serve && from.asked.by == By::Swap {
+fn nothing_or_start(from: &RollbackInput<'_>, ground: &MemberVersions, version: &Version, why: String) -> Target {
+    if !ground.all_serve && from.asked.by == RollbackMethod::Swap {
         return Target::To(version.clone());
     }
     Target::Nothing(why)
 }
 
-fn refuse_upward(asked: &Version, newest: &Version, findings: &mut Findings) {
+fn refuse_newer_target(asked: &Version, newest: &Version, findings: &mut Findings) {
     findings.refuse(
         PlanRule::RollbackTarget,
         None,
-        Words {
+        RefusalText {
             seen: format!("-to {asked} is newer than {newest}, the newest version that a member runs"),
             must: "the target of a rollback must be an older version".to_owned(),
             fix: format!("to upgrade, declare version = \"{asked}\" in the spec and apply"),
@@ -308,11 +310,11 @@ fn refuse_upward(asked: &Version, newest: &Version, findings: &mut Findings) {
     );
 }
 
-fn refuse_unclear(ground: &Ground, findings: &mut Findings) {
+fn refuse_ambiguous_target(ground: &MemberVersions, findings: &mut Findings) {
     findings.refuse(
         PlanRule::RollbackTarget,
         None,
-        Words {
+        RefusalText {
             seen: format!("members run {} different versions: {}", ground.different, ground.each),
             must: "the version to roll back to must be unambiguous".to_owned(),
             fix: "pass -to VERSION".to_owned(),
@@ -335,13 +337,13 @@ enum Situation<'k> {
 fn situation<'k>(
     from: &RollbackInput<'k>,
     survey: &Survey<'_>,
-    ground: &Ground,
+    ground: &MemberVersions,
     to: &Version,
     findings: &mut Findings,
 ) -> Option<Situation<'k>> {
     let newest = &ground.newest;
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
-        findings.refuse(rule, None, Words { seen, must: must.to_owned(), fix }, None);
+        findings.refuse(rule, None, RefusalText { seen, must: must.to_owned(), fix }, None);
     };
     let rung = from.input.knowledge.rung(to.minor(), newest.minor());
     if rung.is_none() && to.minor() != newest.minor() {
@@ -370,8 +372,8 @@ fn situation<'k>(
         );
         return None;
     }
-    if !survey.anybody_serves() {
-        if from.asked.by == By::Points {
+    if !survey.any_serving() {
+        if from.asked.by == RollbackMethod::Points {
             return Some(Situation::Down);
         }
         // `apply` starts members that quorate created as they are, even in the middle of an upgrade.
@@ -407,7 +409,7 @@ fn situation<'k>(
     };
     let Some(rung) = rung else {
         // Another patch of the same minor version, so the cluster version has not changed.
-        return no_points_needed(from, findings).then_some(Situation::Mixed);
+        return allows_swap_back(from, findings).then_some(Situation::Mixed);
     };
     if live == rung.to {
         return Some(Situation::Completed { rung });
@@ -445,26 +447,26 @@ fn situation<'k>(
         );
         return None;
     }
-    no_points_needed(from, findings).then_some(Situation::Mixed)
+    allows_swap_back(from, findings).then_some(Situation::Mixed)
 }
 
 /// Lists the members that are in the member list but not in the spec. Valid only if all declared members are serving.
 fn undeclared(survey: &Survey<'_>) -> String {
-    let list = survey.serving_together().next().map(|(_, etcd)| &etcd.members);
+    let list = survey.serving_in_cluster().next().map(|(_, etcd)| &etcd.members);
     let unknown = list.into_iter().flatten().filter(|listed| survey.name_of(listed.id).is_none());
     let names = unknown.map(|listed| if listed.name.is_empty() { listed.id.to_string() } else { listed.name.clone() });
     names.collect::<Vec<_>>().join(", ")
 }
 
 /// Refuses `-points` when a lossless rollback is possible. Returns `true` if it was not requested.
-fn no_points_needed(from: &RollbackInput<'_>, findings: &mut Findings) -> bool {
-    if from.asked.by == By::Swap {
+fn allows_swap_back(from: &RollbackInput<'_>, findings: &mut Findings) -> bool {
+    if from.asked.by == RollbackMethod::Swap {
         return true;
     }
     findings.refuse(
         PlanRule::PointsNeeded,
         None,
-        Words {
+        RefusalText {
             seen: "-points was given, but the cluster version has not advanced".to_owned(),
             must:
                 "a rollback must not lose writes if it can avoid that, and here the old binaries can be swapped back \
@@ -502,7 +504,7 @@ pub(super) fn assemble(
         state_dir: input.state_dir.to_owned(),
         modules_dir: input.modules_dir.map(std::path::Path::to_owned),
         declared: input.cluster.sealed(),
-        basis: basis::of(input.inventory),
+        basis: basis::from_inventory(input.inventory),
         summary: Summary {
             from: Some(newest.clone()),
             to: to.clone(),
@@ -531,3 +533,7 @@ pub(super) fn assemble(
         warnings: findings.warnings,
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{RollbackMethod as By, RollbackRequest as Asked};

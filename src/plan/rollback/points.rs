@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::observe::inventory::RollbackPointFacts;
 use crate::plan::rollback::PointSet;
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::{ClusterId, MemberName, Version};
 
 /// Returns every member's rollback point for `version`, or the reasons why the set is incomplete.
@@ -27,7 +27,7 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
         }
     }
     if missing.is_empty() {
-        missing.extend(of_other_members(&found));
+        missing.extend(membership_mismatches(&found));
     }
     missing.extend(found.iter().filter_map(|(name, point)| moved_since(survey, name, point)));
     if !missing.is_empty() {
@@ -38,14 +38,14 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
     let length = |point: &RollbackPointFacts| point.raft_index.filter(|_| all_known);
     found.sort_by(|(_, a), (_, b)| (length(b), &b.taken_at).cmp(&(length(a), &a.taken_at)));
     let longest = found.first().and_then(|(_, point)| point.raft_index);
-    let now = survey.serving_together().filter_map(|(_, etcd)| etcd.raft_index).max();
-    let lost = longest.zip(now).map(|(then, now)| now.0.saturating_sub(then.0));
+    let now = survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.raft_index).max();
+    let lost = longest.zip(now).map(|(at_point, now)| now.0.saturating_sub(at_point.0));
     Ok(PointSet { version: version.clone(), members: found, lost })
 }
 
 /// Checks the points against the member list of the newest one, which the rollback restores. A member removed before
 /// then would not start. Members removed since would count toward quorum but never join.
-fn of_other_members(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
+fn membership_mismatches(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
     let last = found.iter().filter(|(_, point)| !point.listed.is_empty());
     let Some((_, last)) = last.max_by(|(_, a), (_, b)| a.taken_at.cmp(&b.taken_at)) else { return Vec::new() };
     let gone = found.iter().filter_map(|(name, point)| {
@@ -71,7 +71,7 @@ fn of_other_members(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
 /// wrong address.
 fn moved_since(survey: &Survey<'_>, name: &MemberName, point: &RollbackPointFacts) -> Option<String> {
     let now =
-        survey.serving_together().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name.as_str())?;
+        survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name.as_str())?;
     let has_moved = !point.peer_urls.is_empty() && !now.peer_urls.iter().any(|url| point.peer_urls.contains(url));
     has_moved.then(|| {
         format!(
@@ -86,22 +86,25 @@ fn moved_since(survey: &Survey<'_>, name: &MemberName, point: &RollbackPointFact
 /// Returns the cluster whose points may be used: the serving one, otherwise the one that most members' data belongs to,
 /// otherwise that of the newest point.
 fn cluster_of(survey: &Survey<'_>, version: &Version) -> Option<ClusterId> {
-    let of_data = || survey.members.iter().filter_map(|member| member.facts()?.data_dir.cluster_id);
-    let of_most = || of_data().find(|id| of_data().filter(|other| other == id).count() * 2 > of_data().count());
-    survey.cluster_id().or_else(of_most).or_else(|| {
-        let points = survey.members.iter().flat_map(|member| of_version(member, version));
+    let data_ids = || survey.members.iter().filter_map(|member| member.facts()?.data_dir.cluster_id);
+    let majority_id = || data_ids().find(|id| data_ids().filter(|other| other == id).count() * 2 > data_ids().count());
+    survey.cluster_id().or_else(majority_id).or_else(|| {
+        let points = survey.members.iter().flat_map(|member| points_for_version(member, version));
         points.max_by(|a, b| a.taken_at.cmp(&b.taken_at)).and_then(|point| point.cluster_id)
     })
 }
 
-fn of_version<'a>(member: &Surveyed<'a>, version: &Version) -> impl Iterator<Item = &'a RollbackPointFacts> {
+fn points_for_version<'a>(
+    member: &SurveyedMember<'a>,
+    version: &Version,
+) -> impl Iterator<Item = &'a RollbackPointFacts> {
     let points = member.facts().map(|facts| facts.data_dir.rollback_points.as_slice()).unwrap_or_default();
     points.iter().filter(|point| point.member == member.view.name && point.version == *version)
 }
 
 /// Returns the member's points that come after `point`. That point and its ancestors stay valid after the rollback.
 pub fn taken_after<'a>(
-    member: &Surveyed<'a>,
+    member: &SurveyedMember<'a>,
     point: &'a RollbackPointFacts,
 ) -> impl Iterator<Item = &'a RollbackPointFacts> {
     let points = member.facts().map(|facts| facts.data_dir.rollback_points.as_slice()).unwrap_or_default();
@@ -113,7 +116,7 @@ pub fn taken_after<'a>(
 }
 
 fn newest<'a>(
-    member: &Surveyed<'a>,
+    member: &SurveyedMember<'a>,
     version: &Version,
     cluster: Option<ClusterId>,
 ) -> Result<&'a RollbackPointFacts, String> {
@@ -121,12 +124,14 @@ fn newest<'a>(
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else {
         return Err(format!("{name}: the member could not be observed"));
     };
-    let is_of_cluster = |point: &RollbackPointFacts| point.cluster_id.zip(cluster).is_none_or(|(of, now)| of == now);
+    let is_same_cluster = |point: &RollbackPointFacts| {
+        point.cluster_id.zip(cluster).is_none_or(|(point_cluster, now)| point_cluster == now)
+    };
     let by_time = |a: &&RollbackPointFacts, b: &&RollbackPointFacts| a.taken_at.cmp(&b.taken_at);
-    let usable = |point: &&RollbackPointFacts| is_of_cluster(point) && point.given_up.is_none();
-    let Some(point) = of_version(member, version).filter(usable).max_by(by_time) else {
-        return Err(match of_version(member, version).max_by(by_time) {
-            Some(point) => not_of_this_history(name, point, cluster),
+    let usable = |point: &&RollbackPointFacts| is_same_cluster(point) && point.given_up.is_none();
+    let Some(point) = points_for_version(member, version).filter(usable).max_by(by_time) else {
+        return Err(match points_for_version(member, version).max_by(by_time) {
+            Some(point) => why_unusable(name, point, cluster),
             None => format!("{name}: no rollback point for {version} next to {}", data.path),
         });
     };
@@ -137,16 +142,16 @@ fn newest<'a>(
         return Err(format!("{name}: {} has no copy of the WAL directory", point.path));
     }
     if !point.is_whole() {
-        let then = point.files_then.unwrap_or_default();
+        let expected = point.files_then.unwrap_or_default();
         return Err(format!(
-            "{name}: {} has {} WAL and snapshot files, but had {then} when it was taken",
+            "{name}: {} has {} WAL and snapshot files, but had {expected} when it was taken",
             point.path, point.files
         ));
     }
     Ok(point)
 }
 
-fn not_of_this_history(name: &MemberName, point: &RollbackPointFacts, cluster: Option<ClusterId>) -> String {
+fn why_unusable(name: &MemberName, point: &RollbackPointFacts, cluster: Option<ClusterId>) -> String {
     let path = &point.path;
     if let Some(run) = &point.given_up {
         return format!(
@@ -168,7 +173,7 @@ pub fn newest_version_below(survey: &Survey<'_>, below: &Version) -> Option<Vers
     let versions: BTreeSet<&Version> = survey
         .members
         .iter()
-        .filter_map(Surveyed::facts)
+        .filter_map(SurveyedMember::facts)
         .flat_map(|facts| &facts.data_dir.rollback_points)
         .map(|point| &point.version)
         .filter(|version| *version < below)

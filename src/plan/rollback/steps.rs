@@ -4,17 +4,17 @@ use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
     Step, Undo,
 };
-use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, Numbered};
+use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, StepList};
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey};
+use crate::plan::survey::{MemberState, Survey};
 use crate::spec::model::{Cluster, OnFailure};
 use crate::units::{MemberName, Sha256};
 
 /// Returns the remaining steps for the replacement's current phase.
 pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) -> Vec<Step> {
-    let mut steps = Numbered::default();
+    let mut steps = StepList::default();
     if replacement.phase == ReplacementPhase::Replacing {
-        make_ready(survey, replacement, &mut steps);
+        add_preparation(survey, replacement, &mut steps);
         replace(cluster, replacement, &mut steps);
         mark(replacement, ReplacementPhase::Starting, &mut steps);
     }
@@ -23,7 +23,7 @@ pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) 
     steps.list
 }
 
-fn make_ready(survey: &Survey<'_>, replacement: &Replacement, steps: &mut Numbered) {
+fn add_preparation(survey: &Survey<'_>, replacement: &Replacement, steps: &mut StepList) {
     let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
     let size = replacement.members.values().map(|member| member.size).max().unwrap_or_default();
     push(
@@ -65,7 +65,7 @@ fn make_ready(survey: &Survey<'_>, replacement: &Replacement, steps: &mut Number
     }
 }
 
-fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Numbered) {
+fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut StepList) {
     let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
     push(
         steps,
@@ -92,7 +92,7 @@ fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Numbered) {
     }
 }
 
-fn mark(replacement: &Replacement, phase: ReplacementPhase, steps: &mut Numbered) {
+fn mark(replacement: &Replacement, phase: ReplacementPhase, steps: &mut StepList) {
     let why = match phase {
         ReplacementPhase::Replacing => {
             "if the run is interrupted after this, the next run detects the rollback and either finishes it or refuses"
@@ -105,7 +105,7 @@ fn mark(replacement: &Replacement, phase: ReplacementPhase, steps: &mut Numbered
 }
 
 /// Adds the steps that start the members: all of them, except those that an interrupted run already started.
-fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Numbered) {
+fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut StepList) {
     let rollout = &cluster.rollout;
     let resumed = replacement.phase != ReplacementPhase::Replacing;
     let joins = replacement.phase == ReplacementPhase::Joining;
@@ -166,15 +166,15 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
             readd: None,
             settings: None,
         };
-        let takes = estimate::member(&action.operations, &after);
+        let duration = estimate::member(&action.operations, &after);
         let why = "its log is shorter, so it starts too late to be elected and catches up from the others".to_owned();
-        steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, takes);
+        steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, duration);
     }
 }
 
 /// Returns the steps that cancel a replacement.
-pub fn give_up(replacement: &Replacement) -> Vec<Step> {
-    let mut steps = Numbered::default();
+pub fn cancel_steps(replacement: &Replacement) -> Vec<Step> {
+    let mut steps = StepList::default();
     push(
         &mut steps,
         Action::EndReplacement { gives_up: replacement.id.clone(), members: replacement.members.clone() },
@@ -188,7 +188,7 @@ pub fn give_up(replacement: &Replacement) -> Vec<Step> {
 /// Returns whether the member has a process, whether or not it responds.
 pub fn has_process(survey: &Survey<'_>, name: &MemberName) -> bool {
     let member = survey.member(name);
-    member.is_some_and(|member| matches!(member.standing, Standing::Serving { .. } | Standing::Silent { .. }))
+    member.is_some_and(|member| matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. }))
 }
 
 fn binary<'r>(replacement: &'r Replacement, name: &MemberName) -> Option<&'r BinaryChange> {
@@ -199,13 +199,13 @@ fn digest(replacement: &Replacement, name: &MemberName) -> Option<Sha256> {
     binary(replacement, name).map(|binary| binary.new_sha256)
 }
 
-fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Numbered) {
+fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut StepList) {
     let rollout = &cluster.rollout;
     let within = rollout.gate_timeout;
-    let mut well = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
-    well.push(Gate::DeclaredMembers { names: replacement.members.keys().cloned().collect(), within });
+    let mut health_gates = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
+    health_gates.push(Gate::DeclaredMembers { names: replacement.members.keys().cloned().collect(), within });
     let minor = replacement.to.minor();
-    let mut after = well.clone();
+    let mut after = health_gates.clone();
     after.push(Gate::ClusterVersion { minor, within: rollout.version_timeout });
     if !rollout.soak.is_zero() {
         after.push(Gate::Soak { span: rollout.soak });
@@ -221,7 +221,7 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     steps.push(
         Action::CompareData { moment: Moment::AtTheEnd },
         "confirms that the start order was correct: all members must hold the same data".to_owned(),
-        (well, Vec::new()),
+        (health_gates, Vec::new()),
         Undo::NothingToUndo,
         estimate::read(size),
     );
@@ -234,11 +234,11 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     );
 }
 
-fn push(steps: &mut Numbered, action: Action, why: &str, undo: Undo, after: Vec<Gate>) {
-    let takes = match &action {
+fn push(steps: &mut StepList, action: Action, why: &str, undo: Undo, after: Vec<Gate>) {
+    let duration = match &action {
         Action::StartTogether { .. } => estimate::START,
         Action::Finish { .. } => estimate::member(&[], &after),
         _ => estimate::SHORT,
     };
-    steps.push(action, why.to_owned(), (Vec::new(), after), undo, takes);
+    steps.push(action, why.to_owned(), (Vec::new(), after), undo, duration);
 }

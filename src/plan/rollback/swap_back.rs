@@ -4,36 +4,36 @@
 use std::collections::BTreeMap;
 
 use crate::observe::settings::SettingsChange;
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{health, hosts};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, Plan, Refusal, ReleasePin, Replacement, Role, Step,
     Undo,
 };
-use crate::plan::path::target::{Direction, Way};
+use crate::plan::path::target::{Direction, Transition};
 use crate::plan::quorum;
-use crate::plan::rollback::ground::{self, Ground, is_on, version};
+use crate::plan::rollback::binaries::{self, MemberVersions, is_on, version};
 use crate::plan::rollback::{Rollback, RollbackInput, assemble};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::readd;
-use crate::plan::steps::upgrade::{self, Ingredients, Numbered, all_well, hand_over, served_gates};
+use crate::plan::steps::upgrade::{self, StepInputs, StepList, cluster_gates, hand_over, member_gates};
 use crate::plan::steps::{bring_up, settings, settle};
 use crate::plan::summary::clients;
 use crate::plan::summary::{estimate, rung};
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::Version;
 
 /// A member to roll back, and how.
 struct Change<'a> {
-    member: Surveyed<'a>,
+    member: SurveyedMember<'a>,
     binary: BinaryChange,
     /// The edits that revert the upgrade's changes to its settings files, if any.
     settings: Option<SettingsChange>,
     /// The release to stage first, if the old binary was not kept.
     release: Option<&'a ReleasePin>,
     /// The member is down or unhealthy. It goes first, because the other steps wait until all members are healthy.
-    sick: bool,
+    needs_recovery: bool,
     /// Set if the old binary cannot read the member's data, so that it must leave the cluster and rejoin.
     readd: Option<Box<Replacement>>,
 }
@@ -41,12 +41,12 @@ struct Change<'a> {
 pub fn plan(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
-    ground: &Ground,
+    ground: &MemberVersions,
     to: &Version,
     mut findings: Findings,
 ) -> Result<Rollback, Vec<Refusal>> {
     let cluster = from.input.cluster;
-    let way = Way {
+    let way = Transition {
         from: to.clone(),
         to: ground.newest.clone(),
         left: survey
@@ -64,27 +64,34 @@ pub fn plan(
         .iter()
         .filter(|member| way.left.contains(&member.view.name))
         .filter_map(|member| {
-            let binary = ground::back(from, survey, member, to, &mut findings)?;
+            let binary = binaries::swap_back_change(from, survey, member, to, &mut findings)?;
             let readd = readd::needed(from.input.knowledge, survey, member, to, &binary);
-            let settings = settings::back(member, to);
-            let release = ground::release_for(from, member, to);
-            Some(Change { member: *member, binary, settings, release, sick: is_sick(member), readd })
+            let settings = settings::rollback_change(member, to);
+            let release = binaries::release_for(from, member, to);
+            Some(Change {
+                member: *member,
+                binary,
+                settings,
+                release,
+                needs_recovery: is_down_or_unhealthy(member),
+                readd,
+            })
         })
         .collect();
     check(from, survey, &way, &changes, &mut findings);
     let readded: Vec<_> =
         changes.iter().filter(|change| change.readd.is_some()).map(|change| &change.member.view.name).collect();
-    readd::check_back(survey, &readded, to, &mut findings);
+    readd::check_rollback(survey, &readded, to, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
-    let nothing = BTreeMap::new();
-    let ingredients = Ingredients {
+    let no_releases = BTreeMap::new();
+    let ingredients = StepInputs {
         cluster,
         survey,
         knowledge: from.input.knowledge,
         way: &way,
-        releases: &nothing,
+        releases: &no_releases,
         leaves_points: Toggle::Off,
     };
     let mut releases: Vec<ReleasePin> = Vec::new();
@@ -94,7 +101,7 @@ pub fn plan(
         }
     }
     let steps = steps(&ingredients, changes, to);
-    let mut clients = rung::clients_of(&from.input, &ground.newest, &steps);
+    let mut clients = rung::client_notes(&from.input, &ground.newest, &steps);
     if !readded.is_empty() {
         clients.push(readd::FOR_CLIENTS.to_owned());
     }
@@ -102,27 +109,33 @@ pub fn plan(
     Ok(Rollback::Plan(Box::new(Plan { releases, ..plan })))
 }
 
-fn is_sick(member: &Surveyed<'_>) -> bool {
+fn is_down_or_unhealthy(member: &SurveyedMember<'_>) -> bool {
     match member.standing {
-        Standing::Serving { etcd, .. } => etcd.unhealthy.is_some(),
+        MemberState::Serving { etcd, .. } => etcd.unhealthy.is_some(),
         _ => true,
     }
 }
 
-fn check(from: &RollbackInput<'_>, survey: &Survey<'_>, way: &Way, changes: &[Change<'_>], findings: &mut Findings) {
+fn check(
+    from: &RollbackInput<'_>,
+    survey: &Survey<'_>,
+    way: &Transition,
+    changes: &[Change<'_>],
+    findings: &mut Findings,
+) {
     health::check(from.input.cluster, survey, from.input.knowledge, findings);
     // A failing member is no reason to refuse its own rollback. Rolling back the first such member may also restore
     // quorum.
     let with_one_more = survey.serving_voters().count().saturating_add(1);
-    let first_makes_quorum = changes.iter().any(|change| change.sick) && with_one_more >= survey.quorum();
-    let mends = |refusal: &Refusal| match refusal.plan_rule() {
+    let first_makes_quorum = changes.iter().any(|change| change.needs_recovery) && with_one_more >= survey.quorum();
+    let is_fixed_by_rollback = |refusal: &Refusal| match refusal.plan_rule() {
         Some(PlanRule::MemberAnswers | PlanRule::MembersHealthy) => {
             changes.iter().any(|change| refusal.member.as_ref() == Some(&change.member.view.name))
         }
         Some(PlanRule::OneLeader) => first_makes_quorum,
         _ => false,
     };
-    findings.refusals.retain(|refusal| !mends(refusal));
+    findings.refusals.retain(|refusal| !is_fixed_by_rollback(refusal));
     if survey.leader().is_none() {
         // Drop the health check's note about starting all stopped members as they are, which this plan does not do.
         findings.checks.retain(|check| !check.is(PlanRule::OneLeader));
@@ -143,7 +156,7 @@ fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
     findings.refuse(
         PlanRule::OneLeader,
         None,
-        Words {
+        RefusalText {
             seen: format!(
                 "{} of {} voters are up; quorum is {}",
                 survey.serving_voters().count(),
@@ -160,18 +173,18 @@ fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
     );
 }
 
-fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> Vec<Step> {
+fn steps(from: &StepInputs<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> Vec<Step> {
     let leader = from.survey.leader();
     // Stopped members go first: they need no quorum, and may restore it for the running ones.
-    let is_down = |change: &Change<'_>| matches!(change.member.standing, Standing::Stopped { .. });
-    changes.sort_by_key(|change| match (change.sick, leader == Some(&change.member.view.name)) {
+    let is_down = |change: &Change<'_>| matches!(change.member.standing, MemberState::Stopped { .. });
+    changes.sort_by_key(|change| match (change.needs_recovery, leader == Some(&change.member.view.name)) {
         (true, _) if is_down(change) => 0,
         (true, _) => 1,
         (false, false) => 2,
         (false, true) => 3,
     });
-    let mut steps = Numbered::default();
-    start_those_on_the_old_binary(from, to, &mut steps);
+    let mut steps = StepList::default();
+    start_members_on_old_binary(from, to, &mut steps);
     stage(from, &changes, to, &mut steps);
     let members: Vec<_> = changes.iter().map(|change| change.member.view.name.clone()).collect();
     if !members.is_empty() {
@@ -198,43 +211,47 @@ fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> 
             );
         }
     }
-    let well = if changes.iter().any(|change| change.readd.is_some()) { declared_well(from) } else { all_well(from) };
-    let last_sick = changes.iter().filter(|change| change.sick).count();
-    for (place, change) in changes.iter().enumerate() {
-        let after = if place + 1 >= last_sick { well.as_slice() } else { &[] };
-        member_step(from, change, to, (&well, after), &mut steps);
+    let health_gates = if changes.iter().any(|change| change.readd.is_some()) {
+        health_gates_by_name(from)
+    } else {
+        cluster_gates(from)
+    };
+    let unhealthy_count = changes.iter().filter(|change| change.needs_recovery).count();
+    for (index, change) in changes.iter().enumerate() {
+        let after = if index + 1 >= unhealthy_count { health_gates.as_slice() } else { &[] };
+        member_step(from, change, to, (&health_gates, after), &mut steps);
     }
     let why = if changes.iter().any(|change| change.readd.is_some()) {
         "all members must be serving, with the declared member list and an unchanged cluster version"
     } else {
         "all members must be serving, with an unchanged member list and cluster version"
     };
-    upgrade::finish_at(from, to, (why, well.clone()), &mut steps);
+    upgrade::finish_at(from, to, (why, health_gates.clone()), &mut steps);
     let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
     steps.push(
         Action::CompareData { moment: Moment::AtTheEnd },
         "all members must hold the same data".to_owned(),
-        (well, Vec::new()),
+        (health_gates, Vec::new()),
         Undo::NothingToUndo,
         estimate::read(size),
     );
     steps.list
 }
 
-/// Like [`all_well`], but compares the member list by name, because re-added members get new IDs.
-pub fn declared_well(from: &Ingredients<'_>) -> Vec<Gate> {
+/// Like [`cluster_gates`], but compares the member list by name, because re-added members get new IDs.
+pub fn health_gates_by_name(from: &StepInputs<'_>) -> Vec<Gate> {
     let within = from.cluster.rollout.gate_timeout;
     let names = from.cluster.members.iter().map(|member| member.name.clone()).collect();
     vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::DeclaredMembers { names, within }]
 }
 
 /// Adds steps for stopped members that already have the old binary and only have to be started.
-fn start_those_on_the_old_binary(from: &Ingredients<'_>, to: &Version, steps: &mut Numbered) {
+fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut StepList) {
     for member in &from.survey.members {
-        let (Standing::Stopped { facts }, true) = (member.standing, is_on(member, to)) else { continue };
+        let (MemberState::Stopped { facts }, true) = (member.standing, is_on(member, to)) else { continue };
         let Some(sha256) = facts.binary.sha256 else { continue };
         let name = member.view.name.clone();
-        let settings = settings::back(member, to);
+        let settings = settings::rollback_change(member, to);
         let action = MemberAction {
             member: name.clone(),
             role: Role::Down,
@@ -247,28 +264,28 @@ fn start_those_on_the_old_binary(from: &Ingredients<'_>, to: &Version, steps: &m
                 staged: facts.binary.path.clone(),
                 kept: facts.binary.path.clone(),
             },
-            operations: bring_up::start_on(settings.as_ref(), from),
+            operations: bring_up::start_operations(settings.as_ref(), from),
             on_failure: OnFailure::Halt,
             readd: None,
             settings,
         };
-        let after = served_gates(from, &name, to, sha256);
-        let takes = estimate::member(&action.operations, &after);
+        let after = member_gates(from, &name, to, sha256);
+        let duration = estimate::member(&action.operations, &after);
         let why = format!("{name} is down and already on {to}, so it only has to be started");
-        steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, takes);
+        steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, duration);
     }
 }
 
 /// Stages the old release on hosts that did not keep its binary, as after a manual upgrade.
-fn stage(from: &Ingredients<'_>, changes: &[Change<'_>], to: &Version, steps: &mut Numbered) {
-    let without: Vec<_> = changes.iter().filter(|change| change.release.is_some()).collect();
-    if without.is_empty() {
+fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mut StepList) {
+    let not_kept: Vec<_> = changes.iter().filter(|change| change.release.is_some()).collect();
+    if not_kept.is_empty() {
         return;
     }
-    let size = without.iter().filter_map(|change| change.release).map(upgrade::release_size).max().unwrap_or_default();
+    let size = not_kept.iter().filter_map(|change| change.release).map(upgrade::release_size).max().unwrap_or_default();
     let action = Action::Stage {
         version: to.clone(),
-        members: without.iter().map(|change| change.member.view.name.clone()).collect(),
+        members: not_kept.iter().map(|change| change.member.view.name.clone()).collect(),
         folder: from.cluster.runtime.store(),
         programs: vec!["etcd".to_owned()],
     };
@@ -285,73 +302,73 @@ fn swaps(change: &Change<'_>) -> bool {
 /// Adds the step that rolls back one member. The pair of gate lists holds the cluster-wide gates before and after the
 /// step; the second is empty while other members are still unhealthy.
 fn member_step(
-    from: &Ingredients<'_>,
+    from: &StepInputs<'_>,
     change: &Change<'_>,
     to: &Version,
-    well: (&[Gate], &[Gate]),
-    steps: &mut Numbered,
+    health_gates: (&[Gate], &[Gate]),
+    steps: &mut StepList,
 ) {
     let name = change.member.view.name.clone();
     let rollout = &from.cluster.rollout;
-    let runs = version(&change.member).cloned().unwrap_or_else(|| from.way.to.clone());
+    let running = version(&change.member).cloned().unwrap_or_else(|| from.way.to.clone());
     let role = match change.member.standing {
-        Standing::Serving { .. } if from.survey.leader() == Some(&name) => Role::Leader,
-        Standing::Serving { .. } => Role::Follower,
+        MemberState::Serving { .. } if from.survey.leader() == Some(&name) => Role::Leader,
+        MemberState::Serving { .. } => Role::Follower,
         _ => Role::Down,
     };
-    let operations = operations(from, change, role, &runs);
+    let operations = operations(from, change, role, &running);
     let stops = operations.iter().any(|operation| matches!(operation, Operation::Stop { .. }));
-    let mut before = if change.sick { Vec::new() } else { well.0.to_vec() };
+    let mut before = if change.needs_recovery { Vec::new() } else { health_gates.0.to_vec() };
     if stops {
         before.push(Gate::QuorumWithout { member: name.clone(), within: rollout.gate_timeout });
     }
-    if !change.sick {
+    if !change.needs_recovery {
         // If the cluster version has advanced in the meantime, the old binary would not start.
         before.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.gate_timeout });
     }
-    let mut after = served_gates(from, &name, to, change.binary.new_sha256);
-    if !well.1.is_empty() {
-        after.extend(well.1.to_vec());
+    let mut after = member_gates(from, &name, to, change.binary.new_sha256);
+    if !health_gates.1.is_empty() {
+        after.extend(health_gates.1.to_vec());
         after.extend(settle::gate(from, &change.member));
         if !rollout.soak.is_zero() {
             after.push(Gate::Soak { span: rollout.soak });
         }
     }
-    let why = match (change.sick, role) {
+    let why = match (change.needs_recovery, role) {
         (true, Role::Down) => {
             format!("{name} is down, so it goes first: the other steps wait until all members are healthy")
         }
-        (true, _) => format!("{name} is unhealthy on {runs}, so it goes first"),
+        (true, _) => format!("{name} is unhealthy on {running}, so it goes first"),
         (false, Role::Leader) => "the leader goes last, so leadership changes only once".to_owned(),
         (false, _) => "stopping a follower does not cause an election".to_owned(),
     };
-    let drain = clients::drain_time(from.survey, from.knowledge, &runs);
-    let takes = estimate::member_with_drain(&operations, &after, drain);
+    let drain = clients::drain_time(from.survey, from.knowledge, &running);
+    let duration = estimate::member_with_drain(&operations, &after, drain);
     let action = MemberAction {
         member: name,
         role,
-        from: runs,
+        from: running,
         to: to.clone(),
         binary: change.binary.clone(),
         operations,
         // If the step fails, a member that was healthy on the newer binary can return to it.
-        on_failure: if change.sick { OnFailure::Halt } else { rollout.on_failure },
+        on_failure: if change.needs_recovery { OnFailure::Halt } else { rollout.on_failure },
         readd: change.readd.clone(),
         settings: change.settings.clone(),
     };
     let undo = if change.readd.is_some() { Undo::NothingToUndo } else { Undo::SwapBack };
-    steps.push(Action::Member(action), why, (before, after), undo, takes);
+    steps.push(Action::Member(action), why, (before, after), undo, duration);
 }
 
-fn operations(from: &Ingredients<'_>, change: &Change<'_>, role: Role, runs: &Version) -> Vec<Operation> {
+fn operations(from: &StepInputs<'_>, change: &Change<'_>, role: Role, running: &Version) -> Vec<Operation> {
     let rollout = &from.cluster.rollout;
-    let features = from.knowledge.features(runs);
+    let features = from.knowledge.features(running);
     let mut operations = Vec::new();
     if role != Role::Down {
         operations.push(Operation::HandOver { how: hand_over(&features) });
     }
     // A running process that does not respond must be stopped too.
-    if role != Role::Down || matches!(change.member.standing, Standing::Silent { .. }) {
+    if role != Role::Down || matches!(change.member.standing, MemberState::Silent { .. }) {
         operations.push(Operation::Stop { timeout: rollout.stop_timeout });
     }
     if change.readd.is_some() {

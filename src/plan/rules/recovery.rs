@@ -74,7 +74,7 @@ pub(super) const SERVED_MEANWHILE: Rule = check(
     "An interrupted rollback or restore needs an explicit option to finish if members may since have served clients \
      from the data that it would replace.",
     "Hosts start their members after a reboot, and clients resume writing. Finishing would discard those writes.",
-    "To finish anyway, run `quorate rollback -points` or `quorate restore -anew`. If no data has been replaced yet, \
+    "To finish anyway, run `quorate rollback -points` or `quorate restore -from-scratch`. If no data has been replaced yet, \
      `quorate rollback -cancel` cancels it.",
 );
 

@@ -6,13 +6,19 @@ mod systemd;
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::HostFacts;
 use crate::plan::checks::findings::Findings;
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::SurveyedMember;
 use crate::runtime::{CreateSpec, RuntimeError};
 use crate::spec::model::{Cluster, Runtime};
 
 pub(super) trait RuntimePlanner {
     /// Checks that this runtime runs the member, and can stop and start it safely.
-    fn check_member(&self, cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings);
+    fn check_member(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+        findings: &mut Findings,
+    );
 
     /// What to do when releases cannot be staged in `store` on this host.
     fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String;

@@ -5,16 +5,22 @@ use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
 use crate::observe::settings::SettingsKind;
 use crate::plan::checks::advice::{self, IN_A_CONTAINER};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::election_timeout;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Standing, Surveyed};
+use crate::plan::survey::{MemberState, SurveyedMember};
 use crate::runtime::{CreateSpec, RuntimeError, render_unit};
 use crate::spec::model::{Cluster, Member, Systemd};
 use crate::units::Span;
 
 impl RuntimePlanner for Systemd {
-    fn check_member(&self, cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    fn check_member(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+        findings: &mut Findings,
+    ) {
         unit(cluster, self, member, knowledge, findings);
     }
 
@@ -34,7 +40,13 @@ impl RuntimePlanner for Systemd {
     }
 }
 
-fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+fn unit(
+    cluster: &Cluster,
+    systemd: &Systemd,
+    member: &SurveyedMember<'_>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
     let Some(host) = member.host() else {
         return;
     };
@@ -42,7 +54,7 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
         findings.refuse(
             PlanRule::SystemdThere,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!("{} is not running systemd", host.hostname),
                 must: "the runtime \"systemd\" needs systemd as the init system of the host".to_owned(),
                 fix: "declare the runtime that the host uses".to_owned(),
@@ -57,12 +69,12 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
     unit_state(&|| unit_as_declared(cluster, systemd, member), unit, member, findings);
     stop_timeout(cluster, unit, member, knowledge, findings);
     if !unit.takes_along.is_empty() {
-        let (go, are) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
-        let others = unit.takes_along.join(", ");
-        let text = format!("{others} {go} with {}, and {are} restarted after it", unit.name);
+        let (stop_verb, be_verb) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
+        let dependents = unit.takes_along.join(", ");
+        let text = format!("{dependents} {stop_verb} with {}, and {be_verb} restarted after it", unit.name);
         findings.warn(PlanRule::UnitTakesAlong, Some(&member.view.name), text, None);
     }
-    if let Some(line) = member.facts().and_then(touches_its_binary) {
+    if let Some(line) = member.facts().and_then(pre_start_line_with_binary) {
         let text = format!(
             "{} on {} refers to the binary before each start, and may restore the old one: {line}",
             unit.name, host.hostname
@@ -80,16 +92,16 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
 }
 
 /// Returns the unit's `ExecStartPre=` line that refers to the member's binary, if any.
-fn touches_its_binary(facts: &MemberFacts) -> Option<&str> {
+fn pre_start_line_with_binary(facts: &MemberFacts) -> Option<&str> {
     let lines = facts.files.iter().filter(|file| file.kind == SettingsKind::Unit).flat_map(|file| file.text.lines());
     let mut before = lines.map(str::trim).filter(|line| line.starts_with("ExecStartPre="));
     before.find(|line| line.split_whitespace().any(|word| word.trim_matches(['"', '\'']) == facts.binary.path))
 }
 
 /// Checks the state of the unit. `declared` describes where the spec sets the unit name.
-fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed<'_>, findings: &mut Findings) {
+fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
-        findings.refuse(rule, Some(member.view), Words { seen, must: must.to_owned(), fix }, None);
+        findings.refuse(rule, Some(member.view), RefusalText { seen, must: must.to_owned(), fix }, None);
     };
     match unit.load_state.as_str() {
         "loaded" => {}
@@ -99,7 +111,7 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
             "the member's unit must be able to start",
             format!("run `systemctl unmask {}`, unless it is masked on purpose", unit.name),
         ),
-        state if !matches!(member.standing, Standing::Absent { .. }) => refuse(
+        state if !matches!(member.standing, MemberState::Absent { .. }) => refuse(
             PlanRule::UnitLoaded,
             format!("{} is \"{state}\"", unit.name),
             "the member's unit must exist and be readable",
@@ -115,12 +127,12 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
             "review the changes, run `systemctl daemon-reload`, and plan again".to_owned(),
         );
     }
-    if let Standing::Serving { running, .. } = member.standing
+    if let MemberState::Serving { running, .. } = member.standing
         && running.is_none_or(|process| process.unit.as_deref() != Some(unit.name.as_str()))
     {
         let seen = match running {
-            Some(process) => of_unit(process),
-            None => others(member.host()),
+            Some(process) => describe_process(process),
+            None => describe_etcd_processes(member.host()),
         };
         refuse(
             PlanRule::MemberInUnit,
@@ -135,7 +147,7 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
 }
 
 /// Describes where the spec sets the member's unit, and its value.
-fn unit_as_declared(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>) -> String {
+fn unit_as_declared(cluster: &Cluster, systemd: &Systemd, member: &SurveyedMember<'_>) -> String {
     let has_own = |declared: &Member| declared.name == member.view.name && declared.unit.is_some();
     if cluster.members.iter().any(has_own) {
         format!("`unit` in its `member` block (currently \"{}\")", systemd.unit)
@@ -144,35 +156,35 @@ fn unit_as_declared(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>)
     }
 }
 
-fn of_unit(process: &EtcdProcess) -> String {
+fn describe_process(process: &EtcdProcess) -> String {
     format!("etcd with pid {} ({}) belongs to {}", process.pid, process.exe, process.owner())
 }
 
-fn others(host: Option<&HostFacts>) -> String {
-    let seen: Vec<String> = host.iter().flat_map(|host| &host.processes).map(of_unit).collect();
-    if seen.is_empty() { "no etcd process was found on this host".to_owned() } else { seen.join("; ") }
+fn describe_etcd_processes(host: Option<&HostFacts>) -> String {
+    let descriptions: Vec<String> = host.iter().flat_map(|host| &host.processes).map(describe_process).collect();
+    if descriptions.is_empty() { "no etcd process was found on this host".to_owned() } else { descriptions.join("; ") }
 }
 
 /// Warns if systemd would kill the member sooner than etcd may need to stop (`stop_bound` in the knowledge).
 fn stop_timeout(
     cluster: &Cluster,
     unit: &UnitFacts,
-    member: &Surveyed<'_>,
+    member: &SurveyedMember<'_>,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     let rule = &knowledge.timing().stop;
-    let fair = Span::from(rule.deadline(election_timeout(member, knowledge)));
+    let needed = Span::from(rule.deadline(election_timeout(member, knowledge)));
     let Some(timeout) = unit.timeout_stop_us.map(|microseconds| Span::from_millis(microseconds / 1000)) else {
         return;
     };
-    if timeout < fair {
+    if timeout < needed {
         findings.warn(
             PlanRule::StopTimeout,
             Some(&member.view.name),
             format!(
                 "{} kills etcd {timeout} after asking it to stop, but transferring leadership may take longer. Set \
-                 TimeoutStopSec to at least {fair} (rollout.stop_timeout is {})",
+                 TimeoutStopSec to at least {needed} (rollout.stop_timeout is {})",
                 unit.name, cluster.rollout.stop_timeout
             ),
             rule.fact.sources.first().map(ToString::to_string).as_deref(),

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use crate::knowledge::{Feature, KeySpace, Knowledge};
 use crate::observe::inventory::EtcdFacts;
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::checks::{health, restart, room};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::{disk_space, health, restart};
 use crate::plan::model::{
     Action, BackupAction, Kind, PLAN_FORMAT, Plan, Refusal, Rung, Step, StepId, Summary, Undo, V2Backup, V3Backup,
 };
-use crate::plan::path::target::Way;
+use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settle;
 use crate::plan::summary::estimate as estimates;
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::plan::{Input, basis, replacing};
 use crate::spec::model::{Cluster, Verify};
 use crate::units::{Bytes, MemberName, Span, Version};
@@ -33,7 +33,7 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     let features = knowledge.features(&etcd.server_version);
     let rules: Vec<_> = knowledge.backup_rules(&etcd.server_version).collect();
     let v3 = rules.iter().any(|rule| rule.saves == KeySpace::V3).then(|| V3Backup {
-        not_older_than: survey.serving_together().filter_map(|(_, etcd)| etcd.revision).max().unwrap_or_default(),
+        not_older_than: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max().unwrap_or_default(),
         compare_by_hash_kv: features.has(Feature::HashKv) && knowledge.features(tools).has(Feature::HashKv),
     });
     // A version without v3 has only v2 keys, so they are backed up even if there are none.
@@ -48,9 +48,9 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
 
 /// Returns the release whose tools verify the backup before a rung. A downgrade's test restore needs the release that
 /// wrote the data.
-pub fn tools<'w>(cluster: &Cluster, way: &'w Way) -> &'w Version {
+pub fn tools<'w>(cluster: &Cluster, way: &'w Transition) -> &'w Version {
     match cluster.backup.verify {
-        Verify::Restore if way.goes_down() => &way.from,
+        Verify::Restore if way.is_downgrade() => &way.from,
         Verify::Restore | Verify::Hash => &way.to,
     }
 }
@@ -62,7 +62,7 @@ pub fn host_program(action: &BackupAction) -> Option<String> {
 
 /// Checks that the backup is possible. Refuses if the cluster has v2 keys that quorate cannot back up.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-    trial_lets_in(cluster, survey, findings);
+    check_test_restore_auth(cluster, survey, findings);
     let lost = |etcd: &EtcdFacts| {
         let saved = knowledge.backup_rules(&etcd.server_version).any(|rule| rule.saves == KeySpace::V2);
         etcd.v2_keys.unwrap_or_default() > 0 && !saved
@@ -73,7 +73,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
     findings.refuse(
         PlanRule::V2BackupPossible,
         None,
-        Words {
+        RefusalText {
             seen: format!(
                 "there are {} v2 keys on {}, which runs {}",
                 etcd.v2_keys.unwrap_or_default(),
@@ -89,14 +89,14 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
 
 /// Checks that the test restore can authenticate. The restored copy has the live cluster's users but no TLS, so
 /// certificate authentication does not work.
-fn trial_lets_in(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+fn check_test_restore_auth(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     let by_certificate = cluster.client.login.is_none()
         && survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true) && etcd.denied.is_none());
     match cluster.backup.verify {
         Verify::Restore if by_certificate => findings.refuse(
             PlanRule::TrialLetIn,
             None,
-            Words {
+            RefusalText {
                 seen:
                     "authentication is enabled and the spec sets no `user`, but the test restore cannot authenticate \
                      by certificate"
@@ -114,16 +114,16 @@ fn trial_lets_in(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings
 
 /// Returns the member to back up: the leader, which has all acknowledged writes, otherwise any member serving in the
 /// cluster.
-fn source<'a>(survey: &Survey<'a>) -> Option<Surveyed<'a>> {
+fn source<'a>(survey: &Survey<'a>) -> Option<SurveyedMember<'a>> {
     let leader = survey.leader();
-    let is_one_of_it = |etcd: &EtcdFacts| survey.cluster_id() == Some(etcd.cluster_id);
-    let mut serving = survey.members.iter().filter(|member| member.etcd().is_some_and(is_one_of_it));
+    let is_in_cluster = |etcd: &EtcdFacts| survey.cluster_id() == Some(etcd.cluster_id);
+    let mut serving = survey.members.iter().filter(|member| member.etcd().is_some_and(is_in_cluster));
     survey.members.iter().find(|member| Some(&member.view.name) == leader).or_else(|| serving.next()).copied()
 }
 
 /// Estimates the backup's duration from the observed sizes.
 pub fn estimate(action: &BackupAction, survey: &Survey<'_>) -> Span {
-    let db = survey.serving_together().filter_map(|(_, etcd)| etcd.db_size).max().filter(|_| action.v3.is_some());
+    let db = survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.db_size).max().filter(|_| action.v3.is_some());
     let v2 = action.v2.as_ref().and_then(|v2| v2.size);
     estimates::backup(Bytes(db.unwrap_or_default().0.saturating_add(v2.unwrap_or_default().0)), action.verify)
 }
@@ -134,12 +134,12 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     if !under_way.is_empty() {
         return Err(under_way);
     }
-    let survey = Survey::of(input.inventory);
+    let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
-    if !health::let_in(&survey, &mut findings) {
+    if !health::all_authorized(&survey, &mut findings) {
         return Err(findings.refusals);
     }
-    trial_lets_in(input.cluster, &survey, &mut findings);
+    check_test_restore_auth(input.cluster, &survey, &mut findings);
     // Members of other clusters are ignored, unless the declared cluster cannot be identified.
     if survey.cluster_id().is_none() {
         health::one_cluster(&survey, &mut findings);
@@ -147,22 +147,22 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
-    let Some(live) = survey.serving_together().map(|(_, etcd)| etcd.server_version.clone()).min() else {
-        refuse_silent(&survey, &mut findings);
+    let Some(live) = survey.serving_in_cluster().map(|(_, etcd)| etcd.server_version.clone()).min() else {
+        refuse_none_serving(&survey, &mut findings);
         return Err(findings.refusals);
     };
     let declared = &input.cluster.version;
     let near = declared.minor() == live.minor() || input.knowledge.next_minor(live.minor()) == Some(declared.minor());
     let tools = if near { declared.clone() } else { live.clone() };
     let Some((action, source)) = action(input.cluster, &survey, input.knowledge, &tools).zip(source(&survey)) else {
-        refuse_silent(&survey, &mut findings);
+        refuse_none_serving(&survey, &mut findings);
         return Err(findings.refusals);
     };
-    through_quorum(&survey, &action.member, &mut findings);
+    require_quorum(&survey, &action.member, &mut findings);
     if action.v2.is_some() {
         restart::check_data_dir(&source, &mut findings);
     }
-    room::check_here(input, &survey, &action, &mut findings);
+    disk_space::check_controller(input, &survey, &action, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
@@ -173,15 +173,15 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
 }
 
 /// Refuses a backup without quorum, because only a quorum can confirm that the member has all acknowledged writes.
-fn through_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findings) {
-    if survey.holds_quorum() != Some(false) {
+fn require_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findings) {
+    if survey.infer_quorum() != Some(false) {
         return;
     }
     let (serving, voters, needed) = (survey.serving_voters().count(), survey.voters(), survey.quorum());
     findings.refuse(
         PlanRule::BackupThroughQuorum,
         None,
-        Words {
+        RefusalText {
             seen: format!("{serving} of {voters} voters are up; quorum is {needed}"),
             must: "the cluster must have quorum, or there is no way to confirm that the backup has all acknowledged \
                  writes"
@@ -195,7 +195,7 @@ fn through_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findi
     );
 }
 
-fn refuse_silent(survey: &Survey<'_>, findings: &mut Findings) {
+fn refuse_none_serving(survey: &Survey<'_>, findings: &mut Findings) {
     let seen: Vec<_> = survey
         .members
         .iter()
@@ -206,7 +206,7 @@ fn refuse_silent(survey: &Survey<'_>, findings: &mut Findings) {
     findings.refuse(
         PlanRule::MemberAnswers,
         None,
-        Words {
+        RefusalText {
             seen: seen.join("; "),
             must: "at least one member must be serving to take a backup from".to_owned(),
             fix: "make sure that a member is running and can be queried, or copy a stopped member's data directory by \
@@ -219,7 +219,7 @@ fn refuse_silent(survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: Version, tools: Version) -> Plan {
-    let takes = estimate(&action, survey);
+    let duration = estimate(&action, survey);
     let mut steps = Vec::new();
     if action.v2.is_some() {
         steps.push(Step {
@@ -248,9 +248,9 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: 
         before: Vec::new(),
         after: Vec::new(),
         undo: Undo::NothingToUndo,
-        estimate: takes,
+        estimate: duration,
     });
-    let any = survey.serving_together().next().map(|(_, etcd)| etcd);
+    let any = survey.serving_in_cluster().next().map(|(_, etcd)| etcd);
     Plan {
         format: PLAN_FORMAT,
         made_by: env!("CARGO_PKG_VERSION").to_owned(),
@@ -259,17 +259,17 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: 
         state_dir: input.state_dir.to_owned(),
         modules_dir: input.modules_dir.map(std::path::Path::to_owned),
         declared: input.cluster.sealed(),
-        basis: basis::of(input.inventory),
+        basis: basis::from_inventory(input.inventory),
         summary: Summary {
             from: Some(live.clone()),
             to: live.clone(),
             members: survey.members.len(),
             leader: survey.leader().cloned(),
-            db_size: survey.serving_together().filter_map(|(_, etcd)| etcd.db_size).max(),
+            db_size: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.db_size).max(),
             v2_keys: any.and_then(|etcd| etcd.v2_keys),
             v3_keys: any.and_then(|etcd| etcd.v3_keys),
-            revision: survey.serving_together().filter_map(|(_, etcd)| etcd.revision).max(),
-            estimate: takes,
+            revision: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max(),
+            estimate: duration,
         },
         releases: input.releases.to_vec(),
         rungs: vec![Rung {

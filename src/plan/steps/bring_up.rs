@@ -5,21 +5,21 @@ use std::collections::BTreeSet;
 use crate::observe::inventory::MemberFacts;
 use crate::observe::settings::SettingsChange;
 use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::layout;
 use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Role, Undo};
-use crate::plan::path::target::Way;
+use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
-use crate::plan::steps::upgrade::{Ingredients, Numbered, all_well, served_gates, with_way_back};
+use crate::plan::steps::upgrade::{StepInputs, StepList, cluster_gates, member_gates, with_readd_rollback};
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Version};
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
 /// An interrupted run may continue, whichever members went down during or after it.
-pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
     let versions: BTreeSet<&Version> = survey.members.iter().filter_map(version_of).chain([&way.from]).collect();
     if input.cut_off || way.from == way.to || way.told_down_to.is_some() || versions.len() > 1 {
         return;
@@ -39,7 +39,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut F
         findings.refuse(
             PlanRule::MembersHealthy,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),
                 must: "all members must be healthy before the cluster's version changes".to_owned(),
                 fix: format!(
@@ -54,39 +54,40 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut F
 }
 
 /// Returns the version that a member runs, or would start with.
-fn version_of<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
+fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
     member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|(_, version, _)| version))
 }
 
 /// Starts all stopped members at once, each on its installed binary. Used when the serving members lack quorum, which a
 /// single started member might wait for forever.
-pub fn together(from: &Ingredients<'_>, steps: &mut Numbered) {
+pub fn start_together(from: &StepInputs<'_>, steps: &mut StepList) {
     let down: Vec<_> = from.survey.stopped().filter_map(|member| Some((member.view, stopped(&member)?))).collect();
     let members: Vec<MemberName> = down.iter().map(|(view, _)| view.name.clone()).collect();
     if members.is_empty() {
         return;
     }
     for member in from.survey.stopped() {
-        lay_settings_first(from, &member, steps);
+        rewrite_settings_first(from, &member, steps);
     }
     let rollout = &from.cluster.rollout;
-    let each = down.iter().flat_map(|(view, (_, version, sha256))| served_gates(from, &view.name, version, *sha256));
-    let mut after: Vec<Gate> = each.collect();
-    after.extend(all_well(from));
+    let per_member =
+        down.iter().flat_map(|(view, (_, version, sha256))| member_gates(from, &view.name, version, *sha256));
+    let mut after: Vec<Gate> = per_member.collect();
+    after.extend(cluster_gates(from));
     if !rollout.soak.is_zero() {
         after.push(Gate::Soak { span: rollout.soak });
     }
     let why = format!(
         "{} down and the serving members lack quorum, so the stopped members start first and together, because none \
          can become healthy alone",
-        whom(&members, "is", "are")
+        names_with_verb(&members, "is", "are")
     );
     let estimate = estimate::member(&[Operation::Start { timeout: rollout.ready_timeout }], &after);
     steps.push(Action::StartTogether { members }, why, (Vec::new(), after), Undo::StopAgain, estimate);
 }
 
 /// Adds a separate step that rewrites a member's settings for its installed binary, before it starts with the others.
-fn lay_settings_first(from: &Ingredients<'_>, member: &Surveyed<'_>, steps: &mut Numbered) {
+fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut StepList) {
     let Some((facts, version, sha256)) = stopped(member) else { return };
     let Some(settings) = settings_for_start(from, member, version) else { return };
     let old = kept_binary(from, member).filter(|_| *version == from.way.to);
@@ -114,26 +115,26 @@ fn lay_settings_first(from: &Ingredients<'_>, member: &Surveyed<'_>, steps: &mut
 
 /// Starts stopped members one at a time on their installed binaries. No backup or other step starts until all members
 /// are healthy.
-pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
+pub fn start_one_by_one(from: &StepInputs<'_>, steps: &mut StepList) {
     let mut down = from.survey.members.iter().filter_map(|member| Some((member, stopped(member)?))).peekable();
     while let Some((member, (facts, version, sha256))) = down.next() {
         let name = member.view.name.clone();
         let is_new = *version == from.way.to;
         // When a downgrade is being canceled, a stopped member may still have the newer storage version, which the
         // older binary cannot read.
-        let may_go_back = is_new && (from.way.goes_down() || from.way.told_down_to.is_none());
-        let old = if may_go_back { kept_binary(from, member) } else { None };
-        let runs = old.as_ref().map_or(version, |(version, _)| version);
+        let can_roll_back = is_new && (from.way.is_downgrade() || from.way.told_down_to.is_none());
+        let old = if can_roll_back { kept_binary(from, member) } else { None };
+        let previous = old.as_ref().map_or(version, |(version, _)| version);
         let change = settings_for_start(from, member, version);
-        let operations = start_on(change.as_ref(), from);
+        let operations = start_operations(change.as_ref(), from);
         let settings = match &old {
-            Some((old, _)) => settings::with_written_before(member, old, change),
-            None => change.or_else(|| settings::written_alone(member, version, from.knowledge)),
+            Some((old, _)) => settings::with_earlier_changes(member, old, change),
+            None => change.or_else(|| settings::recorded_options_change(member, version, from.knowledge)),
         };
         let action = MemberAction {
             member: name.clone(),
             role: Role::Down,
-            from: runs.clone(),
+            from: previous.clone(),
             to: version.clone(),
             binary: BinaryChange {
                 path: facts.binary.path.clone(),
@@ -150,11 +151,11 @@ pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
             readd: None,
             settings,
         };
-        let action = with_way_back(from, member, action);
-        let mut after = served_gates(from, &name, version, sha256);
+        let action = with_readd_rollback(from, member, action);
+        let mut after = member_gates(from, &name, version, sha256);
         // The cluster-wide gates can pass only after the last stopped member has started.
         if down.peek().is_none() {
-            after.extend(all_well(from));
+            after.extend(cluster_gates(from));
             if !from.cluster.rollout.soak.is_zero() {
                 after.push(Gate::Soak { span: from.cluster.rollout.soak });
             }
@@ -178,7 +179,11 @@ pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
 
 /// Returns the settings edits that a stopped member needs for its installed binary. An interrupted run may have swapped
 /// the binary, in either direction, without updating the settings files.
-pub fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version: &Version) -> Option<SettingsChange> {
+pub fn settings_for_start(
+    from: &StepInputs<'_>,
+    member: &SurveyedMember<'_>,
+    version: &Version,
+) -> Option<SettingsChange> {
     if *version == from.way.to {
         settings::change(from.cluster, from.way, member, from.knowledge)
     } else {
@@ -187,14 +192,14 @@ pub fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version
 }
 
 /// Returns the operations that start a member, after a settings rewrite if it needs one.
-pub fn start_on(settings: Option<&SettingsChange>, from: &Ingredients<'_>) -> Vec<Operation> {
+pub fn start_operations(settings: Option<&SettingsChange>, from: &StepInputs<'_>) -> Vec<Operation> {
     let start = Operation::Start { timeout: from.cluster.rollout.ready_timeout };
     settings.map(|_| Operation::RewriteSettings).into_iter().chain([start]).collect()
 }
 
 /// Returns the facts, version and digest of a stopped member whose binary reports its version.
-pub fn stopped<'a>(member: &Surveyed<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
-    let Standing::Stopped { facts } = member.standing else {
+pub fn stopped<'a>(member: &SurveyedMember<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
+    let MemberState::Stopped { facts } = member.standing else {
         return None;
     };
     Some((facts, facts.binary.version.as_ref()?, facts.binary.sha256?))
@@ -202,9 +207,9 @@ pub fn stopped<'a>(member: &Surveyed<'a>) -> Option<(&'a MemberFacts, &'a Versio
 
 /// Returns the binary that an interrupted run kept on the member's host: the newest of the rung's starting minor
 /// version.
-fn kept_binary(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<(Version, Sha256)> {
+fn kept_binary(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<(Version, Sha256)> {
     let kept = member.host()?.staged.iter().rev();
-    let is_older = |version: &Version| from.way.goes_down() || *version < from.way.to;
+    let is_older = |version: &Version| from.way.is_downgrade() || *version < from.way.to;
     let (version, sha256) =
         kept.into_iter().find(|(version, _)| version.minor() == from.way.live_minor() && is_older(version))?;
     Some((version.clone(), *sha256))

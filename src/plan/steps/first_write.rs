@@ -3,29 +3,29 @@
 use crate::knowledge::{Cure, Hazard, HazardKind, Knowledge};
 use crate::observe::inventory::EtcdFacts;
 use crate::plan::model::FirstWrite;
-use crate::plan::path::target::Way;
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::path::target::Transition;
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::Span;
 
 /// The timeout for the write to be applied on every member.
-const WITHIN: Span = Span::from_secs(60);
+const TIMEOUT: Span = Span::from_secs(60);
 
 /// Returns the write that is needed before the first member gets the new version, if any.
-pub fn needed(knowledge: &Knowledge, way: &Way, survey: &Survey<'_>) -> Option<FirstWrite> {
+pub fn needed(knowledge: &Knowledge, way: &Transition, survey: &Survey<'_>) -> Option<FirstWrite> {
     let rung = knowledge.rung(way.live_minor(), way.to.minor())?;
-    let wants = |hazard: &&Hazard| {
-        matches!(hazard.cure, Cure::V3WriteOnOldVersion) && !concerned(&hazard.hazard, way, survey).is_empty()
+    let needs_write = |hazard: &&Hazard| {
+        matches!(hazard.cure, Cure::V3WriteOnOldVersion) && !affected(&hazard.hazard, way, survey).is_empty()
     };
-    let hazard = rung.hazards_for(&way.to).find(wants)?;
+    let hazard = rung.hazards_for(&way.to).find(needs_write)?;
     let members = survey.serving_voters().map(|(view, _)| view.name.clone()).collect();
-    Some(FirstWrite { hazard: hazard.fact.name.clone(), members, within: WITHIN })
+    Some(FirstWrite { hazard: hazard.fact.name.clone(), members, within: TIMEOUT })
 }
 
 /// Returns the members that would fail on the new version because they have never had a v3 write.
-pub fn concerned<'s>(hazard: &HazardKind, way: &Way, survey: &'s Survey<'_>) -> Vec<&'s str> {
-    let has_snapshot = |member: &Surveyed<'_>| member.facts().map(|facts| facts.data_dir.newest_snap.is_some());
+pub fn affected<'s>(hazard: &HazardKind, way: &Transition, survey: &'s Survey<'_>) -> Vec<&'s str> {
+    let has_snapshot = |member: &SurveyedMember<'_>| member.facts().map(|facts| facts.data_dir.newest_snap.is_some());
     let unwritten = |etcd: &EtcdFacts| etcd.revision.is_some_and(|revision| revision.0 <= 1);
-    let is_concerned = |member: &&Surveyed<'_>| {
+    let is_affected = |member: &&SurveyedMember<'_>| {
         let Some(etcd) = member.etcd().filter(|etcd| unwritten(etcd)) else { return false };
         match hazard {
             // A `refused_by` version commits the database before it takes a snapshot, so its own snapshots are safe.
@@ -38,5 +38,5 @@ pub fn concerned<'s>(hazard: &HazardKind, way: &Way, survey: &'s Survey<'_>) -> 
             _ => false,
         }
     };
-    survey.members.iter().filter(is_concerned).map(|member| member.view.name.as_str()).collect()
+    survey.members.iter().filter(is_affected).map(|member| member.view.name.as_str()).collect()
 }

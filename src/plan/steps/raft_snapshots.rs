@@ -4,24 +4,24 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::{Cure, Hazard, HazardKind, Knowledge};
 use crate::observe::inventory::V2Entries;
-use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
-use crate::plan::path::target::Way;
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::path::target::Transition;
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::{MemberName, RaftIndex, Span, Version};
 
 /// The maximum number of no-ops. With a higher snapshot-count, a restart is cheaper.
-pub const MOST_NO_OPS: u64 = 500_000;
+pub const MAX_NO_OPS: u64 = 500_000;
 
 /// The no-ops per second assumed for estimates. Measured rates are 2,300 to 12,800.
-const RATE: u64 = 2_300;
+const NO_OPS_PER_SECOND: u64 = 2_300;
 
 /// The step's timeout is this multiple of the estimate, but at least the minimum below, in seconds.
-const PATIENCE: u64 = 10;
-const LEAST_BOUND: u64 = 300;
+const TIMEOUT_FACTOR: u64 = 10;
+const MIN_TIMEOUT_SECS: u64 = 300;
 
 /// Returns the rung's hazard that raft snapshots clear, if any, and the name of the snapshot count option.
-fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Way) -> Option<(&'k Hazard, &'k str)> {
+fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Transition) -> Option<(&'k Hazard, &'k str)> {
     let rung = knowledge.rung(way.live_minor(), way.to.minor())?;
     rung.hazards_for(&way.to).find_map(|hazard| match &hazard.cure {
         Cure::RaftSnapshotByNoOps { snapshot_count_option } => Some((hazard, snapshot_count_option.as_str())),
@@ -32,13 +32,13 @@ fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Way) -> Option<(&'k Hazard, &'k
 /// Returns the snapshots that these members need before the first of them gets the new version.
 pub fn needed(
     knowledge: &Knowledge,
-    way: &Way,
+    way: &Transition,
     survey: &Survey<'_>,
-    to_change: &[Surveyed<'_>],
+    to_change: &[SurveyedMember<'_>],
 ) -> Option<RaftSnapshots> {
     let (hazard, option) = hazard(knowledge, way)?;
-    let open = to_change.iter().filter(|member| is_open(member, way) && is_concerned(member, hazard));
-    let members: BTreeMap<MemberName, u64> = open
+    let pending = to_change.iter().filter(|member| is_pending(member, way) && is_affected(member, hazard));
+    let members: BTreeMap<MemberName, u64> = pending
         .filter_map(|member| Some((member.view.name.clone(), snapshot_count(knowledge, member, option)?)))
         .collect();
     if members.is_empty() {
@@ -52,8 +52,8 @@ pub fn needed(
     });
     let no_ops = no_ops.max().unwrap_or_default();
     // If a member takes a snapshot just before the step, the next one is a full snapshot-count away.
-    let most = members.values().max().copied().unwrap_or_default();
-    let within = Span::from_secs((most / RATE).saturating_mul(PATIENCE).max(LEAST_BOUND));
+    let max_count = members.values().max().copied().unwrap_or_default();
+    let within = Span::from_secs((max_count / NO_OPS_PER_SECOND).saturating_mul(TIMEOUT_FACTOR).max(MIN_TIMEOUT_SECS));
     let v2_keys = match hazard.hazard {
         HazardKind::LogBeginsIn { .. } => V2KeysInSnapshot::Kept,
         _ => V2KeysInSnapshot::Refused,
@@ -78,19 +78,19 @@ fn accepted(hazard: &Hazard) -> Option<V2Entries> {
 }
 
 /// Returns whether the member's WAL was read and needs no clearing. The step checks it again, because it may change.
-fn is_clean(member: &Surveyed<'_>, hazard: &Hazard) -> bool {
+fn is_clean(member: &SurveyedMember<'_>, hazard: &Hazard) -> bool {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return false };
     let snapshot_has_keys = data.newest_snap.as_ref().is_some_and(|snap| snap.v2_keys);
     !snapshot_has_keys && data.wal_v2_entries.zip(accepted(hazard)).is_some_and(|(found, accepted)| found <= accepted)
 }
 
 /// Returns whether the member may still have the hazard ahead of it. One that runs the new version is past it.
-fn is_open(member: &Surveyed<'_>, way: &Way) -> bool {
+fn is_pending(member: &SurveyedMember<'_>, way: &Transition) -> bool {
     member.etcd().is_none_or(|etcd| etcd.server_version < way.to)
 }
 
 /// Returns whether the member's WAL may contain the entries that cause the hazard.
-fn is_concerned(member: &Surveyed<'_>, hazard: &Hazard) -> bool {
+fn is_affected(member: &SurveyedMember<'_>, hazard: &Hazard) -> bool {
     match &hazard.hazard {
         HazardKind::LogBeginsIn { versions } => {
             let begins = member.facts().and_then(|facts| facts.data_dir.log_begins);
@@ -109,32 +109,33 @@ pub fn until_next(newest: Option<RaftIndex>, snapshot_count: u64, applied: RaftI
 }
 
 pub fn estimate(snapshots: &RaftSnapshots) -> Span {
-    Span::from_secs(snapshots.no_ops / RATE + 1)
+    Span::from_secs(snapshots.no_ops / NO_OPS_PER_SECOND + 1)
 }
 
 /// Refuses if a member's snapshot-count is too high to force a snapshot with no-ops.
 pub fn check(
     hazard: &Hazard,
     option: &str,
-    (knowledge, way): (&Knowledge, &Way),
+    (knowledge, way): (&Knowledge, &Transition),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
-    let concerned =
-        |member: &&Surveyed<'_>| is_open(member, way) && is_concerned(member, hazard) && !is_clean(member, hazard);
-    for member in survey.members.iter().filter(concerned) {
-        let Some(count) = snapshot_count(knowledge, member, option).filter(|count| *count > MOST_NO_OPS) else {
+    let affected = |member: &&SurveyedMember<'_>| {
+        is_pending(member, way) && is_affected(member, hazard) && !is_clean(member, hazard)
+    };
+    for member in survey.members.iter().filter(affected) {
+        let Some(count) = snapshot_count(knowledge, member, option).filter(|count| *count > MAX_NO_OPS) else {
             continue;
         };
         findings.refuse(
             &hazard.fact,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!("{option} is {count}, so a raft snapshot is taken only after that many entries"),
                 must: hazard.fact.what.clone(),
                 fix: format!(
                     "set {option} to 10000 on {} and restart it, one member at a time, then plan again; quorate \
-                     proposes at most {MOST_NO_OPS} raft no-ops to force a snapshot",
+                     proposes at most {MAX_NO_OPS} raft no-ops to force a snapshot",
                     member.view.name
                 ),
             },
@@ -145,7 +146,7 @@ pub fn check(
 
 /// Returns the member's effective snapshot count. Falls back to its version's default if the option is unset,
 /// unparsable or 0, which etcd also treats as the default.
-fn snapshot_count(knowledge: &Knowledge, member: &Surveyed<'_>, option: &str) -> Option<u64> {
+fn snapshot_count(knowledge: &Knowledge, member: &SurveyedMember<'_>, option: &str) -> Option<u64> {
     let facts = member.facts()?;
     let version: &Version = match member.etcd() {
         Some(etcd) => &etcd.server_version,

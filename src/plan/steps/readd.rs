@@ -11,37 +11,37 @@ use std::collections::BTreeMap;
 use crate::knowledge::{Knowledge, MixedRollback, Rung};
 use crate::observe::inventory::ListedMember;
 use crate::observe::settings::SettingsChange;
-use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::checks::health;
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, MemberReplacement, Operation, Plan, REPLACEMENT_FORMAT, Refusal,
     Replacement, ReplacementKind, ReplacementPhase, Role, Undo,
 };
-use crate::plan::path::target::{Direction, Way};
-use crate::plan::rollback::{self, Asked, RollbackInput, declared_well};
+use crate::plan::path::target::{Direction, Transition};
+use crate::plan::rollback::{self, RollbackInput, RollbackRequest, health_gates_by_name};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
-use crate::plan::steps::upgrade::{Ingredients, Numbered, finish_at, served_gates};
+use crate::plan::steps::upgrade::{StepInputs, StepList, finish_at, member_gates};
 use crate::plan::summary::{estimate, rung};
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{Input, replacing};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::{MemberName, Minor, Span, Version};
 
 /// The discovery options for bootstrapping a cluster. etcd reads them only when it has no data, and allows one
 /// bootstrap method at a time, so they would conflict with the member list given to a rejoining member.
-const OTHER_WAYS_TO_BEGIN: [&str; 2] = ["discovery", "discovery-srv"];
+const DISCOVERY_OPTIONS: [&str; 2] = ["discovery", "discovery-srv"];
 
 /// The effect of a re-add on clients and monitoring.
 pub const FOR_CLIENTS: &str = "a re-added member gets a new ID and copies all data from the other members";
 
 /// Returns whether rolling back from `high` to `low` requires a re-add.
-pub fn is_way_back(knowledge: &Knowledge, low: Minor, high: Minor) -> bool {
+pub fn rolls_back_by_readd(knowledge: &Knowledge, low: Minor, high: Minor) -> bool {
     low < high && knowledge.rung(low, high).is_some_and(|rung| rung.rollback.mixed == MixedRollback::RemoveAndReadd)
 }
 
 /// The versions of a member's rollback, and the changes to its binary and settings files.
-pub struct Back<'a> {
+pub struct MemberRollback<'a> {
     pub from: &'a Version,
     pub to: &'a Version,
     pub binary: Option<BinaryChange>,
@@ -61,11 +61,15 @@ pub fn reversed(change: &BinaryChange) -> Option<BinaryChange> {
 
 /// Builds the re-add, which is also the content of its marker file. Returns `None` if the binary does not change or the
 /// member is not in the member list.
-pub fn note(survey: &Survey<'_>, member: &Surveyed<'_>, back: Back<'_>) -> Option<Box<Replacement>> {
+pub fn note(
+    survey: &Survey<'_>,
+    member: &SurveyedMember<'_>,
+    rollback: MemberRollback<'_>,
+) -> Option<Box<Replacement>> {
     let facts = member.facts()?;
-    let before = listed(survey, member)?;
+    let old_entry = listed(survey, member)?;
     let data = &facts.data_dir;
-    let place = MemberReplacement {
+    let replacement = MemberReplacement {
         data_dir: data.path.clone(),
         wal_dir: data.outer_wal_dir().cloned(),
         was_empty: false,
@@ -73,27 +77,27 @@ pub fn note(survey: &Survey<'_>, member: &Surveyed<'_>, back: Back<'_>) -> Optio
         copy_of: None,
         given_up: Vec::new(),
         size: data.size,
-        binary: Some(back.binary?),
-        settings: back.settings,
+        binary: Some(rollback.binary?),
+        settings: rollback.settings,
     };
     Some(Box::new(Replacement {
         format: REPLACEMENT_FORMAT,
         kind: ReplacementKind::Readd,
         id: None,
         phase: ReplacementPhase::Replacing,
-        from: back.from.clone(),
-        to: back.to.clone(),
+        from: rollback.from.clone(),
+        to: rollback.to.clone(),
         over: None,
         source: String::new(),
         bump_revision: None,
         first: Vec::new(),
         then: Vec::new(),
-        member_list: vec![ListedMember { name: member.view.name.to_string(), ..before.clone() }],
-        members: [(member.view.name.clone(), place)].into(),
+        member_list: vec![ListedMember { name: member.view.name.to_string(), ..old_entry.clone() }],
+        members: [(member.view.name.clone(), replacement)].into(),
     }))
 }
 
-fn listed<'a>(survey: &Survey<'a>, member: &Surveyed<'a>) -> Option<&'a ListedMember> {
+fn listed<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> Option<&'a ListedMember> {
     let mut all = survey.serving().flat_map(|(_, etcd)| &etcd.members);
     match member.etcd() {
         Some(etcd) => all.find(|listed| listed.id == etcd.member_id),
@@ -106,18 +110,27 @@ fn listed<'a>(survey: &Survey<'a>, member: &Surveyed<'a>) -> Option<&'a ListedMe
 pub fn needed(
     knowledge: &Knowledge,
     survey: &Survey<'_>,
-    member: &Surveyed<'_>,
+    member: &SurveyedMember<'_>,
     to: &Version,
     binary: &BinaryChange,
 ) -> Option<Box<Replacement>> {
     let facts = member.facts()?;
-    let runs = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?;
+    let running = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?;
     // The newer release creates the database before it modifies the WAL.
     let is_touched = member.etcd().is_some() || facts.data_dir.db_size.is_some();
-    if !is_touched || !is_way_back(knowledge, to.minor(), runs.minor()) {
+    if !is_touched || !rolls_back_by_readd(knowledge, to.minor(), running.minor()) {
         return None;
     }
-    note(survey, member, Back { from: runs, to, binary: Some(binary.clone()), settings: settings::back(member, to) })
+    note(
+        survey,
+        member,
+        MemberRollback {
+            from: running,
+            to,
+            binary: Some(binary.clone()),
+            settings: settings::rollback_change(member, to),
+        },
+    )
 }
 
 /// Returns the operations of a re-add. The old binary is installed before the data is moved, so that a reboot in
@@ -138,7 +151,7 @@ pub fn operations(settings: Option<&SettingsChange>, ready_timeout: Span) -> Vec
 pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     let before = findings.refusals.len();
     for member in &survey.members {
-        refuse_other_ways_to_begin(member, findings);
+        refuse_discovery_options(member, findings);
     }
     if findings.refusals.len() == before {
         findings.pass(
@@ -152,15 +165,15 @@ pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-fn refuse_other_ways_to_begin(member: &Surveyed<'_>, findings: &mut Findings) {
+fn refuse_discovery_options(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
-    for option in OTHER_WAYS_TO_BEGIN {
+    for option in DISCOVERY_OPTIONS {
         let set = facts.option(option).filter(|set| !set.value.is_empty());
         let Some(set) = set else { continue };
         findings.refuse(
             PlanRule::WayBackByAddingAgain,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!("{} has {option} = {}", member.view.name, set.value),
                 must: "a member must be able to rejoin from the member list, which is how this rung is rolled back, \
                      and etcd rejects a second bootstrap method"
@@ -174,14 +187,14 @@ fn refuse_other_ways_to_begin(member: &Surveyed<'_>, findings: &mut Findings) {
 
 /// Checks a rollback's re-adds: all other members must be healthy while one leaves, and one of them must hold the
 /// cluster version back.
-pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, findings: &mut Findings) {
+pub fn check_rollback(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, findings: &mut Findings) {
     if readded.is_empty() {
         return;
     }
     for member in survey.members.iter().filter(|member| readded.contains(&&member.view.name)) {
-        refuse_other_ways_to_begin(member, findings);
+        refuse_discovery_options(member, findings);
     }
-    let is_down = |member: &&Surveyed<'_>| member.etcd().is_none_or(|etcd| etcd.unhealthy.is_some());
+    let is_down = |member: &&SurveyedMember<'_>| member.etcd().is_none_or(|etcd| etcd.unhealthy.is_some());
     let down: Vec<MemberName> = survey
         .members
         .iter()
@@ -193,8 +206,8 @@ pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, fi
         findings.refuse(
             PlanRule::MembersHealthy,
             None,
-            Words {
-                seen: format!("{} down or unhealthy", whom(&down, "is", "are")),
+            RefusalText {
+                seen: format!("{} down or unhealthy", names_with_verb(&down, "is", "are")),
                 must: "all other members must be healthy while one is removed and re-added".to_owned(),
                 fix: "start all of them unchanged with `quorate apply` first".to_owned(),
             },
@@ -202,15 +215,15 @@ pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, fi
         );
     }
     if survey.members.iter().all(|member| readded.contains(&&member.view.name)) {
-        refuse_nobody_left(to, findings);
+        refuse_no_old_member(to, findings);
     }
 }
 
-fn refuse_nobody_left(to: &Version, findings: &mut Findings) {
+fn refuse_no_old_member(to: &Version, findings: &mut Findings) {
     findings.refuse(
         PlanRule::WayBackByAddingAgain,
         None,
-        Words {
+        RefusalText {
             seen: format!("all members have run a minor version newer than {}", to.minor()),
             must: format!(
                 "while a member is re-added with {to}, another must run {}, or the cluster version advances and {to} \
@@ -228,24 +241,24 @@ fn refuse_nobody_left(to: &Version, findings: &mut Findings) {
 /// Plans the rest of the re-add that the marker describes. Each operation is idempotent, so it does not matter how far
 /// the re-add got.
 pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal>> {
-    let survey = Survey::of(input.inventory);
+    let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     // Any serving member may be asked to remove and re-add the member, so all must be in one cluster.
     health::one_cluster(&survey, &mut findings);
-    let parts = note.readded().and_then(|(name, place, before)| {
+    let parts = note.readded().and_then(|(name, recorded, old_entry)| {
         let member = survey.member(name)?;
-        Some((member, place.binary.as_ref()?, before))
+        Some((member, recorded.binary.as_ref()?, old_entry))
     });
-    let Some((member, binary, before)) = parts else {
+    let Some((member, binary, old_entry)) = parts else {
         replacing::refuse_wrong(&["the marker file names no member of this cluster".to_owned()], &mut findings);
         return Err(findings.refusals);
     };
-    fits(input, member, note, &mut findings);
+    check_marker(input, member, note, &mut findings);
     check_finish(&survey, member, note, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
-    let way = Way {
+    let way = Transition {
         from: note.to.clone(),
         to: note.from.clone(),
         left: std::iter::once(member.view.name.clone()).collect(),
@@ -254,7 +267,7 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
         told_down_to: None,
     };
     let releases = BTreeMap::new();
-    let from = Ingredients {
+    let from = StepInputs {
         cluster: input.cluster,
         survey: &survey,
         knowledge: input.knowledge,
@@ -262,23 +275,23 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
         releases: &releases,
         leaves_points: Toggle::Off,
     };
-    let mut steps = Numbered::default();
-    finish_step(&from, member, (note, binary, before), &mut steps);
+    let mut steps = StepList::default();
+    finish_step(&from, member, (note, binary, old_entry), &mut steps);
     let why = "all members must be serving, with the declared member list, which completes the interrupted re-add";
-    finish_at(&from, &note.to, (why, declared_well(&from)), &mut steps);
-    let mut clients = rung::clients_of(input, &note.from, &steps.list);
+    finish_at(&from, &note.to, (why, health_gates_by_name(&from)), &mut steps);
+    let mut clients = rung::client_notes(input, &note.from, &steps.list);
     clients.push(FOR_CLIENTS.to_owned());
-    let asked = Asked::default();
+    let asked = RollbackRequest::default();
     let wrapped =
         RollbackInput { input: *input, runs: &[], backups: &BTreeMap::new(), asked: &asked, is_unproved: false };
     Ok(rollback::assemble(&wrapped, &survey, (&note.from, &note.to), findings, steps.list, clients))
 }
 
 fn finish_step(
-    from: &Ingredients<'_>,
-    member: &Surveyed<'_>,
+    from: &StepInputs<'_>,
+    member: &SurveyedMember<'_>,
     (note, binary, before): (&Replacement, &BinaryChange, &ListedMember),
-    steps: &mut Numbered,
+    steps: &mut StepList,
 ) {
     let name = &member.view.name;
     let rollout = &from.cluster.rollout;
@@ -286,12 +299,12 @@ fn finish_step(
         .etcd()
         .is_some_and(|etcd| etcd.server_version == note.to && etcd.member_id != before.id && etcd.unhealthy.is_none());
     let start = Operation::StartJoining { timeout: rollout.ready_timeout };
-    let settings = note.members.get(name).and_then(|place| place.settings.clone()).filter(|_| !has_joined);
+    let settings = note.members.get(name).and_then(|recorded| recorded.settings.clone()).filter(|_| !has_joined);
     let mut operations = Vec::new();
     if has_joined {
         operations.push(start);
     } else {
-        if matches!(member.standing, Standing::Serving { .. } | Standing::Silent { .. }) {
+        if matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. }) {
             operations.push(Operation::Stop { timeout: rollout.stop_timeout });
         }
         operations.extend(self::operations(settings.as_ref(), rollout.ready_timeout));
@@ -299,9 +312,9 @@ fn finish_step(
     let others =
         from.survey.members.iter().map(|member| member.view.name.clone()).filter(|other| other != name).collect();
     let before = vec![Gate::Serving { members: others, within: rollout.gate_timeout }];
-    let mut after = served_gates(from, name, &note.to, binary.new_sha256);
-    after.extend(declared_well(from));
-    let takes = estimate::member(&operations, &after);
+    let mut after = member_gates(from, name, &note.to, binary.new_sha256);
+    after.extend(health_gates_by_name(from));
+    let duration = estimate::member(&operations, &after);
     let action = MemberAction {
         member: name.clone(),
         role: Role::Down,
@@ -318,35 +331,35 @@ fn finish_step(
         note.id.as_deref().unwrap_or("?"),
         note.to
     );
-    steps.push(Action::Member(action), why, (before, after), Undo::NothingToUndo, takes);
+    steps.push(Action::Member(action), why, (before, after), Undo::NothingToUndo, duration);
 }
 
 /// Checks a marker against the member. It comes from a host, so its paths are used only if they match the observed
 /// ones.
-fn fits(input: &Input<'_>, member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
-    let (Some(facts), Some((_, place, before))) = (member.facts(), note.readded()) else { return };
-    let mut wrong = |what: &str| replacing::refuse_wrong(&[format!("{}: {what}", member.view.name)], findings);
-    if place.data_dir != facts.data_dir.path || place.wal_dir.as_ref() != facts.data_dir.outer_wal_dir() {
-        wrong("the data directory in the marker file differs from the configured one");
+fn check_marker(input: &Input<'_>, member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
+    let (Some(facts), Some((_, recorded, old_entry))) = (member.facts(), note.readded()) else { return };
+    let mut refuse = |what: &str| replacing::refuse_wrong(&[format!("{}: {what}", member.view.name)], findings);
+    if recorded.data_dir != facts.data_dir.path || recorded.wal_dir.as_ref() != facts.data_dir.outer_wal_dir() {
+        refuse("the data directory in the marker file differs from the configured one");
     }
     let store = format!("{}/", input.cluster.runtime.store());
     let is_known = |binary: &BinaryChange| {
         binary.path == facts.binary.path && [&binary.staged, &binary.kept].iter().all(|path| path.starts_with(&store))
     };
-    if !place.binary.as_ref().is_some_and(is_known) {
-        wrong("the binary paths in the marker file differ from the configured and kept ones");
+    if !recorded.binary.as_ref().is_some_and(is_known) {
+        refuse("the binary paths in the marker file differ from the configured and kept ones");
     }
-    if before.peer_urls.is_empty() || !is_way_back(input.knowledge, note.to.minor(), note.from.minor()) {
-        wrong("the marker file does not describe a valid re-add");
+    if old_entry.peer_urls.is_empty() || !rolls_back_by_readd(input.knowledge, note.to.minor(), note.from.minor()) {
+        refuse("the marker file does not describe a valid re-add");
     }
 }
 
-fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
+fn check_finish(survey: &Survey<'_>, member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
     if member.facts().is_none() {
         findings.refuse(
             PlanRule::MemberFound,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!(
                     "{} was not found on its host, but a marker file shows that it is being re-added",
                     member.view.name
@@ -367,7 +380,7 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
         findings.refuse(
             PlanRule::MembersHealthy,
             Some(other.view),
-            Words {
+            RefusalText {
                 seen: format!("{}: {seen}", other.view.name),
                 must: format!(
                     "all other members must be healthy while {} is re-added, because each is needed for quorum",
@@ -378,7 +391,7 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
             None,
         );
     }
-    let at_minor = |other: &Surveyed<'_>| {
+    let at_minor = |other: &SurveyedMember<'_>| {
         other.etcd().is_some_and(|etcd| {
             let cluster = etcd.cluster_version.as_ref().is_none_or(|version| version.minor() == note.to.minor());
             etcd.server_version.minor() == note.to.minor() && cluster
@@ -390,12 +403,12 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
 }
 
 /// Refuses to finish a re-add after the other members have been upgraded.
-fn refuse_too_late(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
+fn refuse_too_late(member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
     let name = &member.view.name;
     findings.refuse(
         PlanRule::WayBackByAddingAgain,
         Some(member.view),
-        Words {
+        RefusalText {
             seen: format!("{name} is being re-added with {}, but no other member runs {}", note.to, note.to.minor()),
             must: format!(
                 "another member must run {}, to keep the cluster version low enough for {} to join",
@@ -408,7 +421,7 @@ fn refuse_too_late(member: &Surveyed<'_>, note: &Replacement, findings: &mut Fin
                  --initial-cluster-state=existing and an --initial-cluster of all members. Then delete the marker \
                  file {data}.quorate-replacing",
                 from = note.from,
-                data = note.members.values().next().map_or("DATA", |place| place.data_dir.as_str()),
+                data = note.members.values().next().map_or("DATA", |recorded| recorded.data_dir.as_str()),
             ),
         },
         None,

@@ -9,23 +9,23 @@
 use std::collections::BTreeSet;
 
 use crate::knowledge::{Knowledge, Rung as KnownRung};
-use crate::observe::inventory::{Inventory, Seen};
-use crate::plan::checks::findings::{Findings, Words};
+use crate::observe::inventory::{Inventory, Observed};
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::packages;
 use crate::plan::model::{Action, BinaryRepair, Kind, Plan, Refusal, ReleasePin, Rung, Step, StepId, Undo};
 use crate::plan::path::releases;
 use crate::plan::replacing::{self, Notes};
 use crate::plan::rules::PlanRule;
-use crate::plan::steps::upgrade::{Numbered, release_size};
+use crate::plan::steps::upgrade::{StepList, release_size};
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{Input, basis, layout};
 use crate::spec::model::Cluster;
 use crate::units::{Minor, Sha256, Version};
 
 /// A member whose binary a package has replaced.
 struct Reverted<'a> {
-    member: Surveyed<'a>,
+    member: SurveyedMember<'a>,
     arch: &'a str,
     path: &'a str,
     package: &'a str,
@@ -36,20 +36,20 @@ struct Reverted<'a> {
 }
 
 /// Returns the cluster version, if the member is not serving and its binary is too old to start in that cluster.
-pub(crate) fn too_old_for(member: &Surveyed<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
-    let (Standing::Stopped { facts } | Standing::Silent { facts, .. }) = member.standing else { return None };
+pub(crate) fn too_old_for(member: &SurveyedMember<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
+    let (MemberState::Stopped { facts } | MemberState::Silent { facts, .. }) = member.standing else { return None };
     let (found, cluster) = (facts.binary.version.as_ref()?.minor(), cluster_version(survey)?);
-    let option = knowledge.rung(found, cluster).and_then(KnownRung::borne_by);
+    let option = knowledge.rung(found, cluster).and_then(KnownRung::compatibility_option);
     let is_downgrading = option.and_then(|option| facts.option(option)).is_some_and(|set| set.value != "false");
     (found < cluster && !is_downgrading).then_some(cluster)
 }
 
 /// Returns the cluster version that the members report or, if none is serving, that their data records.
 fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
-    if survey.anybody_serves() {
+    if survey.any_serving() {
         return survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor))?;
     }
-    let data = survey.members.iter().filter_map(Surveyed::facts).map(|facts| &facts.data_dir);
+    let data = survey.members.iter().filter_map(SurveyedMember::facts).map(|facts| &facts.data_dir);
     data.filter_map(|data| data.log_ends.max(data.log_begins)).max()
 }
 
@@ -59,20 +59,20 @@ fn find<'a>(cluster: &'a Cluster, inventory: &'a Inventory, knowledge: &Knowledg
     if members.all(|facts| facts.binary.package.is_none()) || !matches!(replacing::notes(inventory), Notes::None) {
         return Vec::new();
     }
-    let survey = Survey::of(inventory);
+    let survey = Survey::from_inventory(inventory);
     survey.members.iter().filter_map(|member| reverted(cluster, *member, &survey, knowledge)).collect()
 }
 
 fn reverted<'a>(
     cluster: &'a Cluster,
-    member: Surveyed<'a>,
+    member: SurveyedMember<'a>,
     survey: &Survey<'a>,
     knowledge: &Knowledge,
 ) -> Option<Reverted<'a>> {
     let (host, binary) = (member.host()?, &member.facts()?.binary);
     let (package, found, found_sha256) = (binary.package.as_ref()?, binary.version.as_ref()?, binary.sha256?);
     let wanted = if let Some(etcd) = member.etcd() {
-        let is_reverted = member.runs_something_else_than_its_file() && *found <= etcd.server_version;
+        let is_reverted = member.binary_was_replaced() && *found <= etcd.server_version;
         is_reverted.then_some(&etcd.server_version)?
     } else {
         let minor = too_old_for(&member, survey, knowledge)?;
@@ -81,9 +81,12 @@ fn reverted<'a>(
         if running.and_then(|process| process.exe_sha256).is_some_and(|digest| digest != found_sha256) {
             return None;
         }
-        let fits = |version: &&Version| version.minor() == minor;
-        let of_others = survey.serving_together().map(|(_, etcd)| &etcd.server_version).filter(fits).max();
-        of_others.or(Some(&cluster.version).filter(fits)).or_else(|| host.staged.keys().rfind(fits))?
+        let is_same_minor = |version: &&Version| version.minor() == minor;
+        let peer_version =
+            survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).filter(is_same_minor).max();
+        peer_version
+            .or(Some(&cluster.version).filter(is_same_minor))
+            .or_else(|| host.staged.keys().rfind(is_same_minor))?
     };
     // If an older version is declared, the old file may be intended.
     (*wanted <= cluster.version).then_some(Reverted {
@@ -99,35 +102,36 @@ fn reverted<'a>(
 
 /// Returns the releases that the repairs need, by version and architecture.
 pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> BTreeSet<(Version, String)> {
-    find(cluster, inventory, knowledge).iter().map(|one| (one.wanted.clone(), one.arch.to_owned())).collect()
+    find(cluster, inventory, knowledge).iter().map(|item| (item.wanted.clone(), item.arch.to_owned())).collect()
 }
 
 /// Returns the plan that `rest` makes, with the repair steps prepended.
-pub fn before(
+pub fn plan_with_repairs(
     input: &Input<'_>,
     rest: impl FnOnce(&Input<'_>) -> Result<Plan, Vec<Refusal>>,
 ) -> Result<Plan, Vec<Refusal>> {
     let reverted = find(input.cluster, input.inventory, input.knowledge);
     let Some(first) = reverted.first() else { return rest(input) };
     let mut findings = Findings::default();
-    let mut steps = Numbered::default();
+    let mut steps = StepList::default();
     let mut repaired = input.inventory.clone();
-    for one in &reverted {
-        let pin = input.releases.iter().find(|pin| pin.version == *one.wanted && pin.arch == one.arch);
+    for item in &reverted {
+        let pin = input.releases.iter().find(|pin| pin.version == *item.wanted && pin.arch == item.arch);
         let release = pin.and_then(|pin| Some((pin, pin.binaries.get("etcd")?.sha256)));
         match release {
             // The file is the release's binary, not the package's, and only awaits a restart.
-            Some((_, sha256)) if sha256 == one.found_sha256 => continue,
-            Some((pin, sha256)) => push_steps(input.cluster, one, pin, sha256, &mut steps),
-            None => refuse_missing_release(input, one, &mut findings),
+            Some((_, sha256)) if sha256 == item.found_sha256 => continue,
+            Some((pin, sha256)) => push_steps(input.cluster, item, pin, sha256, &mut steps),
+            None => refuse_missing_release(input, item, &mut findings),
         }
         // Until the release is fetched, any digest that matches the running process will do.
-        let sha256 = release.map(|(_, sha256)| sha256).or(one.member.running_sha256());
-        mark_repaired(&mut repaired, one, sha256.unwrap_or(one.found_sha256));
+        let sha256 = release.map(|(_, sha256)| sha256).or(item.member.running_sha256());
+        mark_repaired(&mut repaired, item, sha256.unwrap_or(item.found_sha256));
     }
     // An upgrade normally refuses a member that is down for an unknown reason. Here the cause is known.
-    let is_repaired = |member: Surveyed<'_>| reverted.iter().any(|one| one.member.view.name == member.view.name);
-    let cut_off = input.cut_off || Survey::of(&repaired).stopped().all(is_repaired);
+    let is_repaired =
+        |member: SurveyedMember<'_>| reverted.iter().any(|item| item.member.view.name == member.view.name);
+    let cut_off = input.cut_off || Survey::from_inventory(&repaired).stopped().all(is_repaired);
     let mut plan = match rest(&Input { inventory: &repaired, cut_off, ..*input }) {
         Ok(plan) if findings.refusals.is_empty() => plan,
         Ok(_) => return Err(findings.refusals),
@@ -137,18 +141,18 @@ pub fn before(
         }
     };
     if plan.warnings.iter().all(|warning| !warning.is(PlanRule::BinaryOfPackage)) {
-        packages::warn_package_owned(reverted.iter().map(|one| &one.member), &mut findings);
+        packages::warn_package_owned(reverted.iter().map(|item| &item.member), &mut findings);
         plan.warnings.extend(findings.warnings);
     }
     prepend(&mut plan, steps.list, first.wanted.minor());
-    plan.basis = basis::of(input.inventory);
+    plan.basis = basis::from_inventory(input.inventory);
     plan.releases = input.releases.to_vec();
     Ok(plan)
 }
 
-fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: Sha256, steps: &mut Numbered) {
-    let Reverted { package, found, wanted, .. } = one;
-    let name = &one.member.view.name;
+fn push_steps(cluster: &Cluster, item: &Reverted<'_>, pin: &ReleasePin, sha256: Sha256, steps: &mut StepList) {
+    let Reverted { package, found, wanted, .. } = item;
+    let name = &item.member.view.name;
     let no_gates = || (Vec::new(), Vec::new());
     let stage = Action::Stage {
         version: (*wanted).clone(),
@@ -156,7 +160,7 @@ fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: S
         folder: cluster.runtime.store(),
         programs: vec!["etcd".to_owned()],
     };
-    let is_staged = one.member.host().is_some_and(|host| host.staged.get(wanted) == Some(&sha256));
+    let is_staged = item.member.host().is_some_and(|host| host.staged.get(wanted) == Some(&sha256));
     let duration = if is_staged { estimate::SHORT } else { estimate::transfer(release_size(pin)) };
     steps.push(
         stage,
@@ -165,7 +169,7 @@ fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: S
         Undo::NothingToUndo,
         duration,
     );
-    let is_down = one.member.etcd().is_none();
+    let is_down = item.member.etcd().is_none();
     let why = if is_down {
         format!("the package {package} installed {found}, which cannot start in a {} cluster", wanted.minor())
     } else {
@@ -176,10 +180,10 @@ fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: S
     };
     let repair = BinaryRepair {
         member: name.clone(),
-        path: one.path.to_owned(),
+        path: item.path.to_owned(),
         from: (*found).clone(),
         to: (*wanted).clone(),
-        old_sha256: one.found_sha256,
+        old_sha256: item.found_sha256,
         new_sha256: sha256,
         staged: layout::staged(&cluster.runtime, wanted, "etcd"),
         is_down,
@@ -187,28 +191,28 @@ fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: S
     steps.push(Action::RepairBinary(repair), why, no_gates(), Undo::NothingToUndo, estimate::SHORT);
 }
 
-fn refuse_missing_release(input: &Input<'_>, one: &Reverted<'_>, findings: &mut Findings) {
-    let words = Words {
-        seen: releases::why_missing(input, one.wanted, one.arch),
+fn refuse_missing_release(input: &Input<'_>, item: &Reverted<'_>, findings: &mut Findings) {
+    let words = RefusalText {
+        seen: releases::why_missing(input, item.wanted, item.arch),
         must: format!(
             "etcd {} for linux-{} must be available, to replace the binary from the package {}",
-            one.wanted, one.arch, one.package
+            item.wanted, item.arch, item.package
         ),
-        fix: releases::where_to_put_it(input).to_owned(),
+        fix: releases::missing_release_hint(input).to_owned(),
     };
     findings.refuse(PlanRule::ReleaseAvailable, None, words, None);
 }
 
 /// Updates the inventory to its state after the repair.
-fn mark_repaired(inventory: &mut Inventory, one: &Reverted<'_>, sha256: Sha256) {
-    let Some(view) = inventory.members.iter_mut().find(|view| view.name == one.member.view.name) else { return };
-    let Seen::Known(host) = &mut view.host else { return };
-    if one.member.etcd().is_none() {
+fn mark_repaired(inventory: &mut Inventory, item: &Reverted<'_>, sha256: Sha256) {
+    let Some(view) = inventory.members.iter_mut().find(|view| view.name == item.member.view.name) else { return };
+    let Observed::Known(host) = &mut view.host else { return };
+    if item.member.etcd().is_none() {
         host.processes.retain(|process| !process.is_declared_member);
     }
-    host.staged.insert(one.wanted.clone(), sha256);
+    host.staged.insert(item.wanted.clone(), sha256);
     if let Some(facts) = &mut host.member {
-        facts.binary.version = Some(one.wanted.clone());
+        facts.binary.version = Some(item.wanted.clone());
         facts.binary.sha256 = Some(sha256);
     }
 }

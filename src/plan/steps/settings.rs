@@ -10,10 +10,10 @@ use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
 use crate::plan::checks::config_keys;
 use crate::plan::checks::findings::Findings;
-use crate::plan::path::target::Way;
+use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Survey, Surveyed};
-use crate::settings::{Rewrite, Wanted, is_as_declared, live, rewrite};
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::settings::{RequiredOptions, Rewrite, is_as_declared, live, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Sha256, Version};
 
@@ -28,26 +28,32 @@ pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
 }
 
 /// Returns the settings rewrite for the target version, for a member that still has to change.
-pub fn proposed(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<Rewrite> {
+pub fn proposed(
+    cluster: &Cluster,
+    way: &Transition,
+    member: &SurveyedMember<'_>,
+    knowledge: &Knowledge,
+) -> Option<Rewrite> {
     let facts = member.facts().filter(|_| way.left.contains(&member.view.name))?;
-    let runs = member.etcd().map(|etcd| &etcd.server_version);
-    let mut set = if way.goes_down() {
-        way.rung(knowledge).map(|rung| to_bear(rung, &way.to, knowledge)).unwrap_or_default()
+    let running = member.etcd().map(|etcd| &etcd.server_version);
+    let mut set = if way.is_downgrade() {
+        way.rung(knowledge).map(|rung| downgrade_options(rung, &way.to, knowledge)).unwrap_or_default()
     } else {
-        to_set(member.etcd(), &way.to, knowledge)
+        required_options(member.etcd(), &way.to, knowledge)
     };
-    let stay_on = knowledge.config_rules(&way.to).filter_map(|rule| config_keys::goes_off(rule, facts, &way.from));
+    let stay_on =
+        knowledge.config_rules(&way.to).filter_map(|rule| config_keys::option_turned_off(rule, facts, &way.from));
     let stay_on = stay_on.filter(|option| !cluster.settings.contains_key(*option));
     set.extend(stay_on.map(|option| (option.to_owned(), "true".to_owned())));
-    let wanted = Wanted { set, declared: declared(cluster, &way.to, knowledge) };
-    let rewritten = rewrite(&at_start(facts), (runs, &way.to), &wanted, knowledge);
+    let wanted = RequiredOptions { set, declared: declared(cluster, &way.to, knowledge) };
+    let rewritten = rewrite(&at_start(facts), (running, &way.to), &wanted, knowledge);
     Some(crate::plan::checks::architecture::with_variable(rewritten, member, &way.to, knowledge))
 }
 
 /// Returns the declared options that version `to` recognizes. In a multi-version upgrade, the others are set on a later
 /// leg.
 pub fn declared(cluster: &Cluster, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
-    let may_be_set = |name: &str| knowledge.has_flag(name, to) && !is_place(name);
+    let may_be_set = |name: &str| knowledge.has_flag(name, to) && !is_data_location(name);
     let known = cluster.settings.iter().filter(|(name, _)| may_be_set(name));
     known.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
@@ -59,19 +65,19 @@ pub fn differ(cluster: &Cluster, facts: &MemberFacts, knowledge: &Knowledge) -> 
 }
 
 /// Returns whether the option sets a data location. Changing it does not move the existing data.
-pub fn is_place(option: &str) -> bool {
+pub fn is_data_location(option: &str) -> bool {
     option == "wal-dir"
 }
 
 /// Warns about members whose options differ from the declared ones and that this plan does not restart.
-pub fn tell_who_is_left(
+pub fn warn_not_restarted(
     cluster: &Cluster,
-    members: &[Surveyed<'_>],
-    is_left: impl Fn(&Surveyed<'_>) -> bool,
+    members: &[SurveyedMember<'_>],
+    is_left: impl Fn(&SurveyedMember<'_>) -> bool,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
-    let differs = |member: &&Surveyed<'_>| member.facts().is_some_and(|facts| differ(cluster, facts, knowledge));
+    let differs = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| differ(cluster, facts, knowledge));
     if cluster.rollout.settings == SettingsPolicy::Keep {
         return;
     }
@@ -85,39 +91,44 @@ pub fn tell_who_is_left(
 }
 
 /// Returns the declared options that quorate cannot set for a member, each with the reason.
-pub fn beyond_reach(cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowledge) -> BTreeMap<String, String> {
+pub fn unsettable_options(
+    cluster: &Cluster,
+    member: &SurveyedMember<'_>,
+    knowledge: &Knowledge,
+) -> BTreeMap<String, String> {
     let Some(facts) = member.facts().filter(|facts| differ(cluster, facts, knowledge)) else { return BTreeMap::new() };
-    let wanted = Wanted { declared: declared(cluster, &cluster.version, knowledge), ..Wanted::default() };
-    let runs = member.etcd().map(|etcd| &etcd.server_version);
-    let rewrite = rewrite(&at_start(facts), (runs, &cluster.version), &wanted, knowledge);
+    let wanted =
+        RequiredOptions { declared: declared(cluster, &cluster.version, knowledge), ..RequiredOptions::default() };
+    let running = member.etcd().map(|etcd| &etcd.server_version);
+    let rewrite = rewrite(&at_start(facts), (running, &cluster.version), &wanted, knowledge);
     let unfit = rewrite.unfit.into_iter().filter(|unfit| wanted.declared.contains_key(&unfit.option));
     unfit.map(|unfit| (unfit.option, unfit.why)).collect()
 }
 
 /// Returns the option that lets an older binary start in a cluster at the rung's higher version. A downgrade to a
 /// release that lacks it is refused elsewhere.
-pub fn to_bear(rung: &Rung, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
-    let option = rung.borne_by().filter(|option| knowledge.has_flag(option, to));
+pub fn downgrade_options(rung: &Rung, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
+    let option = rung.compatibility_option().filter(|option| knowledge.has_flag(option, to));
     option.map(|option| (option.to_owned(), "true".to_owned())).into_iter().collect()
 }
 
 /// Returns the options that the rung requires if the cluster has v2 keys.
-pub fn to_set(etcd: Option<&EtcdFacts>, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
+pub fn required_options(etcd: Option<&EtcdFacts>, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let Some(etcd) = etcd.filter(|etcd| etcd.v2_keys.is_some_and(|keys| keys > 0)) else { return BTreeMap::new() };
     let rung = knowledge.rung(etcd.server_version.minor(), to.minor());
-    let demands = rung.into_iter().flat_map(|rung| rung.requirements_for(to));
+    let requirements = rung.into_iter().flat_map(|rung| rung.requirements_for(to));
     let option = |check: &Check| match check {
         Check::V2UsersSetOption { option } => Some((option.clone(), "true".to_owned())),
         _ => None,
     };
-    demands.filter_map(|requirement| option(&requirement.check)).collect()
+    requirements.filter_map(|requirement| option(&requirement.check)).collect()
 }
 
 /// Returns the member's facts for its next start, after any rewrite that the spec allows.
 pub fn after<'a>(
     cluster: &Cluster,
-    way: &Way,
-    member: &Surveyed<'a>,
+    way: &Transition,
+    member: &SurveyedMember<'a>,
     knowledge: &Knowledge,
 ) -> Option<Cow<'a, MemberFacts>> {
     let facts = at_start(member.facts()?);
@@ -129,7 +140,12 @@ pub fn after<'a>(
 }
 
 /// Returns the settings change for the member, if the spec allows one and any is needed.
-pub fn change(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<SettingsChange> {
+pub fn change(
+    cluster: &Cluster,
+    way: &Transition,
+    member: &SurveyedMember<'_>,
+    knowledge: &Knowledge,
+) -> Option<SettingsChange> {
     match cluster.rollout.settings {
         SettingsPolicy::Keep => None,
         SettingsPolicy::Rewrite => proposed(cluster, way, member, knowledge)?.change,
@@ -139,10 +155,10 @@ pub fn change(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &K
 /// Returns the change that restores the settings that a member had under version `to`. Only files that still match what
 /// quorate wrote are restored. A file that the user has edited since is left alone, and the older version's flag parser
 /// decides whether it is acceptable.
-pub fn back(member: &Surveyed<'_>, to: &Version) -> Option<SettingsChange> {
+pub fn rollback_change(member: &SurveyedMember<'_>, to: &Version) -> Option<SettingsChange> {
     let (facts, host) = (member.facts()?, member.host()?);
-    let kept = kept_of(member, host);
-    let found: Vec<_> = facts.files.iter().filter_map(|file| before_leaving(to, file, &kept)).collect();
+    let kept = recorded_changes(member, host);
+    let found: Vec<_> = facts.files.iter().filter_map(|file| content_under_version(to, file, &kept)).collect();
     let args = found.iter().map(|(_, note)| *note).min_by_key(|note| &note.run)?.args_before.clone();
     let files = found.into_iter().map(|(edit, _)| edit).collect();
     Some(SettingsChange { files, args_before: at_start(facts).args.clone(), args })
@@ -154,60 +170,68 @@ pub fn back(member: &Surveyed<'_>, to: &Version) -> Option<SettingsChange> {
 /// an earlier upgrade wrote may be valid for the older version too and in use since.
 pub fn to_start(
     cluster: &Cluster,
-    (member, survey): (&Surveyed<'_>, &Survey<'_>),
+    (member, survey): (&SurveyedMember<'_>, &Survey<'_>),
     version: &Version,
     knowledge: &Knowledge,
 ) -> Option<SettingsChange> {
-    let back = back(member, version);
+    let reverted = rollback_change(member, version);
     let above = knowledge.next_minor(version.minor()).and_then(|next| knowledge.rung(version.minor(), next));
-    let mut set = above.map(|rung| to_bear(rung, version, knowledge)).unwrap_or_default();
+    let mut set = above.map(|rung| downgrade_options(rung, version, knowledge)).unwrap_or_default();
     // Only a downgraded cluster needs the option. In that case this member had it, or other members have it.
     set.retain(|option, _| {
-        back.iter().flat_map(SettingsChange::diff).any(|line| line.to_lowercase().replace('_', "-").contains(option))
-            || survey.members.iter().filter_map(Surveyed::facts).any(|facts| facts.option(option).is_some())
+        reverted
+            .iter()
+            .flat_map(SettingsChange::diff)
+            .any(|line| line.to_lowercase().replace('_', "-").contains(option))
+            || survey.members.iter().filter_map(SurveyedMember::facts).any(|facts| facts.option(option).is_some())
     });
-    let fitted = rewrite(&at_start(member.facts()?), (None, version), &Wanted { set, ..Wanted::default() }, knowledge);
+    let fitted = rewrite(
+        &at_start(member.facts()?),
+        (None, version),
+        &RequiredOptions { set, ..RequiredOptions::default() },
+        knowledge,
+    );
     if fitted.change.is_none() && fitted.unfit.is_empty() {
         return None;
     }
-    back.or(fitted.change.filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite))
+    reverted.or(fitted.change.filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite))
 }
 
 /// Rebases `change`, which was computed for the current files, onto the files as they are after `first` has been
 /// applied.
-pub fn following(
+pub fn rebase_change(
     facts: &MemberFacts,
     first: &SettingsChange,
     change: Option<SettingsChange>,
 ) -> Option<SettingsChange> {
-    let mut whole = first.reversed();
-    let Some(change) = change else { return Some(whole) };
+    let mut combined = first.reversed();
+    let Some(change) = change else { return Some(combined) };
     for edit in change.files {
-        let Some(undone) = whole.files.iter_mut().find(|undone| undone.path == edit.path) else {
-            whole.files.push(edit);
+        let Some(undone) = combined.files.iter_mut().find(|undone| undone.path == edit.path) else {
+            combined.files.push(edit);
             continue;
         };
         let now = facts.files.iter().find(|file| file.path == edit.path).map_or("", |file| &file.text);
         let between = SettingsFile { path: edit.path.clone(), kind: edit.kind, text: undone.reversed().apply(now)? };
-        *undone = FileEdit::of(&between, &edit.apply(now)?).ok()?;
+        *undone = FileEdit::between(&between, &edit.apply(now)?).ok()?;
     }
-    whole.files.retain(|edit| edit.before != edit.after);
-    (!whole.files.is_empty()).then_some(SettingsChange { args: change.args, ..whole })
+    combined.files.retain(|edit| edit.before != edit.after);
+    (!combined.files.is_empty()).then_some(SettingsChange { args: change.args, ..combined })
 }
 
 /// Walks back through the recorded edits to the file's content when its member last ran `version`.
-fn before_leaving<'k>(
+fn content_under_version<'k>(
     version: &Version,
     file: &SettingsFile,
     kept: &[&'k KeptSettings],
 ) -> Option<(FileEdit, &'k KeptSettings)> {
-    let leaves = |note: &KeptSettings| note.version == *version && !note.binary_stayed;
+    let left_version = |note: &KeptSettings| note.version == *version && !note.binary_stayed;
     let mut notes: Vec<&KeptSettings> = kept.iter().copied().filter(|note| note.edit.path == file.path).collect();
     let (mut text, mut first) = (file.text.clone(), None);
-    while !first.is_some_and(leaves) {
+    while !first.is_some_and(left_version) {
         let sha256 = Sha256::of(text.as_bytes());
-        let Some(place) = notes.iter().position(|note| note.edit.after == sha256) else { break };
-        let note = notes.remove(place);
+        let Some(index) = notes.iter().position(|note| note.edit.after == sha256) else { break };
+        let note = notes.remove(index);
         if note.version < *version || (note.version == *version && note.binary_stayed) {
             break;
         }
@@ -217,15 +241,15 @@ fn before_leaving<'k>(
     }
     let first = first.filter(|_| text != file.text)?;
     // The user edited the file in between.
-    if !leaves(first) && notes.iter().any(|note| leaves(note)) {
+    if !left_version(first) && notes.iter().any(|note| left_version(note)) {
         return None;
     }
     // A drop-in that quorate created looks like any other, so take the kind from the record.
-    Some((FileEdit { kind: first.edit.kind, ..FileEdit::of(file, &text).ok()? }, first))
+    Some((FileEdit { kind: first.edit.kind, ..FileEdit::between(file, &text).ok()? }, first))
 }
 
 /// Returns the recorded settings changes of a member, newest first. Run IDs sort by time.
-fn kept_of<'k>(member: &Surveyed<'_>, host: &'k HostFacts) -> Vec<&'k KeptSettings> {
+fn recorded_changes<'k>(member: &SurveyedMember<'_>, host: &'k HostFacts) -> Vec<&'k KeptSettings> {
     let mut kept: Vec<&KeptSettings> =
         host.kept_settings.iter().filter(|kept| kept.member == member.view.name).collect();
     kept.sort_by(|one, other| other.run.cmp(&one.run));
@@ -234,35 +258,39 @@ fn kept_of<'k>(member: &Surveyed<'_>, host: &'k HostFacts) -> Vec<&'k KeptSettin
 
 /// Returns the settings change that an earlier run made without changing the binary, so that it can be reverted if the
 /// member fails to start. Skips changes whose old arguments `version` rejects.
-pub fn written_alone(member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge) -> Option<SettingsChange> {
-    let ends = |name: &String| matches!(knowledge.flag_state(name, version), FlagState::Absent { .. });
-    let fits = |args: &[String]| {
+pub fn recorded_options_change(
+    member: &SurveyedMember<'_>,
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Option<SettingsChange> {
+    let is_rejected = |name: &String| matches!(knowledge.flag_state(name, version), FlagState::Absent { .. });
+    let accepts_args = |args: &[String]| {
         let sources = Sources { args: args.to_vec(), environment: Vec::new() };
-        !sources.options(None, knowledge).iter().any(|option| ends(&option.name))
+        !sources.options(None, knowledge).iter().any(|option| is_rejected(&option.name))
     };
     let (facts, host) = (member.facts()?, member.host()?);
-    let mut kept = kept_of(member, host);
-    kept.retain(|kept| kept.binary_stayed && kept.version == *version && fits(&kept.args_before));
-    let of_file = |file: &SettingsFile| {
+    let mut kept = recorded_changes(member, host);
+    kept.retain(|kept| kept.binary_stayed && kept.version == *version && accepts_args(&kept.args_before));
+    let record_for = |file: &SettingsFile| {
         let sha256 = file.sha256();
-        let is_it = |kept: &&&KeptSettings| kept.edit.path == file.path && kept.edit.after == sha256;
-        let kept = kept.iter().find(is_it)?;
+        let is_match = |kept: &&&KeptSettings| kept.edit.path == file.path && kept.edit.after == sha256;
+        let kept = kept.iter().find(is_match)?;
         kept.edit.reversed().apply(&file.text)?;
         Some(*kept)
     };
-    let found: Vec<&KeptSettings> = facts.files.iter().filter_map(of_file).collect();
+    let found: Vec<&KeptSettings> = facts.files.iter().filter_map(record_for).collect();
     let args_before = found.first()?.args_before.clone();
     let files = found.iter().map(|kept| kept.edit.clone()).collect();
     Some(SettingsChange { files, args_before, args: at_start(facts).args.clone() })
 }
 
 /// Merges `change` with what an earlier run already wrote, so that rolling back to `old` reverts both.
-pub fn with_written_before(
-    member: &Surveyed<'_>,
+pub fn with_earlier_changes(
+    member: &SurveyedMember<'_>,
     old: &Version,
     change: Option<SettingsChange>,
 ) -> Option<SettingsChange> {
-    let Some(written) = back(member, old).map(|back| back.reversed()) else { return change };
+    let Some(written) = rollback_change(member, old).map(|back| back.reversed()) else { return change };
     let Some(change) = change else { return Some(written) };
     let is_changed = |file: &FileEdit| change.files.iter().any(|other| other.path == file.path);
     let mut files: Vec<FileEdit> = written.files.into_iter().filter(|file| !is_changed(file)).collect();

@@ -2,8 +2,8 @@
 
 use crate::observe::inventory::{EtcdFacts, MemberFacts};
 use crate::plan::model::Gate;
-use crate::plan::steps::upgrade::Ingredients;
-use crate::plan::survey::Surveyed;
+use crate::plan::steps::upgrade::StepInputs;
+use crate::plan::survey::SurveyedMember;
 use crate::units::{Bytes, Span};
 
 /// Estimates a member's v2 data as the guides do, by the size of its newest raft snapshot. Later writes, or all writes
@@ -14,18 +14,18 @@ pub fn v2_size(facts: &MemberFacts, etcd: Option<&EtcdFacts>) -> Option<Bytes> {
 }
 
 /// Returns the wait for this member, if the rung needs one.
-pub fn gate(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<Gate> {
+pub fn gate(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<Gate> {
     let rule = from.knowledge.timing().settle(&from.way.to).filter(|_| from.way.is_rung())?;
     let size = v2_size(member.facts()?, member.etcd())?;
-    let by_the_guide = rule.wait_for(size)?;
+    let recommended = rule.wait_for(size)?;
     if !from.survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some_and(|keys| keys > 0)) {
         return None;
     }
     // The spec's value replaces the guide's shorter wait. The longer wait is scaled in proportion.
     let declared = from.cluster.rollout.v2_settle;
-    let span = if by_the_guide > rule.wait {
-        let times = by_the_guide.duration().as_secs_f64() / rule.wait.duration().as_secs_f64().max(1.0);
-        Span::from(declared.duration().mul_f64(times))
+    let span = if recommended > rule.wait {
+        let factor = recommended.duration().as_secs_f64() / rule.wait.duration().as_secs_f64().max(1.0);
+        Span::from(declared.duration().mul_f64(factor))
     } else {
         declared
     };

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use crate::knowledge::Knowledge;
-use crate::plan::checks::findings::{Findings, Words};
-use crate::plan::checks::{anew, health, hosts};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::{health, hosts, safe_start};
 use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, Step, Undo};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey};
+use crate::plan::survey::{MemberState, Survey};
 use crate::plan::{Creation, Input, create};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Version};
@@ -18,14 +18,14 @@ use crate::units::{MemberName, Version};
 /// Plans the start of existing members.
 pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let absent: Vec<_> =
-        survey.members.iter().filter(|member| matches!(member.standing, Standing::Absent { .. })).collect();
+        survey.members.iter().filter(|member| matches!(member.standing, MemberState::Absent { .. })).collect();
     let has_data = survey.members.iter().any(|member| member.facts().is_some_and(|facts| facts.data_dir.has_member));
     if !absent.is_empty() && has_data {
         for member in absent {
             findings.refuse(
                 PlanRule::MemberFound,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: "found no directory, process or data for this member, although other members have data"
                         .to_owned(),
                     must: "a member of an existing cluster must not be recreated empty".to_owned(),
@@ -44,13 +44,13 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     if has_data && (!matches!(input.creation, Creation::CutOff | Creation::Started) || has_served()) {
         refuse_lost_data(survey, &mut findings);
     }
-    health::data_of_one_cluster(survey, &mut findings);
-    anew::above_their_data(input.cluster, survey, input.knowledge, &mut findings);
+    health::check_data_cluster_ids(survey, &mut findings);
+    safe_start::check_binaries_match_data(input.cluster, survey, input.knowledge, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
     if !has_data && absent.is_empty() {
-        create::created_once(input, survey, &mut findings);
+        create::refuse_recreation(input, survey, &mut findings);
     }
     let binaries: Vec<_> = survey
         .members
@@ -68,7 +68,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         findings.refuse(
             PlanRule::ClusterAnswers,
             None,
-            Words {
+            RefusalText {
                 seen: format!(
                     "no member is serving, and {}, but the spec declares {}",
                     others.join(", "),
@@ -93,7 +93,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         return Err(findings.refusals);
     }
     findings.pass(PlanRule::MembersMade, "every member exists as declared, and none is serving");
-    settings::tell_who_is_left(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
+    settings::warn_not_restarted(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
     let version = lowest.as_ref().or(above.as_ref()).unwrap_or(&input.cluster.version);
     if let Some(above) = &above {
         findings.warn(
@@ -108,14 +108,15 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         );
     }
     if lowest.is_some() {
-        let each: Vec<_> = binaries.iter().map(|(view, version)| format!("{} is on {version}", view.name)).collect();
+        let versions: Vec<_> =
+            binaries.iter().map(|(view, version)| format!("{} is on {version}", view.name)).collect();
         findings.warn(
             PlanRule::MembersOfTwoMinors,
             None,
             format!(
                 "{}, so a run between the two versions was interrupted. All members are started unchanged; then \
                  continue with `quorate apply`, or revert with `quorate rollback`",
-                each.join(", ")
+                versions.join(", ")
             ),
             None,
         );
@@ -153,7 +154,7 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
     let rollout = &input.cluster.rollout;
     let names: Vec<MemberName> = input.cluster.members.iter().map(|member| member.name.clone()).collect();
     let within = rollout.ready_timeout;
-    let well = [
+    let health_gates = [
         Gate::AllHealthy { within },
         Gate::OneLeader { within },
         Gate::DeclaredMembers { names: names.clone(), within },
@@ -161,7 +162,7 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
     let start = create::step(
         Action::StartTogether { members: names.clone() },
         "the members of a new cluster wait for each other, so they start together".to_owned(),
-        runs_its_binary(input, survey).chain(well).collect(),
+        version_gates(input, survey).chain(health_gates).collect(),
         Undo::StopAgain,
         estimate::START,
     );
@@ -177,7 +178,7 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
 }
 
 /// Returns a version gate for each member, so that a process that exits is reported at once instead of timing out.
-fn runs_its_binary<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Iterator<Item = Gate> + 'a {
+fn version_gates<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Iterator<Item = Gate> + 'a {
     survey.members.iter().filter_map(move |member| {
         let (version, sha256) = match member.facts() {
             Some(facts) => (facts.binary.version.clone()?, facts.binary.sha256?),
@@ -209,19 +210,19 @@ fn one_minor_above(survey: &Survey<'_>, input: &Input<'_>) -> Option<Version> {
     let mut versions = survey.members.iter().map(|member| member.facts()?.binary.version.as_ref());
     let first = versions.next()??;
     let rung = input.knowledge.rung_down_from(first.minor())?;
-    let is_one = versions.all(|version| version == Some(first));
-    (is_one && rung.from == input.cluster.version.minor()).then(|| first.clone())
+    let is_uniform = versions.all(|version| version == Some(first));
+    (is_uniform && rung.from == input.cluster.version.minor()).then(|| first.clone())
 }
 
 /// Refuses to start empty members next to members with data. Only after an interrupted creation can they simply never
 /// have started. Otherwise they have lost their data, and several of them started empty could form a new cluster.
 fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        let Standing::NeverStarted { facts } = member.standing else { continue };
+        let MemberState::NeverStarted { facts } = member.standing else { continue };
         findings.refuse(
             PlanRule::MemberFound,
             Some(member.view),
-            Words {
+            RefusalText {
                 seen: format!(
                     "its data directory {} is empty, while other members have data and none is serving; there is no \
                      record that it never started",
@@ -245,7 +246,7 @@ pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Finding
         return;
     }
     for member in &survey.members {
-        let is_new = matches!(member.standing, Standing::Absent { .. } | Standing::NeverStarted { .. });
+        let is_new = matches!(member.standing, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
         let declared = cluster.members.iter().find(|declared| declared.name == member.view.name);
         let (Some(host), Some(declared), true) = (member.host(), declared, is_new) else { continue };
         for (what, url) in [("client", cluster.client_url(declared)), ("peer", cluster.peer_url(declared))] {
@@ -254,7 +255,7 @@ pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Finding
             findings.refuse(
                 PlanRule::PortsFree,
                 Some(member.view),
-                Words {
+                RefusalText {
                     seen: format!("port {port} is in use, but the member's {what} URL needs it ({url})"),
                     must: "the ports of a new member must be free".to_owned(),
                     fix: format!(

@@ -12,8 +12,8 @@ use crate::plan::model::{
     Action, BinaryChange, DowngradeOrder, Gate, HandOver, MemberAction, Moment, Operation, ReleasePin, Role, Step,
     StepId, Undo, V2KeysInSnapshot,
 };
-use crate::plan::path::descent;
-use crate::plan::path::target::{self, Way};
+use crate::plan::path::downgrade_path;
+use crate::plan::path::target::{self, Transition};
 use crate::plan::steps::backup;
 use crate::plan::steps::bring_up;
 use crate::plan::steps::readd;
@@ -22,7 +22,7 @@ use crate::plan::steps::settle;
 use crate::plan::steps::{first_write, raft_snapshots, v2_content};
 use crate::plan::summary::clients;
 use crate::plan::summary::estimate;
-use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
 
@@ -31,14 +31,14 @@ use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
 pub const CAUGHT_UP_ENTRIES: RaftIndex = RaftIndex(500);
 
 /// The milliseconds by which the leader's periodic downgrade check may exceed its interval.
-const MARGIN_OF_A_LOOK: u64 = 1_000;
+const DOWNGRADE_CHECK_MARGIN_MS: u64 = 1_000;
 
 /// The inputs that the steps are built from.
-pub struct Ingredients<'a> {
+pub struct StepInputs<'a> {
     pub cluster: &'a Cluster,
     pub survey: &'a Survey<'a>,
     pub knowledge: &'a Knowledge,
-    pub way: &'a Way,
+    pub way: &'a Transition,
     /// The target release, by architecture.
     pub releases: &'a BTreeMap<String, &'a ReleasePin>,
     /// Whether each changed member takes a rollback point.
@@ -46,14 +46,14 @@ pub struct Ingredients<'a> {
 }
 
 /// Returns the steps of the rung.
-pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
-    let mut steps = Numbered::default();
+pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
+    let mut steps = StepList::default();
     let to_change = order(from);
     let features = from.knowledge.features(&from.way.from);
     if from.survey.has_quorum() {
-        bring_up::one_by_one(from, &mut steps);
+        bring_up::start_one_by_one(from, &mut steps);
     } else {
-        bring_up::together(from, &mut steps);
+        bring_up::start_together(from, &mut steps);
     }
     if !to_change.is_empty() {
         let members: Vec<_> = to_change.iter().map(|member| member.view.name.clone()).collect();
@@ -68,12 +68,12 @@ pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
         backup(from, &mut steps);
         if let Some(deletion) = v2_content::deletion(from) {
             let why = "the spec sets v2_content = \"delete\", and the preceding backup contains the keys".to_owned();
-            steps.push(deletion, why, (all_well(from), all_well(from)), Undo::RestoreBackup, estimate::SHORT);
+            steps.push(deletion, why, (cluster_gates(from), cluster_gates(from)), Undo::RestoreBackup, estimate::SHORT);
         }
     }
-    tell_etcd(from, &mut steps);
-    for (place, member) in to_change.iter().enumerate() {
-        member_step(from, member, place == 0, &mut steps);
+    enable_or_cancel_downgrade(from, &mut steps);
+    for (index, member) in to_change.iter().enumerate() {
+        member_step(from, member, index == 0, &mut steps);
     }
     finish(from, &mut steps);
     if from.cluster.rollout.compare_hashes == Toggle::On && from.knowledge.features(&from.way.to).has(Feature::HashKv) {
@@ -84,11 +84,11 @@ pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
 
 /// A list of steps that are numbered as they are added.
 #[derive(Default)]
-pub struct Numbered {
+pub struct StepList {
     pub list: Vec<Step>,
 }
 
-impl Numbered {
+impl StepList {
     pub fn push(&mut self, action: Action, why: String, gates: (Vec<Gate>, Vec<Gate>), undo: Undo, estimate: Span) {
         let id = StepId(u32::try_from(self.list.len()).unwrap_or(u32::MAX).saturating_add(1));
         let (before, after) = gates;
@@ -97,10 +97,10 @@ impl Numbered {
 }
 
 /// Returns the members whose binary changes, in order: stopped members, followers in spec order, then the leader.
-fn order<'a>(from: &Ingredients<'a>) -> Vec<Surveyed<'a>> {
+fn order<'a>(from: &StepInputs<'a>) -> Vec<SurveyedMember<'a>> {
     let leader = from.survey.leader();
     let mut members: Vec<_> =
-        from.survey.members.iter().copied().filter(|member| is_to_change(member, from.way)).collect();
+        from.survey.members.iter().copied().filter(|member| needs_change(member, from.way)).collect();
     members.sort_by_key(|member| match role(member, leader) {
         Role::Down => 0,
         Role::Follower => 1,
@@ -110,30 +110,30 @@ fn order<'a>(from: &Ingredients<'a>) -> Vec<Surveyed<'a>> {
 }
 
 /// Returns the member's role at planning time.
-fn role(member: &Surveyed<'_>, leader: Option<&MemberName>) -> Role {
+fn role(member: &SurveyedMember<'_>, leader: Option<&MemberName>) -> Role {
     match member.standing {
-        Standing::Serving { .. } if leader == Some(&member.view.name) => Role::Leader,
-        Standing::Serving { .. } => Role::Follower,
+        MemberState::Serving { .. } if leader == Some(&member.view.name) => Role::Leader,
+        MemberState::Serving { .. } => Role::Follower,
         _ => Role::Down,
     }
 }
 
 /// Returns whether the plan replaces the member's binary, as opposed to only starting it.
-pub fn is_to_change(member: &Surveyed<'_>, way: &Way) -> bool {
+pub fn needs_change(member: &SurveyedMember<'_>, way: &Transition) -> bool {
     let only_to_start = bring_up::stopped(member).is_some_and(|(_, version, _)| *version == way.to);
     way.left.contains(&member.view.name) && !only_to_start
 }
 
 /// Returns whether the member already runs the target from its own binary, so that it is restarted only to change
 /// options.
-fn keeps_its_binary(member: &Surveyed<'_>, way: &Way) -> bool {
+fn keeps_its_binary(member: &SurveyedMember<'_>, way: &Transition) -> bool {
     target::runs(member, &way.to)
 }
 
-fn stage(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
+fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut StepList) {
     let size = from.releases.values().map(|pin| release_size(pin)).max().unwrap_or_default();
     let staged = members.iter().all(|name| {
-        let host = from.survey.member(name).and_then(Surveyed::host);
+        let host = from.survey.member(name).and_then(SurveyedMember::host);
         host.is_some_and(|host| {
             let wanted = from.releases.get(&host.arch).and_then(|pin| pin.binaries.get("etcd"));
             wanted.is_some() && host.staged.get(&from.way.to) == wanted.map(|binary| &binary.sha256)
@@ -174,7 +174,7 @@ pub fn release_size(pin: &ReleasePin) -> Bytes {
     Bytes(pin.binaries.values().fold(0, |sum, binary| sum.saturating_add(binary.size.0)))
 }
 
-fn preflight(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
+fn preflight(from: &StepInputs<'_>, members: &[MemberName], steps: &mut StepList) {
     steps.push(
         Action::Preflight { version: from.way.to.clone(), members: members.to_vec() },
         "finds arguments that the binary rejects while all members are still running".to_owned(),
@@ -184,12 +184,12 @@ fn preflight(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbere
     );
 }
 
-fn prepare(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbered) {
-    let new = |member: &Surveyed<'_>| {
+fn prepare(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut StepList) {
+    let new = |member: &SurveyedMember<'_>| {
         let pin = member.host().and_then(|host| from.releases.get(&host.arch))?;
         Some(pin.binaries.get("etcd")?.sha256)
     };
-    let swapped = |member: &&Surveyed<'_>| {
+    let swapped = |member: &&SurveyedMember<'_>| {
         let binary = member.running_sha256().or(member.facts().and_then(|facts| facts.binary.sha256));
         binary != new(member) && !keeps_its_binary(member, from.way)
     };
@@ -208,21 +208,21 @@ fn prepare(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbe
 
 /// Adds the first v3 write. It comes after every step that may still refuse, and before the backup, so that the backup
 /// includes it.
-fn first_write(from: &Ingredients<'_>, steps: &mut Numbered) {
+fn first_write(from: &StepInputs<'_>, steps: &mut StepList) {
     let Some(needed) = first_write::needed(from.knowledge, from.way, from.survey) else { return };
     let why =
         format!("nothing has ever been written through the v3 API, and {} would fail on such a database", from.way.to);
     steps.push(
         Action::FirstWrite(needed),
         why,
-        (all_well(from), all_well(from)),
+        (cluster_gates(from), cluster_gates(from)),
         Undo::NothingToUndo,
         Span::from_secs(1),
     );
 }
 
 /// Adds the raft snapshot step. It is slow, so it comes after every step that may still refuse, and before the backup.
-fn take_raft_snapshots(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbered) {
+fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut StepList) {
     let Some(needed) = raft_snapshots::needed(from.knowledge, from.way, from.survey, to_change) else {
         return;
     };
@@ -236,10 +236,16 @@ fn take_raft_snapshots(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps
              the v3 API"
         ),
     };
-    steps.push(Action::TakeRaftSnapshots(needed), why, (all_well(from), all_well(from)), Undo::NothingToUndo, estimate);
+    steps.push(
+        Action::TakeRaftSnapshots(needed),
+        why,
+        (cluster_gates(from), cluster_gates(from)),
+        Undo::NothingToUndo,
+        estimate,
+    );
 }
 
-fn compare(moment: Moment, from: &Ingredients<'_>, steps: &mut Numbered) {
+fn compare(moment: Moment, from: &StepInputs<'_>, steps: &mut StepList) {
     let why = match moment {
         Moment::BeforeFirstStop => "finds existing inconsistencies between members before any is stopped",
         Moment::AtTheEnd => "all members must hold the same data",
@@ -248,13 +254,13 @@ fn compare(moment: Moment, from: &Ingredients<'_>, steps: &mut Numbered) {
     steps.push(
         Action::CompareData { moment },
         why.to_owned(),
-        (all_well(from), Vec::new()),
+        (cluster_gates(from), Vec::new()),
         Undo::NothingToUndo,
         estimate::read(size),
     );
 }
 
-fn backup(from: &Ingredients<'_>, steps: &mut Numbered) {
+fn backup(from: &StepInputs<'_>, steps: &mut StepList) {
     let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
     else {
         return;
@@ -263,7 +269,7 @@ fn backup(from: &Ingredients<'_>, steps: &mut Numbered) {
     steps.push(
         Action::Backup(action),
         "the backup protects all acknowledged writes, and is verified before any member is stopped".to_owned(),
-        (all_well(from), Vec::new()),
+        (cluster_gates(from), Vec::new()),
         Undo::NothingToUndo,
         estimate,
     );
@@ -271,49 +277,55 @@ fn backup(from: &Ingredients<'_>, steps: &mut Numbered) {
 
 /// Adds the step that enables a downgrade before the first member gets the older binary, or cancels one so that the
 /// cluster version can advance again.
-fn tell_etcd(from: &Ingredients<'_>, steps: &mut Numbered) {
+fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut StepList) {
     let way = from.way;
     let within = from.cluster.rollout.version_timeout;
-    if way.goes_down() && way.cluster_version_behind && borne_by(from).is_none() {
+    if way.is_downgrade() && way.cluster_version_behind && downgrade_option(from).is_none() {
         let to = way.to.minor();
         let why = format!(
             "the cluster version is lowered first, while all members run {}, because a {to} binary would otherwise \
              exit at startup",
             way.live_minor()
         );
-        let mut after = all_well(from);
-        after.extend(ready_to_go_down(from));
-        let action =
-            Action::EnableDowngrade(DowngradeOrder { to, fact: descent::fact_of_way_down(from.knowledge, to), within });
-        steps.push(action, why, (all_well(from), after), Undo::CancelDowngrade, estimate::VERSION_MOVES);
+        let mut after = cluster_gates(from);
+        after.extend(downgrade_gates(from));
+        let action = Action::EnableDowngrade(DowngradeOrder {
+            to,
+            fact: downgrade_path::downgrade_fact_name(from.knowledge, to),
+            within,
+        });
+        steps.push(action, why, (cluster_gates(from), after), Undo::CancelDowngrade, estimate::VERSION_MOVES);
     } else if let Some(to) = way.told_down_to.filter(|_| way.cancels()) {
         let why = format!(
             "a downgrade to {to} is enabled, which holds the cluster version there whichever version the members run"
         );
-        let action =
-            Action::CancelDowngrade(DowngradeOrder { to, fact: descent::fact_of_way_down(from.knowledge, to), within });
+        let action = Action::CancelDowngrade(DowngradeOrder {
+            to,
+            fact: downgrade_path::downgrade_fact_name(from.knowledge, to),
+            within,
+        });
         // The cluster version may have dropped before the cancellation. Wait for it to recover, so that no member ends
         // up two minor versions above it.
-        let mut after = all_well(from);
+        let mut after = cluster_gates(from);
         after.push(Gate::ClusterVersion { minor: way.live_minor(), within });
-        steps.push(action, why, (all_well(from), after), Undo::EnableDowngrade, estimate::SHORT);
+        steps.push(action, why, (cluster_gates(from), after), Undo::EnableDowngrade, estimate::SHORT);
     }
 }
 
 /// Returns the gates that an older binary needs to start: the cluster version, and the storage version of each newer
 /// member.
-fn ready_to_go_down(from: &Ingredients<'_>) -> [Gate; 2] {
+fn downgrade_gates(from: &StepInputs<'_>) -> [Gate; 2] {
     let (minor, within) = (from.way.to.minor(), from.cluster.rollout.version_timeout);
     [Gate::ClusterVersion { minor, within }, Gate::StorageReadable { minor, within }]
 }
 
 /// Returns the option that lets the older binary accept the newer cluster version, in a downgrade that does not lower
 /// the cluster version first.
-fn borne_by<'a>(from: &Ingredients<'a>) -> Option<&'a str> {
-    from.way.rung(from.knowledge).filter(|_| from.way.goes_down())?.borne_by()
+fn downgrade_option<'a>(from: &StepInputs<'a>) -> Option<&'a str> {
+    from.way.rung(from.knowledge).filter(|_| from.way.is_downgrade())?.compatibility_option()
 }
 
-fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, steps: &mut Numbered) {
+fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: bool, steps: &mut StepList) {
     let leader = from.survey.leader();
     let (Some(facts), Some(host)) = (member.facts(), member.host()) else {
         return;
@@ -322,15 +334,15 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
         return;
     };
     // A restart that only changes options keeps the member's binary, even if it is a custom build.
-    let own = member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.way));
-    let new_sha256 = own.unwrap_or(new.sha256);
+    let current_sha256 = member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.way));
+    let new_sha256 = current_sha256.unwrap_or(new.sha256);
     let name = member.view.name.clone();
     // A stopped member has been started by an earlier step.
     let role = match role(member, leader) {
         Role::Down => Role::Follower,
         role => role,
     };
-    let runs = running_version(member, from);
+    let current = running_version(member, from);
     let to = &from.way.to;
     let rollout = &from.cluster.rollout;
     let binary = BinaryChange {
@@ -338,26 +350,28 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
         old_sha256: member.running_sha256().or(facts.binary.sha256).filter(|old| *old != new_sha256),
         new_sha256,
         staged: layout::staged(&from.cluster.runtime, to, "etcd"),
-        kept: layout::staged(&from.cluster.runtime, &runs, "etcd"),
+        kept: layout::staged(&from.cluster.runtime, &current, "etcd"),
     };
     let mut settings = settings::change(from.cluster, from.way, member, from.knowledge);
     if let Some((_, version, _)) = bring_up::stopped(member)
         && let Some(first) = bring_up::settings_for_start(from, member, version)
     {
-        settings = settings::following(facts, &first, settings);
+        settings = settings::rebase_change(facts, &first, settings);
     }
-    let operations = operations(from, facts, &runs, new_sha256, settings.as_ref());
-    let mut before = all_well(from);
+    let operations = operations(from, facts, &current, new_sha256, settings.as_ref());
+    let mut before = cluster_gates(from);
     before.push(Gate::QuorumWithout { member: name.clone(), within: rollout.gate_timeout });
-    let mut after = served_gates(from, &name, to, new_sha256);
-    after.extend(all_well(from));
-    if borne_by(from).is_some() {
+    let mut after = member_gates(from, &name, to, new_sha256);
+    after.extend(cluster_gates(from));
+    if downgrade_option(from).is_some() {
         // Older etcd panics on the leader's entry that finishes an earlier downgrade, so wait for that entry first.
-        let may_come = is_first && from.way.cluster_version_behind;
-        before.extend(until_etcd_ends_it(from, &from.way.from).filter(|_| may_come).map(|span| Gate::Soak { span }));
+        let entry_may_be_pending = is_first && from.way.cluster_version_behind;
+        before.extend(
+            downgrade_end_delay(from, &from.way.from).filter(|_| entry_may_be_pending).map(|span| Gate::Soak { span }),
+        );
         after.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.version_timeout });
-    } else if from.way.goes_down() {
-        before.extend(ready_to_go_down(from));
+    } else if from.way.is_downgrade() {
+        before.extend(downgrade_gates(from));
     }
     if let Some(settle) = settle::gate(from, member) {
         after.push(settle);
@@ -372,18 +386,19 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
     if let (Some(running), Some(file)) = (member.running_sha256(), facts.binary.sha256)
         && running != file
     {
-        let is = facts.binary.version.as_ref().map_or_else(|| "a different binary".to_owned(), ToString::to_string);
+        let on_disk =
+            facts.binary.version.as_ref().map_or_else(|| "a different binary".to_owned(), ToString::to_string);
         why.push_str(&format!(
-            "; its binary was replaced while it was running: {} is now {is}, but the process still runs {runs}",
+            "; its binary was replaced while it was running: {} is now {on_disk}, but the process still runs {current}",
             binary.path
         ));
     }
-    let drain = clients::drain_time(from.survey, from.knowledge, &runs);
+    let drain = clients::drain_time(from.survey, from.knowledge, &current);
     let estimate = estimate::member_with_drain(&operations, &after, drain);
     let action = MemberAction {
         member: name,
         role,
-        from: runs,
+        from: current,
         to: to.clone(),
         binary,
         operations,
@@ -391,26 +406,26 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
         readd: None,
         settings,
     };
-    let action = with_way_back(from, member, action);
+    let action = with_readd_rollback(from, member, action);
     let undo = if action.readd.is_some() { Undo::Readd } else { Undo::SwapBack };
     steps.push(Action::Member(action), why, (before, after), undo, estimate);
 }
 
 /// Attaches a re-add to the action, if swapping the binary back cannot roll the member back.
-pub fn with_way_back(from: &Ingredients<'_>, member: &Surveyed<'_>, action: MemberAction) -> MemberAction {
-    let by_readding = readd::is_way_back(from.knowledge, action.from.minor(), action.to.minor());
-    let back = || readd::Back {
+pub fn with_readd_rollback(from: &StepInputs<'_>, member: &SurveyedMember<'_>, action: MemberAction) -> MemberAction {
+    let by_readding = readd::rolls_back_by_readd(from.knowledge, action.from.minor(), action.to.minor());
+    let rollback = || readd::MemberRollback {
         from: &action.to,
         to: &action.from,
         binary: readd::reversed(&action.binary),
         settings: action.settings.as_ref().map(SettingsChange::reversed),
     };
-    let readd = if by_readding { readd::note(from.survey, member, back()) } else { None };
+    let readd = if by_readding { readd::note(from.survey, member, rollback()) } else { None };
     MemberAction { readd, ..action }
 }
 
 /// Returns the member's running version, or its installed version if it is down.
-fn running_version(member: &Surveyed<'_>, from: &Ingredients<'_>) -> Version {
+fn running_version(member: &SurveyedMember<'_>, from: &StepInputs<'_>) -> Version {
     member
         .etcd()
         .map(|etcd| etcd.server_version.clone())
@@ -419,9 +434,9 @@ fn running_version(member: &Surveyed<'_>, from: &Ingredients<'_>) -> Version {
 }
 
 fn operations(
-    from: &Ingredients<'_>,
+    from: &StepInputs<'_>,
     facts: &MemberFacts,
-    runs: &Version,
+    current: &Version,
     new: Sha256,
     settings: Option<&SettingsChange>,
 ) -> Vec<Operation> {
@@ -429,7 +444,7 @@ fn operations(
     let start = Operation::Start { timeout: rollout.ready_timeout };
     let file_is_new = facts.binary.sha256 == Some(new);
     let mut operations = Vec::new();
-    operations.push(Operation::HandOver { how: hand_over(&from.knowledge.features(runs)) });
+    operations.push(Operation::HandOver { how: hand_over(&from.knowledge.features(current)) });
     operations.push(Operation::Stop { timeout: rollout.stop_timeout });
     if from.leaves_points == Toggle::On {
         operations.push(Operation::CopyDataDir {
@@ -442,8 +457,8 @@ fn operations(
     let rewrite = settings.map(|_| Operation::RewriteSettings);
     // Order the two so that an interruption between them is detectable: an option that the installed binary does not
     // recognize is noticed, but a missing one is not.
-    let (first, then) = if borne_by(from).is_some() { (rewrite, swap) } else { (swap, rewrite) };
-    operations.extend(first.into_iter().chain(then));
+    let (first, second) = if downgrade_option(from).is_some() { (rewrite, swap) } else { (swap, rewrite) };
+    operations.extend(first.into_iter().chain(second));
     operations.push(start);
     operations
 }
@@ -460,18 +475,18 @@ pub fn hand_over(features: &Features) -> HandOver {
 }
 
 /// Returns the cluster-wide gates that must pass between steps.
-pub fn all_well(from: &Ingredients<'_>) -> Vec<Gate> {
+pub fn cluster_gates(from: &StepInputs<'_>) -> Vec<Gate> {
     let within = from.cluster.rollout.gate_timeout;
     let members = member_list(from);
     vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::MemberList { members, within }]
 }
 
-fn member_list(from: &Ingredients<'_>) -> ListedMembers {
+fn member_list(from: &StepInputs<'_>) -> ListedMembers {
     from.survey.serving().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default()
 }
 
 /// Returns the gates that check that a member runs the expected binary and has caught up.
-pub fn served_gates(from: &Ingredients<'_>, name: &MemberName, version: &Version, sha256: Sha256) -> Vec<Gate> {
+pub fn member_gates(from: &StepInputs<'_>, name: &MemberName, version: &Version, sha256: Sha256) -> Vec<Gate> {
     let rollout = &from.cluster.rollout;
     vec![
         Gate::RunsVersion { member: name.clone(), version: version.clone(), sha256, within: rollout.ready_timeout },
@@ -479,11 +494,11 @@ pub fn served_gates(from: &Ingredients<'_>, name: &MemberName, version: &Version
     ]
 }
 
-fn finish(from: &Ingredients<'_>, steps: &mut Numbered) {
-    let mut after = all_well(from);
+fn finish(from: &StepInputs<'_>, steps: &mut StepList) {
+    let mut after = cluster_gates(from);
     after.push(Gate::ClusterVersion { minor: from.way.to.minor(), within: from.cluster.rollout.version_timeout });
-    after.extend(until_etcd_ends_it(from, &from.way.to).map(|span| Gate::Soak { span }));
-    let why = if from.way.goes_down() {
+    after.extend(downgrade_end_delay(from, &from.way.to).map(|span| Gate::Soak { span }));
+    let why = if from.way.is_downgrade() {
         "the downgrade is complete when every member runs the lower version, regardless of etcd's downgrade status"
     } else if from.way.cluster_version_behind || from.way.cancels() {
         "the upgrade is complete when every member reports the new cluster version; until then the cluster uses the \
@@ -496,7 +511,7 @@ fn finish(from: &Ingredients<'_>, steps: &mut Numbered) {
         why.to_owned(),
         (Vec::new(), after),
         Undo::NothingToUndo,
-        if from.way.cluster_version_behind && !from.way.goes_down() {
+        if from.way.cluster_version_behind && !from.way.is_downgrade() {
             estimate::VERSION_MOVES
         } else {
             Span::default()
@@ -507,23 +522,23 @@ fn finish(from: &Ingredients<'_>, steps: &mut Numbered) {
 /// In a downgrade, returns the time until a leader on `release` has run its next periodic check and ended the
 /// downgrade. 3.5 does not report whether it has, and an upgrade started earlier would find the cluster version held
 /// back.
-fn until_etcd_ends_it(from: &Ingredients<'_>, release: &Version) -> Option<Span> {
+fn downgrade_end_delay(from: &StepInputs<'_>, release: &Version) -> Option<Span> {
     const OPTIONS: [&str; 2] = ["downgrade-check-time", "experimental-downgrade-check-time"];
-    if !from.way.goes_down() {
+    if !from.way.is_downgrade() {
         return None;
     }
     let by_default = OPTIONS.iter().filter_map(|option| from.knowledge.flag(option)?.default(release));
-    let set =
-        from.survey.members.iter().filter_map(Surveyed::facts).flat_map(|facts| {
+    let configured =
+        from.survey.members.iter().filter_map(SurveyedMember::facts).flat_map(|facts| {
             OPTIONS.iter().filter_map(|option| facts.option(option)).map(|option| option.value.as_str())
         });
-    let longest = by_default.chain(set).filter_map(|text| text.parse::<Span>().ok()).max()?;
+    let longest = by_default.chain(configured).filter_map(|text| text.parse::<Span>().ok()).max()?;
     let millis = u64::try_from(longest.duration().as_millis()).unwrap_or(u64::MAX);
-    Some(Span::from_millis(millis.saturating_add(MARGIN_OF_A_LOOK)))
+    Some(Span::from_millis(millis.saturating_add(DOWNGRADE_CHECK_MARGIN_MS)))
 }
 
 /// Adds a final step with the given gates, for a version other than the transition's target.
-pub fn finish_at(from: &Ingredients<'_>, version: &Version, (why, well): (&str, Vec<Gate>), steps: &mut Numbered) {
+pub fn finish_at(from: &StepInputs<'_>, version: &Version, (why, well): (&str, Vec<Gate>), steps: &mut StepList) {
     let mut after = well;
     after.push(Gate::ClusterVersion { minor: version.minor(), within: from.cluster.rollout.version_timeout });
     let action = Action::Finish { version: version.clone(), minor: version.minor() };

@@ -37,7 +37,7 @@ pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<St
     if !steps.iter().any(stops) {
         return vec!["no impact: no member is stopped".to_owned()];
     }
-    let survey = Survey::of(input.inventory);
+    let survey = Survey::from_inventory(input.inventory);
     let timeout = request_timeout(&survey, input.knowledge);
     let features = input.knowledge.features(from);
     let transfers = features.has(Feature::MoveLeader) || features.has(Feature::HandsOverAtStop);
@@ -64,15 +64,15 @@ pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<St
             from.minor()
         )
     });
-    if let Some(bound) = input.cluster.rollout.availability.max_stall {
-        let surely = if !transfers && bound < MAX_ELECTION {
+    if let Some(max_stall) = input.cluster.rollout.availability.max_stall {
+        let caveat = if !transfers && max_stall < MAX_ELECTION {
             "; expect that here, because an election takes longer"
         } else {
             ""
         };
         lines.push(format!(
-            "if no member responds for longer than {bound}, the current member is started again and the run halts \
-             (max_stall){surely}"
+            "if no member responds for longer than {max_stall}, the current member is started again and the run halts \
+             (max_stall){caveat}"
         ));
     }
     lines

@@ -22,8 +22,8 @@ fn at_rate(size: Bytes, rate: u64) -> Span {
     Span::from_secs(size.0.div_ceil(rate))
 }
 
-fn sum(spans: impl IntoIterator<Item = Span>) -> Span {
-    spans.into_iter().map(Span::duration).sum::<std::time::Duration>().into()
+fn sum(durations: impl IntoIterator<Item = Span>) -> Span {
+    durations.into_iter().map(Span::duration).sum::<std::time::Duration>().into()
 }
 
 pub fn transfer(size: Bytes) -> Span {

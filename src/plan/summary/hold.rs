@@ -1,7 +1,7 @@
 //! Decides whether a run pauses before the point of no return, or continues because it already paused there.
 
 use crate::plan::model::{Action, GoesOn, Operation, Plan, Step, StepId};
-use crate::plan::path::target::Way;
+use crate::plan::path::target::Transition;
 use crate::plan::survey::Survey;
 use crate::units::{ClusterId, MemberName, Version};
 
@@ -18,7 +18,7 @@ pub struct Held {
 
 impl Held {
     /// Describes a run of `plan` that paused before the given step.
-    pub fn of(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
+    pub fn from_run(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
         let Action::Member(action) = &plan.step(before)?.action else {
             return None;
         };
@@ -31,7 +31,13 @@ impl Held {
         })
     }
 
-    fn is_before_what_is_left(&self, survey: &Survey<'_>, way: &Way) -> bool {
+    #[doc(hidden)]
+    #[deprecated = "renamed to `from_run`"]
+    pub fn of(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
+        Self::from_run(run, plan, before)
+    }
+
+    fn matches_remaining_member(&self, survey: &Survey<'_>, way: &Transition) -> bool {
         let same_cluster = survey.cluster_id() == self.cluster_id;
         let same_member = way.left.len() == 1 && way.left.contains(&self.member);
         same_cluster && same_member && way.from == self.from && way.to == self.to
@@ -39,8 +45,8 @@ impl Held {
 }
 
 /// Returns why a run of these steps skips the hold, or `None` if it pauses there.
-pub fn goes_on(held: Option<&Held>, survey: &Survey<'_>, way: &Way, steps: &[Step]) -> Option<GoesOn> {
-    if let Some(held) = held.filter(|held| held.is_before_what_is_left(survey, way)) {
+pub fn skip_reason(held: Option<&Held>, survey: &Survey<'_>, way: &Transition, steps: &[Step]) -> Option<GoesOn> {
+    if let Some(held) = held.filter(|held| held.matches_remaining_member(survey, way)) {
         return Some(GoesOn::WasHeld { run: held.run.clone() });
     }
     let stops = |step: &Step| match &step.action {

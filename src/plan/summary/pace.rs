@@ -26,10 +26,10 @@ pub fn correct(plan: &mut Plan, past: &[StepTook]) {
     let before = estimate::total(plan.steps()).duration();
     let db_size = plan.summary.db_size;
     for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
-        let of_kind = past.iter().filter(|done| discriminant(&done.step.action) == discriminant(&step.action));
-        let mut works: Vec<Duration> = of_kind.map(|done| done.work_of(&step.action, db_size)).collect();
-        works.sort();
-        let Some(work) = works.get(works.len() / 2) else { continue };
+        let same_kind = past.iter().filter(|done| discriminant(&done.step.action) == discriminant(&step.action));
+        let mut durations: Vec<Duration> = same_kind.map(|done| done.scaled_work(&step.action, db_size)).collect();
+        durations.sort();
+        let Some(work) = durations.get(durations.len() / 2) else { continue };
         let tenths = u32::try_from(work.as_millis().div_ceil(TENTH.as_millis())).unwrap_or(u32::MAX);
         step.estimate = (estimate::wait(&step.after).duration() + TENTH.saturating_mul(tenths)).into();
     }
@@ -38,9 +38,9 @@ pub fn correct(plan: &mut Plan, past: &[StepTook]) {
         return;
     }
     plan.summary.estimate = whole_seconds(after);
-    let all = after.as_secs_f64() / before.as_secs_f64();
+    let ratio = after.as_secs_f64() / before.as_secs_f64();
     for later in &mut plan.later {
-        later.estimate = whole_seconds(later.estimate.duration().mul_f64(all));
+        later.estimate = whole_seconds(later.estimate.duration().mul_f64(ratio));
     }
 }
 
@@ -48,20 +48,20 @@ impl StepTook {
     /// Scales this step's duration to `action`, without the fixed waits, which come from the spec and may have changed.
     /// These hosts' speed with much more data is unknown, so the extra data is assumed to take at least as long as on a
     /// modest host.
-    fn work_of(&self, action: &Action, db_size: Option<Bytes>) -> Duration {
+    fn scaled_work(&self, action: &Action, db_size: Option<Bytes>) -> Duration {
         let work = self.took.saturating_sub(estimate::wait(&self.step.after).duration());
-        let then = estimate::by_size(&self.step.action, self.db_size).duration();
+        let past = estimate::by_size(&self.step.action, self.db_size).duration();
         let now = estimate::by_size(action, db_size).duration();
-        if then.is_zero() || now == then {
+        if past.is_zero() || now == past {
             return work;
         }
-        let scaled = work.mul_f64(now.as_secs_f64() / then.as_secs_f64());
-        scaled.max(now.checked_sub(then).map_or(Duration::ZERO, |more| work + more))
+        let scaled = work.mul_f64(now.as_secs_f64() / past.as_secs_f64());
+        scaled.max(now.checked_sub(past).map_or(Duration::ZERO, |more| work + more))
     }
 }
 
-fn whole_seconds(span: Duration) -> Span {
-    Span::from_secs(span.as_secs() + u64::from(span.subsec_nanos() > 0))
+fn whole_seconds(duration: Duration) -> Span {
+    Span::from_secs(duration.as_secs() + u64::from(duration.subsec_nanos() > 0))
 }
 
 #[cfg(test)]
@@ -75,31 +75,31 @@ mod tests {
 
     /// Returns a history in which each step took `times` its estimate, not counting the soak.
     fn took(times: f64) -> Vec<StepTook> {
-        let of_step = |step: &Step| {
-            let certain = estimate::wait(&step.after).duration();
-            let took = certain + (step.estimate.duration() - certain).mul_f64(times);
+        let timed = |step: &Step| {
+            let fixed = estimate::wait(&step.after).duration();
+            let took = fixed + (step.estimate.duration() - fixed).mul_f64(times);
             StepTook { step: step.clone(), db_size: upgrade().summary.db_size, took }
         };
-        upgrade().steps().map(of_step).collect()
+        upgrade().steps().map(timed).collect()
     }
 
     #[test]
-    fn estimates_go_by_what_steps_took() {
+    fn estimates_follow_past_durations() {
         let (usual, mut quick, mut slow) = (upgrade(), upgrade(), upgrade());
         correct(&mut quick, &took(0.1));
         correct(&mut slow, &took(3.0));
         assert!(quick.summary.estimate < usual.summary.estimate, "{:?}", quick.summary.estimate);
         assert!(slow.summary.estimate > usual.summary.estimate, "{:?}", slow.summary.estimate);
         // The soak takes the same time on any host.
-        for (one, other) in quick.steps().zip(usual.steps()) {
-            assert!(one.estimate >= estimate::wait(&one.after), "{one:?}");
-            assert!(one.estimate <= other.estimate, "{one:?}");
+        for (adjusted, other) in quick.steps().zip(usual.steps()) {
+            assert!(adjusted.estimate >= estimate::wait(&adjusted.after), "{adjusted:?}");
+            assert!(adjusted.estimate <= other.estimate, "{adjusted:?}");
         }
         assert!(quick.steps().any(|step| matches!(step.action, Action::Member(_)) && !step.after.is_empty()));
     }
 
     #[test]
-    fn without_a_past_or_with_one_as_expected_nothing_changes() {
+    fn empty_or_expected_history_changes_nothing() {
         let usual = upgrade();
         for past in [Vec::new(), took(1.0)] {
             let mut plan = usual.clone();
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn one_run_that_stood_still_does_not_decide() {
+    fn one_stalled_run_does_not_skew_estimates() {
         let mut plan = upgrade();
         correct(&mut plan, &[took(1.0), took(1.0), took(10_000.0)].concat());
         assert_eq!(plan, upgrade());

@@ -1,23 +1,23 @@
 //! Builds a rung with its descriptions: the point of no return, the effect on clients, and the advisories.
 
-use crate::knowledge::{MixedRollback, Rung as KnownRung, WayBack};
+use crate::knowledge::{MixedRollback, RollbackMethod, Rung as KnownRung};
 use crate::plan::Input;
-use crate::plan::checks::findings::whom;
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{hosts, requirements};
 use crate::plan::model::{NoReturn, Note, Rung, Step};
-use crate::plan::path::target::{Direction, Way};
+use crate::plan::path::target::{Direction, Transition};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::{clients, hold};
-use crate::plan::survey::{Survey, Surveyed};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::spec::model::{HoldPoint, Toggle};
 use crate::units::{MemberName, Version};
 
 /// Builds the rung for these steps, with its point of no return, client notes and advisories.
-pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -> Rung {
+pub fn build(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, steps: Vec<Step>) -> Rung {
     let known = way.rung(input.knowledge).filter(|_| way.is_rung());
     let from = way.live_minor();
     // Advisories describe the upgrade, so they do not apply to a downgrade, which reverts those changes.
-    let mut advisories = known.filter(|_| !way.goes_down()).map_or_else(Vec::new, |rung| {
+    let mut advisories = known.filter(|_| !way.is_downgrade()).map_or_else(Vec::new, |rung| {
         rung.advisories_for(&way.to)
             .map(|advisory| Note {
                 rule: advisory.fact.name.clone(),
@@ -42,8 +42,8 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
     let no_return = known.filter(|_| !way.left.is_empty()).map(|rung| NoReturn {
         before_last_member: true,
         up_to_there: match rung.rollback.mixed {
-            MixedRollback::SwapBinary if way.goes_down() => {
-                let cancels = match rung.borne_by() {
+            MixedRollback::SwapBinary if way.is_downgrade() => {
+                let cancels = match rung.compatibility_option() {
                     Some(_) => "",
                     None => "this cancels the downgrade (etcd's `downgrade cancel`), and ",
                 };
@@ -74,61 +74,61 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
             ),
             Direction::Down => format!("a regular upgrade to {from}; no data is lost"),
         },
-        source: source_of_way_back(rung, way),
+        source: rollback_source(rung, way),
         hold: input.cluster.rollout.hold_before,
         goes_on: input
             .cluster
             .rollout
             .hold_before
-            .and_then(|HoldPoint::NoReturn| hold::goes_on(input.held, survey, way, &steps)),
+            .and_then(|HoldPoint::NoReturn| hold::skip_reason(input.held, survey, way, &steps)),
     });
-    let mut clients = clients_of(input, &way.from, &steps);
-    if way.goes_down() {
+    let mut clients = client_notes(input, &way.from, &steps);
+    if way.is_downgrade() {
         clients.push(format!("features added in {from} are unavailable as soon as the downgrade is enabled"));
     }
     Rung { from: Some(from), to: way.to.minor(), steps, no_return, clients, advisories }
 }
 
-fn source_of_way_back(rung: &KnownRung, way: &Way) -> String {
+fn rollback_source(rung: &KnownRung, way: &Transition) -> String {
     let fact =
-        rung.downgrade.as_ref().filter(|_| way.goes_down()).map_or(&rung.rollback.fact, |downgrade| &downgrade.fact);
+        rung.downgrade.as_ref().filter(|_| way.is_downgrade()).map_or(&rung.rollback.fact, |downgrade| &downgrade.fact);
     fact.sources.first().map(ToString::to_string).unwrap_or_default()
 }
 
 /// Returns the upgraded members that have no rollback point, because they were not upgraded by quorate.
-fn without_point(survey: &Survey<'_>, way: &Way) -> Vec<MemberName> {
+fn without_point(survey: &Survey<'_>, way: &Transition) -> Vec<MemberName> {
     let done = survey.members.iter().filter(|member| !way.left.contains(&member.view.name));
-    let has_point = |member: &&Surveyed<'_>| {
+    let has_point = |member: &&SurveyedMember<'_>| {
         let points = member.facts().map(|facts| facts.data_dir.rollback_points.as_slice()).unwrap_or_default();
         points.iter().any(|point| point.version == way.from && point.given_up.is_none())
     };
     done.filter(|member| !has_point(member)).map(|member| member.view.name.clone()).collect()
 }
 
-fn after_completion(ways: &[WayBack], rollback_points: Toggle, without_point: &[MemberName]) -> String {
+fn after_completion(ways: &[RollbackMethod], rollback_points: Toggle, without_point: &[MemberName]) -> String {
     let has_points = rollback_points == Toggle::On && without_point.is_empty();
-    let none_of = if rollback_points == Toggle::On && !without_point.is_empty() {
+    let missing_points = if rollback_points == Toggle::On && !without_point.is_empty() {
         format!(
             ". Rollback points cannot be used, because every member needs one and {} upgraded without one",
-            whom(without_point, "was", "were")
+            names_with_verb(without_point, "was", "were")
         )
     } else {
         String::new()
     };
     let ways: Vec<&str> = ways
         .iter()
-        .filter(|way| has_points || !matches!(way, WayBack::RollbackPoints))
+        .filter(|way| has_points || !matches!(way, RollbackMethod::RollbackPoints))
         .map(|way| match way {
-            WayBack::DowngradeApi => "the downgrade API",
-            WayBack::NextVersionCompatible => "older binaries that accept the newer cluster version",
-            WayBack::RollbackPoints => "the rollback points of all members (later writes are lost)",
-            WayBack::Restore => "a restore of the backup (later writes are lost)",
+            RollbackMethod::DowngradeApi => "the downgrade API",
+            RollbackMethod::NextVersionCompatible => "older binaries that accept the newer cluster version",
+            RollbackMethod::RollbackPoints => "the rollback points of all members (later writes are lost)",
+            RollbackMethod::Restore => "a restore of the backup (later writes are lost)",
         })
         .collect();
-    format!("only {}{none_of}", ways.join("; or "))
+    format!("only {}{missing_points}", ways.join("; or "))
 }
 
 /// Describes the effect on clients of stopping members that run `from` one at a time.
-pub fn clients_of(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
+pub fn client_notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
     clients::notes(input, from, steps)
 }

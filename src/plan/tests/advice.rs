@@ -98,7 +98,7 @@ fn sudo_is_suggested_only_where_quorate_is_not_root() {
 }
 
 #[test]
-fn another_store_is_suggested_than_the_declared_one() {
+fn suggested_store_differs_from_the_declared_one() {
     let situation = healthy("3.5.33").to("3.6.14").host("m1", |host| host.store_read_only = true).declared(|cluster| {
         let Runtime::Systemd(systemd) = &mut cluster.runtime else { panic!("{cluster:?}") };
         systemd.store_dir = "/opt/quorate".to_owned();

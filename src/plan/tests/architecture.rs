@@ -43,8 +43,8 @@ fn created_members_get_the_variable_where_their_version_needs_it() {
             Action::CreateMember(create) => create.unit_file.as_ref(),
             _ => None,
         });
-        let with_it = units.filter(|unit| unit.contains(&format!("ETCD_UNSUPPORTED_ARCH={arch}"))).count();
-        assert_eq!(with_it, if is_needed { 3 } else { 0 }, "{release} on {arch}");
+        let with_variable_count = units.filter(|unit| unit.contains(&format!("ETCD_UNSUPPORTED_ARCH={arch}"))).count();
+        assert_eq!(with_variable_count, if is_needed { 3 } else { 0 }, "{release} on {arch}");
     }
 }
 

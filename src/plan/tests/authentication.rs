@@ -22,12 +22,12 @@ fn with_authentication() -> Situation {
 }
 
 #[test]
-fn a_user_who_may_do_everything() {
+fn authorized_user_gets_a_plan() {
     with_authentication().with_a_user().plan().unwrap();
 }
 
 #[test]
-fn a_user_who_lacks_the_right() {
+fn user_without_permission_is_refused() {
     let denied = with_authentication().with_a_user().etcd("m1", |etcd| {
         etcd.denied = Some(denial().to_string());
         etcd.denied_hints = denial().hints();
@@ -38,7 +38,7 @@ fn a_user_who_lacks_the_right() {
 }
 
 #[test]
-fn a_member_that_answers_nothing_to_whom_it_does_not_know() {
+fn rejected_login_is_not_reported_as_unresponsive() {
     let mut closed = with_authentication().with_a_user();
     for member in ["m1", "m2", "m3"] {
         closed.view(member).set_unobserved(denial());
@@ -48,14 +48,14 @@ fn a_member_that_answers_nothing_to_whom_it_does_not_know() {
 }
 
 #[test]
-fn a_certificate_alone_does_for_all_but_the_trial_restore() {
+fn certificate_auth_suffices_except_for_the_test_restore() {
     assert_snapshot!(with_authentication().refused("trial-let-in"));
     with_authentication().declared(|cluster| cluster.backup.verify = Verify::Hash).plan().unwrap();
 }
 
 /// The upgrade guide calls this unsupported. It is safe only if users are not changed during the upgrade.
 #[test]
-fn the_rung_that_is_not_supported_with_authentication() {
+fn upgrade_to_3_5_with_auth_needs_frozen_users() {
     let rung = healthy("3.4.45").to("3.5.33").with_a_user().every_etcd(|etcd| etcd.auth_enabled = Some(true));
     rung.clone().refused_by(&["auth-frozen-3.5"]);
     let frozen = rung.declared(|cluster| cluster.rollout.users = Users::Frozen);

@@ -22,17 +22,17 @@ pub struct Situation {
     pub missing: Vec<String>,
     pub held: Option<Held>,
     pub creation: Creation,
-    pub cut_off: bool,
+    pub interrupted: bool,
     pub until: Option<Minor>,
 }
 
 /// Returns three healthy, adopted members on one release. m2 is the leader.
 pub fn healthy(running: &str) -> Situation {
-    of_members(running, 3)
+    with_members(running, 3)
 }
 
 /// Like [`healthy`], with `count` members. m2 is the leader, if it exists.
-pub fn of_members(running: &str, count: usize) -> Situation {
+pub fn with_members(running: &str, count: usize) -> Situation {
     let names: Vec<String> = (1..=count).map(|number| format!("m{number}")).collect();
     let listed = (1..=count).map(listed).collect();
     Situation {
@@ -47,7 +47,7 @@ pub fn of_members(running: &str, count: usize) -> Situation {
         missing: Vec::new(),
         held: None,
         creation: Creation::NotKnown,
-        cut_off: false,
+        interrupted: false,
         until: None,
     }
 }
@@ -56,8 +56,8 @@ pub fn of_members(running: &str, count: usize) -> Situation {
 pub fn empty_hosts(declared: &str) -> Situation {
     let mut situation = healthy(declared).managed();
     for view in &mut situation.inventory.members {
-        view.etcd = nobody_listens();
-        if let Seen::Known(host) = &mut view.host {
+        view.etcd = not_listening();
+        if let Observed::Known(host) = &mut view.host {
             host.member = None;
             host.unit = None;
             host.processes.clear();
@@ -66,8 +66,8 @@ pub fn empty_hosts(declared: &str) -> Situation {
     situation
 }
 
-fn nobody_listens() -> Seen<EtcdFacts> {
-    Seen::Unknown { why: "nothing listens on http://127.0.0.1:2379".to_owned() }
+fn not_listening() -> Observed<EtcdFacts> {
+    Observed::Unknown { why: "nothing listens on http://127.0.0.1:2379".to_owned() }
 }
 
 fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
@@ -75,8 +75,8 @@ fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
         name: name(&format!("m{number}")),
         host_label: format!("deploy@{}", address(number)),
         failure: crate::observe::inventory::Failure::default(),
-        host: Seen::Known(host(number, running)),
-        etcd: Seen::Known(etcd(number, listed, running)),
+        host: Observed::Known(host(number, running)),
+        etcd: Observed::Known(etcd(number, listed, running)),
     }
 }
 
@@ -246,7 +246,7 @@ impl Situation {
         })
     }
 
-    pub fn nowhere(mut self, why: &str) -> Self {
+    pub fn release_missing(mut self, why: &str) -> Self {
         self.releases.clear();
         self.missing = vec![why.to_owned()];
         self
@@ -261,14 +261,14 @@ impl Situation {
     }
 
     pub fn host(mut self, member: &str, change: impl FnOnce(&mut HostFacts)) -> Self {
-        let Seen::Known(host) = &mut self.view(member).host else { panic!("the host of {member} is unreachable") };
+        let Observed::Known(host) = &mut self.view(member).host else { panic!("the host of {member} is unreachable") };
         change(host);
         self
     }
 
     pub fn every_host(mut self, mut change: impl FnMut(&mut HostFacts)) -> Self {
         for view in &mut self.inventory.members {
-            if let Seen::Known(host) = &mut view.host {
+            if let Observed::Known(host) = &mut view.host {
                 change(host);
             }
         }
@@ -288,14 +288,14 @@ impl Situation {
     }
 
     pub fn etcd(mut self, member: &str, change: impl FnOnce(&mut EtcdFacts)) -> Self {
-        let Seen::Known(etcd) = &mut self.view(member).etcd else { panic!("{member} does not respond") };
+        let Observed::Known(etcd) = &mut self.view(member).etcd else { panic!("{member} does not respond") };
         change(etcd);
         self
     }
 
     pub fn every_etcd(mut self, mut change: impl FnMut(&mut EtcdFacts)) -> Self {
         for view in &mut self.inventory.members {
-            if let Seen::Known(etcd) = &mut view.etcd {
+            if let Observed::Known(etcd) = &mut view.etcd {
                 change(etcd);
             }
         }
@@ -305,14 +305,14 @@ impl Situation {
     pub fn unreachable(mut self, member: &str) -> Self {
         let view = self.view(member);
         let why = format!("{}: no route to host", view.host_label);
-        view.host = Seen::Unknown { why };
-        view.etcd = Seen::Unknown { why: "its host was not reached".to_owned() };
+        view.host = Observed::Unknown { why };
+        view.etcd = Observed::Unknown { why: "its host was not reached".to_owned() };
         self
     }
 
     /// Stops the member, leaving its data and binary unchanged.
     pub fn down(mut self, member: &str) -> Self {
-        self.view(member).etcd = nobody_listens();
+        self.view(member).etcd = not_listening();
         self.host(member, |host| {
             host.processes.clear();
             if let Some(unit) = &mut host.unit {
@@ -324,8 +324,8 @@ impl Situation {
     }
 
     /// Marks the previous run as interrupted.
-    pub fn cut_off(mut self) -> Self {
-        self.cut_off = true;
+    pub fn interrupted(mut self) -> Self {
+        self.interrupted = true;
         self
     }
 
@@ -356,10 +356,10 @@ impl Situation {
     }
 
     /// Enables a downgrade to `minor` in etcd.
-    pub fn told_down_to(self, minor: &str) -> Self {
+    pub fn downgrade_enabled(self, minor: &str) -> Self {
         self.every_etcd(|etcd| {
-            let tells = KNOWLEDGE.features(&etcd.server_version).has(Feature::DowngradeApi);
-            etcd.downgrade_to = tells.then(|| minor.parse().unwrap());
+            let reports = KNOWLEDGE.features(&etcd.server_version).has(Feature::DowngradeApi);
+            etcd.downgrade_to = reports.then(|| minor.parse().unwrap());
         })
     }
 
@@ -381,7 +381,7 @@ impl Situation {
     }
 
     /// Runs the member on the data of another cluster, in which it is the only member and the leader.
-    pub fn stranger(self, member: &str) -> Self {
+    pub fn in_other_cluster(self, member: &str) -> Self {
         let number = self.inventory.members.iter().position(|view| view.name.as_str() == member).unwrap() as u64;
         self.etcd(member, |etcd| {
             let mut own = etcd.members.iter().find(|listed| listed.name == member).unwrap().clone();
@@ -439,7 +439,7 @@ pub fn unwrapped(text: &str) -> String {
 }
 
 /// The plan as `-verbose` shows it. Also checks its JSON against the schema.
-pub fn told(plan: &Plan) -> String {
+pub fn render_plan(plan: &Plan) -> String {
     let _ = json_line(&plan_json(plan));
     verbose_plan_text(plan, Style::plain(100))
 }
@@ -458,7 +458,7 @@ impl Situation {
             missing_releases: &self.missing,
             held: self.held.as_ref(),
             creation: self.creation,
-            cut_off: self.cut_off,
+            cut_off: self.interrupted,
             until: self.until,
         })
     }
@@ -467,7 +467,7 @@ impl Situation {
     #[track_caller]
     pub fn planned(&self) -> String {
         match self.plan() {
-            Ok(plan) => told(&plan),
+            Ok(plan) => render_plan(&plan),
             Err(refusals) => panic!("{}", refusals_text("prod", &refusals, Style::plain(100))),
         }
     }
@@ -481,8 +481,8 @@ impl Situation {
         };
         let text = refusals_text("prod", &refusals, Style::plain(100));
         let _ = json_line(&refusals_json("prod", &refusals));
-        let seen: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
-        assert_eq!(seen, rules, "{text}");
+        let actual: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
+        assert_eq!(actual, rules, "{text}");
         text
     }
 
@@ -499,7 +499,7 @@ impl Situation {
     pub fn started_with(self, args: &str) -> Self {
         self.every_facts(|facts| {
             facts.args.extend(args.split_whitespace().map(str::to_owned));
-            super::settings::by_its_unit(facts);
+            super::settings::write_args_to_unit(facts);
         })
     }
 

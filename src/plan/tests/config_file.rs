@@ -22,7 +22,7 @@ pub(super) fn with_lines(from: &str, to: &str, lines: &str) -> Situation {
 }
 
 #[test]
-fn the_gateway_does_not_go_off_unasked() {
+fn gateway_is_not_silently_disabled() {
     let refused = with_lines("3.3.27", "3.4.23", "").refused("gateway-off-in-config-file");
     assert!(refused.contains("+enable-grpc-gateway: true"), "{refused}");
     with_lines("3.3.27", "3.4.23", "enable-grpc-gateway: false\n").plan().unwrap();
@@ -51,7 +51,7 @@ fn clients_are_not_locked_out_by_a_key_that_was_ignored() {
 }
 
 #[test]
-fn what_the_new_version_ends_on_is_refused_while_all_run() {
+fn config_that_makes_the_new_version_exit_is_refused() {
     for (lines, rule) in [
         ("peer-transport-security:\n  # cert-file: /a\n", "peer-section-not-empty"),
         ("experimental-initial-corrupt-check:\n", "experimental-keys-not-empty"),
@@ -61,7 +61,7 @@ fn what_the_new_version_ends_on_is_refused_while_all_run() {
     ] {
         with_lines("3.5.33", "3.6.14", lines).refused(rule);
     }
-    let fitting =
+    let valid =
         "corrupt-check-time: 600000000000\nfeature-gates: InitialCorruptCheck=true\nclient-transport-security:\n";
-    with_lines("3.5.33", "3.6.14", fitting).plan().unwrap();
+    with_lines("3.5.33", "3.6.14", valid).plan().unwrap();
 }

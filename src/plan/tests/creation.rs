@@ -4,7 +4,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::observe::inventory::{
-    CertificateFacts, DataDirFacts, Device, Elsewhere, FailureKind, ManagedProcess, MemberFacts, Seen, Unobserved,
+    CertificateFacts, DataDirFacts, Device, Elsewhere, FailureKind, ManagedProcess, MemberFacts, Observed, Unobserved,
 };
 use crate::plan::Creation;
 use crate::plan::model::{Action, Kind};
@@ -18,7 +18,7 @@ fn on_empty_hosts_by_systemd() {
 
 /// Quorate does not generate certificates, so missing ones are refused before any member is created.
 #[test]
-fn certificates_that_the_spec_names_are_there_before_members_are_made() {
+fn declared_certificates_must_exist_before_creation() {
     let with = |problem: Option<&str>| {
         empty_hosts("3.5.33").host("m2", |host| {
             let problem = problem.map(str::to_owned);
@@ -35,7 +35,7 @@ fn on_empty_hosts_as_processes() {
 }
 
 #[test]
-fn a_host_that_is_named_listens_on_all_its_addresses() {
+fn host_name_listens_on_all_addresses() {
     let named = empty_hosts("3.5.33").declared(|cluster| cluster.members[0].address = "db1.example".to_owned());
     let plan = named.plan().unwrap();
     let args = plan.steps().find_map(|step| match &step.action {
@@ -76,7 +76,7 @@ fn an_option_with_a_value_that_etcd_refuses() {
 
 /// etcd would silently ignore the certificates.
 #[test]
-fn certificates_behind_urls_in_clear() {
+fn certificates_with_http_urls() {
     let at = |scheme: &'static str| {
         empty_hosts("3.5.33").declared(move |cluster| {
             for (member, scheme) in cluster.members.iter_mut().zip([scheme, "", ""]) {
@@ -94,7 +94,7 @@ fn certificates_behind_urls_in_clear() {
 
 /// The replacement has a different name and a different value.
 #[test]
-fn a_declared_option_that_others_have_replaced() {
+fn declared_option_with_a_replacement() {
     let refused = |option: &str, value: &str| empty_hosts("3.5.33").setting(option, value).refused("option-removed");
     assert!(refused("debug", "true").contains("declare log-level = \"debug\" instead"));
     assert!(refused("log-output", "stdout").contains("declare log-outputs = \"stdout\" instead"));
@@ -103,13 +103,13 @@ fn a_declared_option_that_others_have_replaced() {
 }
 
 #[test]
-fn a_unit_is_there() {
+fn existing_unit() {
     let unit = healthy("3.5.33").inventory.members[2].host.known().unwrap().unit.clone();
     assert_snapshot!(empty_hosts("3.5.33").host("m3", |host| host.unit = unit).refused("hosts-empty"));
 }
 
 #[test]
-fn a_data_directory_is_there() {
+fn existing_data_directory() {
     let left = empty_hosts("3.5.33").host("m3", |host| host.data_without_member = Some(data_dir()));
     assert_snapshot!(left.refused("hosts-empty"));
 }
@@ -124,25 +124,25 @@ fn an_old_member_is_elsewhere() {
     };
     let old = empty_hosts("3.5.33").host("m3", |host| host.elsewhere = elsewhere.clone());
     assert_snapshot!(old.refused("hosts-empty"));
-    let hurried = Elsewhere { unfinished: true, ..Elsewhere::default() };
-    let plan = empty_hosts("3.5.33").host("m3", |host| host.elsewhere = hurried.clone()).plan().unwrap();
+    let timed_out = Elsewhere { unfinished: true, ..Elsewhere::default() };
+    let plan = empty_hosts("3.5.33").host("m3", |host| host.elsewhere = timed_out.clone()).plan().unwrap();
     assert!(plan.warnings.iter().any(|note| note.rule == "hosts-empty" && note.text.contains("timed out")));
 }
 
 /// An existing binary at the new member's path is not overwritten, and is reported before anything is created.
 #[test]
-fn another_etcd_is_at_its_path() {
-    let there = |version: &str| {
+fn existing_binary_at_the_target_path() {
+    let with_binary = |version: &str| {
         let mut binary = healthy(version).inventory.members[2].host.known().unwrap().member.clone().unwrap().binary;
         binary.path = "/usr/local/bin/etcd".to_owned();
         empty_hosts("3.5.33").host("m3", |host| host.binary_without_member = Some(binary.clone()))
     };
-    assert_snapshot!(there("3.4.23").refused("hosts-empty"));
-    assert_eq!(there("3.5.33").plan().unwrap().kind, Kind::Create);
+    assert_snapshot!(with_binary("3.4.23").refused("hosts-empty"));
+    assert_eq!(with_binary("3.5.33").plan().unwrap().kind, Kind::Create);
 }
 
 #[test]
-fn an_empty_data_directory_is_nothing() {
+fn empty_data_directory_does_not_block() {
     let empty = DataDirFacts { has_member: false, ..data_dir() };
     let plan = empty_hosts("3.5.33").host("m3", |host| host.data_without_member = Some(empty)).plan().unwrap();
     assert_eq!(plan.kind, Kind::Create);
@@ -157,7 +157,7 @@ fn the_disk_for_the_data_is_not_mounted() {
 }
 
 #[test]
-fn no_room_for_the_first_log() {
+fn no_space_for_the_first_wal_file() {
     let empty = |free| Some(DataDirFacts { has_member: false, free, device: Some(Device(0x803)), ..data_dir() });
     let with = |free| empty_hosts("3.5.33").host("m3", |host| host.data_without_member = empty(free));
     assert_snapshot!(with(Bytes::mebi(150)).refused("disk-data"));
@@ -165,7 +165,7 @@ fn no_room_for_the_first_log() {
 }
 
 #[test]
-fn a_process_is_there() {
+fn existing_process() {
     let mut process = healthy("3.5.33").inventory.members[2].host.known().unwrap().processes[0].clone();
     process.is_declared_member = false;
     assert_snapshot!(empty_hosts("3.5.33").host("m3", |host| host.processes.push(process)).refused("hosts-empty"));
@@ -177,23 +177,23 @@ fn a_host_is_unreachable() {
 }
 
 #[test]
-fn adopt_with_nothing_there() {
+fn adopt_on_empty_hosts() {
     let mut nothing = empty_hosts("3.5.33");
     nothing.cluster.runtime = healthy("3.5.33").cluster.runtime;
     assert_snapshot!(nothing.refused("nothing-to-adopt"));
 }
 
 /// Returns a cluster in which the named members were created but not started.
-pub(super) fn made(members: &[&str], has_data: bool) -> Situation {
+pub(super) fn created(members: &[&str], has_data: bool) -> Situation {
     let mut empty = empty_hosts("3.5.33");
     let plan = empty.plan().unwrap();
     // The state directory records the interrupted run.
     empty.creation = if has_data { Creation::NotKnown } else { Creation::CutOff };
     let template: MemberFacts = healthy("3.5.33").inventory.members[0].host.known().unwrap().member.clone().unwrap();
     let unit = healthy("3.5.33").inventory.members[0].host.known().unwrap().unit.clone();
-    plan.steps().fold(empty, |made, step| match &step.action {
+    plan.steps().fold(empty, |created, step| match &step.action {
         Action::CreateMember(create) if members.contains(&create.member.as_str()) => {
-            made.host(create.member.as_str(), |host| {
+            created.host(create.member.as_str(), |host| {
                 host.unit.clone_from(&unit);
                 let mut facts = template.clone();
                 facts.args.clone_from(&create.args);
@@ -201,56 +201,56 @@ pub(super) fn made(members: &[&str], has_data: bool) -> Situation {
                 host.member = Some(facts);
             })
         }
-        _ => made,
+        _ => created,
     })
 }
 
 #[test]
-fn a_creation_that_was_cut_short_while_members_were_made() {
-    assert_snapshot!(made(&["m1"], false).planned());
+fn creation_interrupted_while_creating_members() {
+    assert_snapshot!(created(&["m1"], false).planned());
 }
 
 #[test]
-fn a_creation_that_was_cut_short_before_the_start() {
-    assert_snapshot!(made(&NAMES, false).planned());
+fn creation_interrupted_before_the_start() {
+    assert_snapshot!(created(&NAMES, false).planned());
 }
 
 #[test]
-fn a_mended_creation_goes_on_while_systemd_tries_a_member_again() {
+fn corrected_creation_continues_while_systemd_retries_a_member() {
     let processes = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes.clone();
-    let between_tries = made(&NAMES, false)
+    let between_attempts = created(&NAMES, false)
         .setting("snapshot-count", "5000")
         .unit("m1", |unit| "activating".clone_into(&mut unit.active_state));
-    let in_a_try = between_tries.clone().host("m1", |host| host.processes = processes);
-    assert_eq!(in_a_try.plan().unwrap(), between_tries.plan().unwrap());
+    let during_attempt = between_attempts.clone().host("m1", |host| host.processes = processes);
+    assert_eq!(during_attempt.plan().unwrap(), between_attempts.plan().unwrap());
     // A member that is active or has written data is not recreated.
-    assert!(in_a_try.clone().unit("m1", |unit| "active".clone_into(&mut unit.active_state)).plan().is_err());
-    assert!(in_a_try.facts("m1", |facts| facts.data_dir.has_member = true).plan().is_err());
+    assert!(during_attempt.clone().unit("m1", |unit| "active".clone_into(&mut unit.active_state)).plan().is_err());
+    assert!(during_attempt.facts("m1", |facts| facts.data_dir.has_member = true).plan().is_err());
 }
 
 #[test]
 fn a_created_cluster_that_is_down_is_started_and_not_created() {
-    let down = made(&NAMES, true);
+    let down = created(&NAMES, true);
     assert_ne!(down.plan().unwrap().kind, Kind::Create);
     assert_snapshot!(down.planned());
 }
 
 /// The spec has a typo in the directory, or was moved, and the intended cluster is serving on that port.
 #[test]
-fn somebody_listens_where_a_new_member_is_to_be() {
+fn port_of_a_new_member_is_in_use() {
     let taken = empty_hosts("3.5.33").host("m3", |host| host.listening.extend([22, 2379]));
     assert_snapshot!(taken.refused("ports-free"));
-    let not_started = made(&NAMES, false).host("m2", |host| host.listening.extend([2380]));
+    let not_started = created(&NAMES, false).host("m2", |host| host.listening.extend([2380]));
     not_started.refused("ports-free");
     // A member with data is not new, so a port conflict is left for its start to report.
-    assert!(made(&NAMES, true).host("m2", |host| host.listening.extend([2380])).plan().is_ok());
+    assert!(created(&NAMES, true).host("m2", |host| host.listening.extend([2380])).plan().is_ok());
 }
 
 /// The hosts went down before or during a downgrade, and only running members can report its progress.
 #[test]
-fn members_a_minor_above_the_declared_version_that_are_all_down_are_started_as_they_are() {
+fn stopped_cluster_above_the_declared_minor_is_started_unchanged() {
     let above = |declared: &str| {
-        let newer = made(&NAMES, true).every_facts(|facts| facts.binary.version = Some(version("3.6.14")));
+        let newer = created(&NAMES, true).every_facts(|facts| facts.binary.version = Some(version("3.6.14")));
         newer.to(declared)
     };
     let plan = above("3.5.33").plan().unwrap();
@@ -263,19 +263,19 @@ fn members_a_minor_above_the_declared_version_that_are_all_down_are_started_as_t
 }
 
 #[test]
-fn members_of_two_minors_that_are_all_down_are_started_as_they_are() {
+fn stopped_cluster_with_two_minors_is_started_unchanged() {
     let newer: crate::units::Version = "3.6.14".parse().unwrap();
-    let of_two = |situation: Situation| {
+    let mixed = |situation: Situation| {
         situation.host("m1", |host| host.member.as_mut().unwrap().binary.version = Some(newer.clone()))
     };
     for declared in ["3.5.33", "3.6.14", "3.7.1"] {
-        let plan = of_two(made(&NAMES, true)).to(declared).plan().unwrap();
+        let plan = mixed(created(&NAMES, true)).to(declared).plan().unwrap();
         assert_eq!((plan.kind, plan.summary.to.to_string().as_str()), (Kind::Upgrade, "3.5.33"), "{declared}");
     }
-    assert_snapshot!(of_two(made(&NAMES, true)).to("3.6.14").planned());
+    assert_snapshot!(mixed(created(&NAMES, true)).to("3.6.14").planned());
     // No run leaves members on three minor versions.
     let oldest = "3.4.23".parse::<crate::units::Version>().unwrap();
-    of_two(made(&NAMES, true))
+    mixed(created(&NAMES, true))
         .host("m2", |host| host.member.as_mut().unwrap().binary.version = Some(oldest))
         .refused("cluster-answers");
 }
@@ -283,7 +283,7 @@ fn members_of_two_minors_that_are_all_down_are_started_as_they_are() {
 /// Several members started empty could form a new cluster in place of the old one.
 #[test]
 fn a_member_that_lost_its_data_while_all_are_down_is_not_started_empty() {
-    let mut lost = made(&NAMES, true).host("m2", |host| {
+    let mut lost = created(&NAMES, true).host("m2", |host| {
         host.member.as_mut().unwrap().data_dir.has_member = false;
     });
     assert_snapshot!(lost.refused("member-found"));
@@ -299,20 +299,20 @@ fn a_member_that_lost_its_data_while_all_are_down_is_not_started_empty() {
 /// An unmounted disk looks the same as one that never had data.
 #[test]
 fn a_cluster_that_has_served_is_not_created_again() {
-    let with = |mut there: Situation, creation| {
-        there.creation = creation;
-        there
+    let with = |mut situation: Situation, creation| {
+        situation.creation = creation;
+        situation
     };
-    for there in [empty_hosts("3.5.33"), made(&NAMES, false)] {
-        there.plan().unwrap();
-        with(there.clone(), Creation::CutOff).plan().unwrap();
-        with(there.clone(), Creation::Started).refused("created-once");
-        with(there, Creation::Done).refused("created-once");
+    for situation in [empty_hosts("3.5.33"), created(&NAMES, false)] {
+        situation.plan().unwrap();
+        with(situation.clone(), Creation::CutOff).plan().unwrap();
+        with(situation.clone(), Creation::Started).refused("created-once");
+        with(situation, Creation::Done).refused("created-once");
     }
-    assert_snapshot!(with(made(&NAMES, false), Creation::Done).refused("created-once"));
+    assert_snapshot!(with(created(&NAMES, false), Creation::Done).refused("created-once"));
     // The members exist with no record of their creation, so either the state or the data is lost.
-    with(made(&NAMES, false), Creation::NotKnown).refused("created-once");
-    with(made(&["m1"], false), Creation::NotKnown).refused("created-once");
+    with(created(&NAMES, false), Creation::NotKnown).refused("created-once");
+    with(created(&["m1"], false), Creation::NotKnown).refused("created-once");
     with(empty_hosts("3.5.33"), Creation::NotReadable).refused("created-once");
     // All members were renamed in the spec, and there is no state.
     let beside = |token: &str| {
@@ -327,39 +327,39 @@ fn a_cluster_that_has_served_is_not_created_again() {
     let completed = super::rollback::completed("3.1.20", "3.2.32").inventory;
     let points = &completed.members[0].host.known().unwrap().member.as_ref().unwrap().data_dir.rollback_points;
     assert!(!points.is_empty());
-    made(&NAMES, false).facts("m2", |facts| facts.data_dir.rollback_points = points.clone()).refused("created-once");
+    created(&NAMES, false).facts("m2", |facts| facts.data_dir.rollback_points = points.clone()).refused("created-once");
 }
 
 #[test]
 fn a_created_cluster_that_is_down_and_a_higher_version() {
-    assert_snapshot!(made(&NAMES, true).to("3.6.14").refused("cluster-answers"));
+    assert_snapshot!(created(&NAMES, true).to("3.6.14").refused("cluster-answers"));
 }
 
 #[test]
-fn a_member_without_anything_while_others_have_data() {
-    assert_snapshot!(made(&["m1", "m2"], true).refused("member-found"));
+fn absent_member_while_others_have_data() {
+    assert_snapshot!(created(&["m1", "m2"], true).refused("member-found"));
 }
 
 #[test]
-fn a_member_without_anything_while_another_runs_and_does_not_answer() {
+fn absent_member_while_another_is_unresponsive() {
     let process = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes[0].clone();
-    let mut running = made(&["m1"], true).host("m1", |host| host.processes.push(process));
-    running.view("m1").etcd = Seen::Unknown { why: "http://10.0.0.11:2379: no answer within 5s".to_owned() };
+    let mut running = created(&["m1"], true).host("m1", |host| host.processes.push(process));
+    running.view("m1").etcd = Observed::Unknown { why: "http://10.0.0.11:2379: no answer within 5s".to_owned() };
     assert!(running.plan().is_err());
 }
 
 #[test]
-fn members_that_all_run_and_do_not_answer_are_not_started_again() {
+fn unresponsive_members_are_not_started_again() {
     let process = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes[0].clone();
-    let mut running = made(&NAMES, true).every_host(|host| host.processes.push(process.clone()));
+    let mut running = created(&NAMES, true).every_host(|host| host.processes.push(process.clone()));
     for view in &mut running.inventory.members {
-        view.etcd = Seen::Unknown { why: "its certificate is not trusted".to_owned() };
+        view.etcd = Observed::Unknown { why: "its certificate is not trusted".to_owned() };
     }
     assert_snapshot!(running.refused_by(&["member-answers"; 3]));
 }
 
 #[test]
-fn a_folder_of_another_member_is_in_the_way_of_a_process() {
+fn existing_member_directory_blocks_a_process_member() {
     let mut taken = empty_hosts("3.2.32").processes();
     assert!(matches!(taken.cluster.runtime, Runtime::Process(_)));
     taken = taken.host("m3", |host| {
@@ -375,11 +375,11 @@ fn one_never_served(client_urls: &[&str]) -> Situation {
         Action::CreateMember(create) if create.member.as_str() == "m1" => Some(create.args.clone()),
         _ => None,
     });
-    let made = healthy("3.5.33").managed().down("m1").facts("m1", |facts| {
+    let created = healthy("3.5.33").managed().down("m1").facts("m1", |facts| {
         facts.args = args.clone().unwrap();
         facts.data_dir.has_member = false;
     });
-    made.every_etcd(|etcd| {
+    created.every_etcd(|etcd| {
         let listed = etcd.members.iter_mut().find(|listed| listed.name == "m1").unwrap();
         listed.client_urls = client_urls.iter().map(|&url| url.to_owned()).collect();
         etcd.leader = Some(member_id(2));
@@ -400,9 +400,9 @@ fn a_created_member_whose_port_is_still_taken_is_not_started() {
 /// A new cluster reports etcd's minimum cluster version until all members have served. That is not an upgrade in
 /// progress.
 #[test]
-fn a_new_cluster_of_which_one_member_did_not_start_is_no_upgrade() {
-    let told = one_never_served(&[]).every_etcd(|etcd| etcd.cluster_version = Some(version("3.0.0"))).planned();
-    assert!(told.starts_with("Cluster prod: 3.5.33\n") && !told.contains("point of no return"), "{told}");
+fn new_cluster_with_an_unstarted_member_is_not_an_upgrade() {
+    let text = one_never_served(&[]).every_etcd(|etcd| etcd.cluster_version = Some(version("3.0.0"))).planned();
+    assert!(text.starts_with("Cluster prod: 3.5.33\n") && !text.contains("point of no return"), "{text}");
 }
 
 #[test]
@@ -412,13 +412,13 @@ fn a_created_member_that_did_serve_and_has_lost_its_data_is_not_started() {
 
 /// They may be serving other clients, so a plan to start all members would wait in vain.
 #[test]
-fn members_that_could_not_be_asked_are_not_taken_for_down() {
-    let mut there = healthy("3.5.33").processes().down("m3");
+fn members_that_cannot_be_queried_are_not_treated_as_down() {
+    let mut situation = healthy("3.5.33").processes().down("m3");
     for member in ["m1", "m2"] {
-        there
+        situation
             .view(member)
             .set_unobserved(Unobserved::not_asked(FailureKind::NotAsked, "its certificate cannot be read"));
     }
-    let refusals = there.plan().unwrap_err();
+    let refusals = situation.plan().unwrap_err();
     assert_eq!(refusals.iter().filter(|refusal| refusal.rule == "member-asked").count(), 2, "{refusals:?}");
 }

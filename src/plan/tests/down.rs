@@ -3,12 +3,12 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::Seen;
+use crate::observe::inventory::Observed;
 use crate::plan::model::Action;
 use crate::units::Bytes;
 
 #[test]
-fn a_member_down_before_the_first_rung_is_somebody_elses_to_look_at() {
+fn member_down_before_the_first_rung_is_refused() {
     let ended = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
         host.ended = Some("the kernel ended it: there was no memory left".to_owned());
     });
@@ -17,18 +17,18 @@ fn a_member_down_before_the_first_rung_is_somebody_elses_to_look_at() {
 
 /// A run from another machine stopped it, as the staged release on the host shows.
 #[test]
-fn a_member_down_where_the_new_release_lies_ready_is_brought_up_first() {
-    let begun = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
+fn member_down_with_the_new_release_staged_is_started_first() {
+    let staged = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
         host.staged.insert(version("3.2.32"), etcd_digest("3.2.32"));
     });
-    let plan = begun.plan().unwrap();
+    let plan = staged.plan().unwrap();
     let first = plan.steps().next().unwrap();
     assert!(matches!(&first.action, Action::Member(action) if action.only_starts() && action.member == name("m3")));
 }
 
 #[test]
-fn a_member_down_on_its_old_binary_is_brought_up_first() {
-    assert_snapshot!(healthy("3.1.20").to("3.2.32").down("m3").cut_off().planned());
+fn member_down_on_its_old_binary_is_started_first() {
+    assert_snapshot!(healthy("3.1.20").to("3.2.32").down("m3").interrupted().planned());
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn a_member_down_on_the_new_binary_is_started() {
 }
 
 #[test]
-fn the_last_member_is_down_on_the_new_binary_and_the_copies_say_what_all_ran() {
+fn rollback_points_give_the_old_version_when_the_last_member_is_down() {
     let planned =
         super::rollback::completed("3.4.23", "3.5.33").cluster_at("3.4").stopped_with_new_binary("m1").planned();
     assert!(planned.contains("3.4.23 -> 3.5.33") && !planned.contains("3.4.0 ->"), "{planned}");
@@ -45,7 +45,7 @@ fn the_last_member_is_down_on_the_new_binary_and_the_copies_say_what_all_ran() {
 }
 
 #[test]
-fn a_member_down_on_the_new_binary_goes_back_to_the_one_that_was_kept() {
+fn member_down_on_the_new_binary_rolls_back_to_the_kept_one() {
     let kept = healthy("3.1.20").to("3.2.32").stopped_with_new_binary("m1").host("m1", |host| {
         host.staged.insert(version("3.1.20"), etcd_digest("3.1.20"));
         host.staged.insert(version("3.2.32"), etcd_digest("3.2.32"));
@@ -55,17 +55,19 @@ fn a_member_down_on_the_new_binary_goes_back_to_the_one_that_was_kept() {
 
 #[test]
 fn two_of_five_are_down() {
-    assert_snapshot!(of_members("3.1.20", 5).to("3.2.32").down("m1").stopped_with_new_binary("m3").planned());
+    assert_snapshot!(with_members("3.1.20", 5).to("3.2.32").down("m1").stopped_with_new_binary("m3").planned());
 }
 
 #[test]
 fn a_member_down_where_nothing_is_to_be_upgraded_is_started() {
     // Starting the member needs no release.
-    assert_snapshot!(healthy("3.2.32").down("m1").nowhere("https://mirror.example: connection refused").planned());
+    assert_snapshot!(
+        healthy("3.2.32").down("m1").release_missing("https://mirror.example: connection refused").planned()
+    );
 }
 
 #[test]
-fn a_member_down_and_nobody_knows_what_its_binary_is() {
+fn member_down_with_an_unknown_binary() {
     let unknown = healthy("3.1.20").to("3.2.32").down("m1").facts("m1", |facts| {
         facts.binary.version = None;
         facts.binary.sha256 = None;
@@ -75,14 +77,14 @@ fn a_member_down_and_nobody_knows_what_its_binary_is() {
 
 #[test]
 fn two_members_down_are_started_together() {
-    let one = healthy("3.1.20").to("3.2.32").without_leader().down("m1").down("m3").cut_off();
+    let one = healthy("3.1.20").to("3.2.32").without_leader().down("m1").down("m3").interrupted();
     assert_snapshot!(one.planned());
 }
 
 #[test]
-fn a_leader_without_quorum_is_none() {
+fn leader_without_quorum_is_ignored() {
     // m2 was the leader and still claims to be.
-    let one = healthy("2.1.1").to("2.2.5").down("m1").down("m3").cut_off();
+    let one = healthy("2.1.1").to("2.2.5").down("m1").down("m3").interrupted();
     let plan = one.plan().unwrap();
     assert_eq!(plan.summary.leader, None);
     let first = plan.steps().next().unwrap();
@@ -96,9 +98,9 @@ fn two_members_down_where_nothing_is_to_be_upgraded() {
 }
 
 #[test]
-fn one_member_down_and_one_silent_leave_no_leader() {
+fn one_member_down_and_one_unresponsive_leave_no_leader() {
     let mut one = healthy("3.1.20").to("3.2.32").without_leader().down("m1");
-    one.view("m3").etcd = Seen::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
+    one.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
     one.refused_by(&["member-answers", "members-healthy"]);
 }
 
@@ -109,27 +111,27 @@ fn all_members_down() {
 }
 
 #[test]
-fn a_process_that_does_not_answer() {
-    let mut silent = healthy("3.1.20").to("3.2.32");
-    silent.view("m3").etcd = Seen::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
-    assert_snapshot!(silent.refused("member-answers"));
+fn unresponsive_process() {
+    let mut unresponsive = healthy("3.1.20").to("3.2.32");
+    unresponsive.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
+    assert_snapshot!(unresponsive.refused("member-answers"));
 }
 
 /// The member returned with its data from before the others were restored.
 #[test]
-fn a_process_that_does_not_answer_and_has_data_of_another_cluster() {
-    let mut silent = healthy("3.1.20").facts("m3", |facts| {
+fn unresponsive_process_with_data_of_another_cluster() {
+    let mut unresponsive = healthy("3.1.20").facts("m3", |facts| {
         facts.data_dir.cluster_id = Some(crate::units::ClusterId(0xbeef));
     });
-    silent.view("m3").etcd = Seen::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
-    assert_snapshot!(silent.to("3.2.32").refused("member-answers"));
+    unresponsive.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
+    assert_snapshot!(unresponsive.to("3.2.32").refused("member-answers"));
 }
 
 #[test]
-fn the_leader_does_not_answer() {
-    let mut silent = healthy("3.1.20").to("3.2.32");
-    silent.view("m2").etcd = Seen::Unknown { why: "http://10.0.0.12:2379: no answer within 5s".to_owned() };
-    assert_snapshot!(silent.refused("member-answers"));
+fn unresponsive_leader() {
+    let mut unresponsive = healthy("3.1.20").to("3.2.32");
+    unresponsive.view("m2").etcd = Observed::Unknown { why: "http://10.0.0.12:2379: no answer within 5s".to_owned() };
+    assert_snapshot!(unresponsive.refused("member-answers"));
 }
 
 #[test]
@@ -161,8 +163,9 @@ fn members_disagree_on_the_leader() {
 
 #[test]
 fn a_member_is_unhealthy() {
-    let ill = healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| etcd.unhealthy = Some("{\"health\": \"false\"}".into()));
-    assert_snapshot!(ill.refused("members-healthy"));
+    let unhealthy =
+        healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| etcd.unhealthy = Some("{\"health\": \"false\"}".into()));
+    assert_snapshot!(unhealthy.refused("members-healthy"));
 }
 
 #[test]
@@ -191,7 +194,7 @@ fn the_data_of_members_differs() {
 }
 
 #[test]
-fn members_answer_different_cluster_versions() {
+fn members_report_different_cluster_versions() {
     let moving = healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| etcd.cluster_version = Some(version("3.2.0")));
     assert_snapshot!(moving.refused("cluster-version-decided"));
 }
@@ -204,16 +207,16 @@ fn the_cluster_version_is_not_decided() {
 
 /// A release outside the upgrade path must not be started on the data of an older one.
 #[test]
-fn a_member_down_on_a_release_that_is_not_on_the_way() {
-    let astray = |release: &str| {
+fn member_down_on_a_release_outside_the_path() {
+    let with_binary = |release: &str| {
         let down = healthy("3.1.20").to("3.2.32").down("m3");
         down.facts("m3", |facts| {
             facts.binary.version = Some(version(release));
             facts.binary.sha256 = Some(etcd_digest(release));
         })
     };
-    assert_snapshot!(astray("3.5.33").refused("binary-on-disk"));
-    astray("3.0.17").refused("binary-on-disk");
-    astray("3.1.19").planned();
-    astray("3.2.31").planned();
+    assert_snapshot!(with_binary("3.5.33").refused("binary-on-disk"));
+    with_binary("3.0.17").refused("binary-on-disk");
+    with_binary("3.1.19").planned();
+    with_binary("3.2.31").planned();
 }

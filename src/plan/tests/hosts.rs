@@ -3,8 +3,8 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use super::strangers::backed_up;
-use crate::observe::inventory::{Device, Holds, NextStart, PlaceHere, Room, Seen};
+use super::other_clusters::backed_up;
+use crate::observe::inventory::{Device, FreeSpace, Holds, NextStart, Observed, PlaceHere};
 use crate::observe::settings::{SettingsFile, SettingsKind};
 use crate::plan::basis;
 use crate::spec::model::{Toggle, Verify};
@@ -15,34 +15,34 @@ fn rung() -> Situation {
 }
 
 #[test]
-fn no_room_to_stage() {
+fn no_space_to_stage() {
     assert_snapshot!(rung().host("m3", |host| host.store_free = Some(Bytes::mebi(30))).refused("disk-store"));
 }
 
 #[test]
-fn no_room_beside_the_binary() {
+fn no_space_next_to_the_binary() {
     let full = rung().facts("m3", |facts| facts.binary.free = Some(Bytes::mebi(10)));
     assert_snapshot!(full.refused("disk-binary"));
 }
 
 #[test]
-fn no_room_for_a_rollback_point() {
+fn no_space_for_a_rollback_point() {
     let full = rung().facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
     assert_snapshot!(full.refused("disk-rollback-point"));
 }
 
 #[test]
-fn no_room_for_a_copy_of_a_wal_directory_on_a_disk_of_its_own() {
-    let there = |free: Bytes| {
+fn no_space_to_copy_a_wal_directory_on_a_dedicated_disk() {
+    let case = |free: Bytes| {
         rung().facts("m3", |facts| {
             facts.data_dir.wal_dir = Some("/fast/wal".to_owned());
             facts.data_dir.wal_size = Some(Bytes::mebi(128));
-            facts.data_dir.wal_room = Some(Room { free, device: Some(Device(0x805)) });
+            facts.data_dir.wal_room = Some(FreeSpace { free, device: Some(Device(0x805)) });
         })
     };
-    let refused = there(Bytes::mebi(190)).refused("disk-rollback-point");
+    let refused = case(Bytes::mebi(190)).refused("disk-rollback-point");
     assert!(refused.contains("190 MB free on the file system of /fast/wal"), "{refused}");
-    there(Bytes::mebi(300)).planned();
+    case(Bytes::mebi(300)).planned();
 }
 
 /// Returns a cluster in which all paths of m3 are on one file system.
@@ -58,19 +58,19 @@ fn on_one_disk(free: Bytes) -> Situation {
 }
 
 #[test]
-fn each_has_room_and_all_together_have_none() {
+fn each_fits_but_the_total_does_not() {
     // 61 MB of releases, 31 MB next to the binary, a 186 MB copy, and 64 MB of headroom.
     assert_snapshot!(on_one_disk(Bytes::mebi(300)).refused("disk-room"));
     on_one_disk(Bytes::mebi(400)).planned();
 }
 
 #[test]
-fn room_on_the_host_for_a_v2_backup() {
+fn no_space_on_the_host_for_a_v2_backup() {
     let mut full = on_one_disk(Bytes::mebi(400)).every_etcd(|etcd| etcd.v2_keys = Some(5)).host("m3", |host| {
         host.member.as_mut().unwrap().data_dir.db_size = None;
     });
     for view in &mut full.inventory.members {
-        if let Seen::Known(etcd) = &mut view.etcd {
+        if let Observed::Known(etcd) = &mut view.etcd {
             etcd.leader = Some(member_id(3));
         }
     }
@@ -82,7 +82,7 @@ fn members_that_share_a_host_share_its_disk() {
     let mut shared = rung();
     for view in &mut shared.inventory.members {
         view.host_label = "this machine".to_owned();
-        if let Seen::Known(host) = &mut view.host {
+        if let Observed::Known(host) = &mut view.host {
             let facts = host.member.as_mut().unwrap();
             (facts.data_dir.free, facts.data_dir.device) = (Bytes::mebi(400), Some(Device(0x803)));
         }
@@ -92,7 +92,7 @@ fn members_that_share_a_host_share_its_disk() {
 }
 
 #[test]
-fn no_room_for_a_rollback_point_where_none_is_taken() {
+fn no_space_is_needed_if_no_rollback_point_is_taken() {
     let done = rung().runs("m3", "3.2.32").facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
     done.planned();
     let patch = healthy("3.2.20").to("3.2.32").facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
@@ -116,7 +116,7 @@ fn the_unit_is_masked() {
 }
 
 #[test]
-fn the_unit_was_changed_and_not_read_again() {
+fn unit_needs_daemon_reload() {
     assert_snapshot!(rung().unit("m3", |unit| unit.need_daemon_reload = true).refused("unit-reloaded"));
 }
 
@@ -141,7 +141,7 @@ fn the_process_runs_in_another_unit() {
 
 /// As on CoreOS and Flatcar.
 #[test]
-fn a_system_that_cannot_be_written_to() {
+fn read_only_system() {
     let locked = rung().host("m2", |host| host.store_read_only = true);
     assert!(locked.refused("store-writable").contains("`store_dir`"));
     rung().facts("m2", |facts| facts.binary.read_only = true).refused("binary-replaceable");
@@ -149,7 +149,7 @@ fn a_system_that_cannot_be_written_to() {
 
 /// Some units fetch the binary again at each start.
 #[test]
-fn a_unit_that_handles_the_binary_before_each_start() {
+fn unit_modifies_the_binary_before_each_start() {
     let with = |line: &str| {
         rung().facts("m1", |facts| {
             let text = format!("[Service]\n{line}\nExecStart=/usr/bin/etcd --name m1\n");
@@ -173,7 +173,7 @@ fn the_member_runs_in_a_container() {
 
 /// The runtime's unit is only the default for members without their own.
 #[test]
-fn a_member_that_has_its_own_unit_is_held_against_that_one() {
+fn member_unit_overrides_the_runtime_unit() {
     let own = rung()
         .declared(|cluster| cluster.members[2].unit = Some("etcd-two.service".to_owned()))
         .unit("m3", |unit| unit.name = "etcd-two.service".to_owned());
@@ -183,7 +183,7 @@ fn a_member_that_has_its_own_unit_is_held_against_that_one() {
 }
 
 #[test]
-fn a_member_answers_and_no_process_is_seen() {
+fn member_responds_but_no_process_is_found() {
     assert_snapshot!(rung().host("m3", |host| host.processes.clear()).refused("member-in-unit"));
 }
 
@@ -191,13 +191,13 @@ fn a_member_answers_and_no_process_is_seen() {
 #[test]
 fn another_etcd_is_started_from_the_same_file() {
     for link_target in [Some("/opt/etcd-v3.1.20/etcd".to_owned()), None] {
-        is_warned_of_another(link_target);
+        assert_shared_binary_warning(link_target);
     }
 }
 
 /// With no `link_target`, one of the parent directories is the symlink.
-fn is_warned_of_another(link_target: Option<String>) {
-    let there = rung().host("m3", |host| {
+fn assert_shared_binary_warning(link_target: Option<String>) {
+    let case = rung().host("m3", |host| {
         host.member.as_mut().unwrap().binary.link_target = link_target;
         let mut other = host.processes[0].clone();
         other.pid += 1;
@@ -206,7 +206,7 @@ fn is_warned_of_another(link_target: Option<String>) {
         host.processes.push(other);
         host.processes.iter_mut().for_each(|process| process.exe = "/opt/etcd-v3.1.20/etcd".to_owned());
     });
-    let warnings = there.plan().unwrap().warnings;
+    let warnings = case.plan().unwrap().warnings;
     let text = &warnings.iter().find(|note| note.rule == "binary-of-others").unwrap().text;
     assert!(text.contains("etcd-events.service"), "{text}");
 }
@@ -265,14 +265,14 @@ fn with_peer_tls(ip_addresses: &[&str]) -> Situation {
 fn a_peer_certificate_without_the_address_of_its_host() {
     assert_snapshot!(with_peer_tls(&["127.0.0.1"]).refused("peer-certificates-name-hosts"));
     // Peers present no certificate unless one is required.
-    let unasked = with_peer_tls(&["127.0.0.1"]).every_facts(|facts| {
+    let not_required = with_peer_tls(&["127.0.0.1"]).every_facts(|facts| {
         facts.options.retain(|option| option.name != "peer-client-cert-auth");
     });
-    unasked.plan().unwrap();
+    not_required.plan().unwrap();
 }
 
 #[test]
-fn a_peer_certificate_whose_names_lead_elsewhere() {
+fn peer_certificate_names_resolve_to_another_address() {
     let by_name = |not_found_by: &[&str]| {
         with_peer_tls(&[]).facts("m3", |facts| {
             facts.certificates[0].dns_names = vec!["m3.example".to_owned()];
@@ -280,11 +280,11 @@ fn a_peer_certificate_whose_names_lead_elsewhere() {
         })
     };
     by_name(&[]).plan().unwrap();
-    let told = by_name(&["m1", "m2"]).refused("peer-certificates-name-hosts");
-    let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = by_name(&["m1", "m2"]).refused("peer-certificates-name-hosts");
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
-        told.contains("names [10.9.9.9, m3.example], but m1 and m2 resolve none of these names to 10.0.0.13"),
-        "{told}"
+        text.contains("names [10.9.9.9, m3.example], but m1 and m2 resolve none of these names to 10.0.0.13"),
+        "{text}"
     );
 }
 
@@ -310,7 +310,7 @@ fn a_certificate_that_cannot_be_read() {
 }
 
 #[test]
-fn a_plan_rests_on_the_certificates_as_they_are() {
+fn basis_covers_certificates() {
     let with = |digest: &str| {
         let digest = etcd_digest(digest);
         rung().facts("m3", |facts| {
@@ -330,49 +330,49 @@ fn a_plan_rests_on_the_certificates_as_they_are() {
 #[test]
 fn a_member_is_not_started_on_the_data_of_another() {
     let down = || healthy("3.2.32").down("m1");
-    let of = |id| down().facts("m1", |facts| facts.data_dir.member_id = Some(member_id(id)));
-    assert_eq!(of(1).plan().unwrap().members_changed(), 1);
-    assert!(of(3).refused("data-of-one-cluster").contains("its data belongs to m3"));
-    let all_down = ["m1", "m2", "m3"].iter().fold(healthy("3.2.32").managed(), |there, name| there.down(name));
+    let with_data_of = |id| down().facts("m1", |facts| facts.data_dir.member_id = Some(member_id(id)));
+    assert_eq!(with_data_of(1).plan().unwrap().members_changed(), 1);
+    assert!(with_data_of(3).refused("data-of-one-cluster").contains("its data belongs to m3"));
+    let all_down = ["m1", "m2", "m3"].iter().fold(healthy("3.2.32").managed(), |case, name| case.down(name));
     let copied = all_down.every_facts(|facts| facts.data_dir.member_id = Some(member_id(1)));
     copied.refused_by(&["data-of-one-cluster", "data-of-one-cluster", "data-of-one-cluster"]);
     // Two data directories are swapped while no member is serving. The rollback points show the real owners.
-    let of_members = |ids: [usize; 3]| {
-        (1..).zip(ids).fold(super::rollback::completed("3.1.20", "3.2.32").managed(), |there, (own, id)| {
-            let there = there.down(NAMES[own - 1]);
-            there.facts(NAMES[own - 1], |facts| {
+    let with_data_ids = |ids: [usize; 3]| {
+        (1..).zip(ids).fold(super::rollback::completed("3.1.20", "3.2.32").managed(), |case, (own, id)| {
+            let case = case.down(NAMES[own - 1]);
+            case.facts(NAMES[own - 1], |facts| {
                 let data = &mut facts.data_dir;
                 (data.member_id, data.cluster_id) = (Some(member_id(id)), data.rollback_points[0].cluster_id);
                 data.rollback_points[0].member_id = Some(member_id(own));
             })
         })
     };
-    of_members([1, 2, 3]).plan().unwrap();
-    of_members([2, 1, 3]).refused_by(&["data-of-one-cluster", "data-of-one-cluster"]);
+    with_data_ids([1, 2, 3]).plan().unwrap();
+    with_data_ids([2, 1, 3]).refused_by(&["data-of-one-cluster", "data-of-one-cluster"]);
 }
 
 /// A member without its data starts empty, and if all do, they form a new, empty cluster.
 #[test]
-fn a_plan_rests_on_the_data_of_members_that_are_down() {
-    let down = || NAMES.iter().fold(healthy("3.2.32").managed(), |there, member| there.down(member));
-    let of = |there: &Situation| basis::of(&there.inventory);
+fn basis_covers_the_data_of_stopped_members() {
+    let down = || NAMES.iter().fold(healthy("3.2.32").managed(), |case, member| case.down(member));
+    let basis_for = |case: &Situation| basis::from_inventory(&case.inventory);
     let gone = down().facts("m1", |facts| facts.data_dir.has_member = false);
-    assert_eq!(basis::differences(&of(&down()), &of(&gone)), ["m1: data present was yes, is now no"]);
-    let of_cluster = |id| down().facts("m2", |facts| facts.data_dir.cluster_id = Some(ClusterId(id)));
-    let differences = basis::differences(&of(&of_cluster(7)), &of(&of_cluster(8)));
+    assert_eq!(basis::differences(&basis_for(&down()), &basis_for(&gone)), ["m1: data present was yes, is now no"]);
+    let with_cluster_id = |id| down().facts("m2", |facts| facts.data_dir.cluster_id = Some(ClusterId(id)));
+    let differences = basis::differences(&basis_for(&with_cluster_id(7)), &basis_for(&with_cluster_id(8)));
     assert_eq!(differences.len(), 1, "{differences:?}");
     assert!(differences[0].starts_with("m2: cluster ID of its data was "), "{differences:?}");
-    let of_member = |id| down().facts("m2", |facts| facts.data_dir.member_id = Some(member_id(id)));
-    let differences = basis::differences(&of(&of_member(2)), &of(&of_member(3)));
+    let with_member_id = |id| down().facts("m2", |facts| facts.data_dir.member_id = Some(member_id(id)));
+    let differences = basis::differences(&basis_for(&with_member_id(2)), &basis_for(&with_member_id(3)));
     assert_eq!(differences.len(), 1, "{differences:?}");
     assert!(differences[0].starts_with("m2: member ID of its data was "), "{differences:?}");
     // A running member reports its IDs itself.
     let runs = healthy("3.2.32").facts("m2", |facts| facts.data_dir.cluster_id = Some(ClusterId(7)));
-    assert_eq!(basis::differences(&of(&healthy("3.2.32")), &of(&runs)), Vec::<String>::new());
+    assert_eq!(basis::differences(&basis_for(&healthy("3.2.32")), &basis_for(&runs)), Vec::<String>::new());
 }
 
 #[test]
-fn the_binary_of_a_member_that_runs_is_gone() {
+fn binary_of_a_running_member_is_missing() {
     let gone = |situation: Situation| {
         situation.facts("m2", |facts| {
             facts.binary.version = None;
@@ -386,15 +386,15 @@ fn the_binary_of_a_member_that_runs_is_gone() {
 }
 
 #[test]
-fn no_room_to_start_again_where_no_rollback_point_is_taken() {
+fn no_space_to_restart_without_a_rollback_point() {
     let off = rung().declared(|cluster| cluster.rollback_points.enabled = Toggle::Off);
     off.facts("m3", |facts| facts.data_dir.free = Bytes::mebi(20)).refused("disk-data");
 }
 
 #[test]
-fn what_a_host_says_to_do_stands_where_a_person_looks_for_it() {
+fn hint_of_a_host_error_becomes_the_fix() {
     let mut away = rung().unreachable("m3");
-    away.view("m3").host = Seen::Unknown { why: "h3: cannot connect: no route".to_owned() };
+    away.view("m3").host = Observed::Unknown { why: "h3: cannot connect: no route".to_owned() };
     away.view("m3").failure.hints = vec!["check that the host is up".to_owned()];
     let refusals = away.plan().unwrap_err();
     assert_eq!(
@@ -405,26 +405,26 @@ fn what_a_host_says_to_do_stands_where_a_person_looks_for_it() {
 
 /// The backup and its test restore are stored on the machine that runs quorate.
 #[test]
-fn no_room_where_quorate_runs() {
+fn no_space_on_the_controller() {
     let with = |verify: Verify, backups: Bytes, trials: (Bytes, Device)| {
-        let mut there = healthy("3.1.20").to("3.2.32");
-        there.cluster.backup.verify = verify;
+        let mut case = healthy("3.1.20").to("3.2.32");
+        case.cluster.backup.verify = verify;
         let place = |holds, path: &str, free, device| PlaceHere { holds, path: path.to_owned(), free, device };
-        there.inventory.places_here = vec![
+        case.inventory.places_here = vec![
             place(Holds::Backups, "/srv/prod/.quorate/backups", backups, Device(1)),
             place(Holds::Trials, "/srv/prod/.quorate/scratch", trials.0, trials.1),
         ];
-        there
+        case
     };
     let (little, enough, plenty) = (Bytes::mebi(100), Bytes::mebi(110), Bytes::mebi(10_000));
-    let told = with(Verify::Hash, little, (little, Device(1))).refused("disk-here");
-    assert!(told.contains("100 MB free on the machine") && !told.contains("test restore in"), "{told}");
+    let text = with(Verify::Hash, little, (little, Device(1))).refused("disk-here");
+    assert!(text.contains("100 MB free on the machine") && !text.contains("test restore in"), "{text}");
     with(Verify::Hash, enough, (little, Device(1))).planned();
-    let told = with(Verify::Restore, plenty, (enough, Device(2))).refused("disk-here");
-    assert!(told.contains("test restore in") && !told.contains("for the backup in"), "{told}");
+    let text = with(Verify::Restore, plenty, (enough, Device(2))).refused("disk-here");
+    assert!(text.contains("test restore in") && !text.contains("for the backup in"), "{text}");
     // On a single disk, both must fit together.
-    let told = with(Verify::Restore, Bytes::mebi(250), (Bytes::mebi(250), Device(1))).refused("disk-here");
-    assert!(told.contains("test restore in") && told.contains("for the backup in"), "{told}");
+    let text = with(Verify::Restore, Bytes::mebi(250), (Bytes::mebi(250), Device(1))).refused("disk-here");
+    assert!(text.contains("test restore in") && text.contains("for the backup in"), "{text}");
     with(Verify::Restore, plenty, (plenty, Device(1))).planned();
     // The same applies to a standalone backup.
     let refused = backed_up(&with(Verify::Hash, little, (little, Device(1)))).unwrap_err();
@@ -433,14 +433,14 @@ fn no_room_where_quorate_runs() {
 }
 
 #[test]
-fn what_stays_beside_a_binary_is_told() {
-    let there = rung().host("m3", |host| {
+fn misleading_paths_and_old_etcdctl_are_reported() {
+    let case = rung().host("m3", |host| {
         host.member.as_mut().unwrap().binary.with_etcdctl = true;
         host.processes[0].exe = "/opt/etcd-v3.1.20-linux-amd64/etcd".to_owned();
     });
-    let warnings = there.plan().unwrap().warnings;
-    let told = |rule: &str| warnings.iter().find(|note| note.rule == rule).unwrap().text.clone();
-    assert!(told("binary-folder").contains("named after 3.1.20"), "{}", told("binary-folder"));
+    let warnings = case.plan().unwrap().warnings;
+    let warning_text = |rule: &str| warnings.iter().find(|note| note.rule == rule).unwrap().text.clone();
+    assert!(warning_text("binary-folder").contains("named after 3.1.20"), "{}", warning_text("binary-folder"));
     let linked = rung().facts("m3", |facts| facts.binary.link_target = Some("/opt/etcd-v3.1.20/etcd".to_owned()));
     let warnings = linked.plan().unwrap().warnings;
     let notes: Vec<_> = warnings.iter().filter(|note| note.rule.starts_with("binary-")).collect();
@@ -448,5 +448,5 @@ fn what_stays_beside_a_binary_is_told() {
         matches!(notes.as_slice(), [one] if one.text.contains("will point to") && one.text.contains("3.2.32/etcd")),
         "{notes:?}"
     );
-    assert!(told("etcdctl-stays").starts_with("/usr/bin/etcdctl stays"), "{}", told("etcdctl-stays"));
+    assert!(warning_text("etcdctl-stays").starts_with("/usr/bin/etcdctl stays"), "{}", warning_text("etcdctl-stays"));
 }

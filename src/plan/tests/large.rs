@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use super::builders::*;
 
-const TURNS: usize = 21;
+const ITERATIONS: usize = 21;
 
 /// Returns a value from `/proc/self/status`, in kB.
 fn memory(name: &str) -> u64 {
@@ -17,26 +17,26 @@ fn memory(name: &str) -> u64 {
 #[ignore = "a benchmark, run by tests/bench/planner.sh"]
 fn three_rungs() {
     let members = std::env::var("QUORATE_MEMBERS").unwrap().parse().unwrap();
-    let situation = of_members("3.4.23", members).to("3.7.1").by(&["3.5.33", "3.6.14"]);
-    let mut took = Vec::new();
+    let situation = with_members("3.4.23", members).to("3.7.1").by(&["3.5.33", "3.6.14"]);
+    let mut durations = Vec::new();
     let before = memory("VmRSS");
     // Reset the peak memory counter.
     std::fs::write("/proc/self/clear_refs", "5").unwrap();
     let mut steps = 0;
-    for _ in 0..TURNS {
-        let begun = Instant::now();
+    for _ in 0..ITERATIONS {
+        let started = Instant::now();
         let plan = situation.plan().unwrap();
-        took.push(begun.elapsed());
+        durations.push(started.elapsed());
         steps = plan.rungs.iter().map(|rung| rung.steps.len()).sum();
         assert!(steps >= members, "{steps} steps");
     }
-    took.sort();
+    durations.sort();
     println!(
-        "{members} members, 3.4.23 -> 3.7.1, {steps} steps in the first rung: {:.1} ms (median of {TURNS}; {:.1} to \
+        "{members} members, 3.4.23 -> 3.7.1, {steps} steps in the first rung: {:.1} ms (median of {ITERATIONS}; {:.1} to \
          {:.1}), {:.1} MB above the baseline",
-        took[TURNS / 2].as_secs_f64() * 1e3,
-        took[0].as_secs_f64() * 1e3,
-        took[TURNS - 1].as_secs_f64() * 1e3,
+        durations[ITERATIONS / 2].as_secs_f64() * 1e3,
+        durations[0].as_secs_f64() * 1e3,
+        durations[ITERATIONS - 1].as_secs_f64() * 1e3,
         memory("VmHWM").saturating_sub(before) as f64 / 1024.0,
     );
 }

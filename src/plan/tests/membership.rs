@@ -30,46 +30,46 @@ fn a_declared_member_that_the_cluster_has_removed() {
 
 /// Its peer URLs identify it as the declared member, so the hint must not suggest removing it.
 #[test]
-fn a_member_that_is_down_and_goes_by_another_name() {
+fn stopped_member_has_another_name_in_etcd() {
     let named = |etcd: &mut EtcdFacts| etcd.members[2].name = "db-c".to_owned();
     assert_snapshot!(healthy("3.1.20").to("3.2.32").down("m3").every_etcd(named).refused("member-named"));
 }
 
 #[test]
-fn two_members_of_one_name() {
+fn duplicate_member_names() {
     let twice = healthy("3.1.20").to("3.2.32").also_listed(|fourth| fourth.name = "m1".to_owned());
     assert_snapshot!(twice.refused("member-names-unique"));
 }
 
 #[test]
 fn members_of_two_clusters() {
-    let stranger = healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| {
+    let foreign = healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| {
         etcd.cluster_id = ClusterId(0xbad);
         etcd.members = vec![listed(3)].into();
         etcd.leader = Some(member_id(3));
     });
-    assert_snapshot!(stranger.refused("one-cluster"));
+    assert_snapshot!(foreign.refused("one-cluster"));
 }
 
 /// The state after `apt install etcd-server` on each host: each member list has only `localhost`, so all have the same
 /// IDs.
 #[test]
-fn hosts_that_each_run_a_cluster_of_their_own() {
-    let apart = (2..=3).fold(healthy("3.4.23").to("3.5.33"), |all, number| {
+fn each_host_runs_a_separate_cluster() {
+    let separate = (2..=3).fold(healthy("3.4.23").to("3.5.33"), |all, number| {
         all.etcd(&format!("m{number}"), |etcd| {
             etcd.member_id = member_id(1);
             etcd.leader = Some(member_id(1));
             etcd.members = vec![listed(1)].into();
         })
     });
-    let apart = apart.etcd("m1", |etcd| etcd.members = vec![listed(1)].into());
-    assert_snapshot!(apart.refused("one-cluster"));
+    let separate = separate.etcd("m1", |etcd| etcd.members = vec![listed(1)].into());
+    assert_snapshot!(separate.refused("one-cluster"));
 }
 
 #[test]
-fn members_tell_different_lists() {
-    let cut_off = healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| etcd.members.push(listed(4)));
-    assert_snapshot!(cut_off.refused("member-list-agreed"));
+fn members_report_different_lists() {
+    let partitioned = healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| etcd.members.push(listed(4)));
+    assert_snapshot!(partitioned.refused("member-list-agreed"));
 }
 
 #[test]
@@ -99,21 +99,21 @@ fn a_member_that_cannot_be_recognized_on_its_host() {
 
 #[test]
 fn two_members_are_too_few() {
-    assert_snapshot!(of_members("3.1.20", 2).to("3.2.32").refused("quorum-without-member"));
+    assert_snapshot!(with_members("3.1.20", 2).to("3.2.32").refused("quorum-without-member"));
 }
 
 #[test]
 fn one_member_is_too_few() {
-    assert_snapshot!(of_members("3.1.20", 1).to("3.2.32").refused("quorum-without-member"));
+    assert_snapshot!(with_members("3.1.20", 1).to("3.2.32").refused("quorum-without-member"));
 }
 
 #[test]
 fn five_members() {
-    assert_snapshot!(of_members("3.1.20", 5).to("3.2.32").planned());
+    assert_snapshot!(with_members("3.1.20", 5).to("3.2.32").planned());
 }
 
 #[test]
-fn a_label_that_is_not_the_name_that_etcd_knows() {
+fn label_differs_from_the_etcd_name() {
     let renamed = healthy("3.1.20").to("3.2.32").every_etcd(|etcd| {
         for listed in etcd.members.iter_mut().filter(|listed| listed.id == member_id(2)) {
             listed.name = "h2".to_owned();

@@ -2,20 +2,20 @@
 //! plans over random clusters.
 
 mod advice;
-mod anew;
 mod architecture;
 mod authentication;
 pub(crate) mod builders;
-mod climbs;
 mod config_file;
 mod creation;
-mod descents;
 mod down;
+mod downgrades;
 mod hosts;
 mod large;
 mod membership;
+mod multi_version;
 mod obsolete;
 mod options;
+mod other_clusters;
 mod output;
 mod packages;
 mod properties;
@@ -24,8 +24,8 @@ mod readd;
 mod restores;
 mod rollback;
 mod rollout;
+mod safe_start;
 mod saved;
 mod settings;
-mod strangers;
 mod upgrades;
 mod versions;

@@ -2,7 +2,7 @@
 
 use super::builders::*;
 use super::config_file::with_lines;
-use crate::drift::tests::told as observed;
+use crate::drift::tests::scenario as observed;
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::units::Bytes;
 

@@ -16,18 +16,18 @@ fn a_listen_url_with_a_name() {
 }
 
 #[test]
-fn a_listen_url_with_a_name_where_the_member_is_done() {
+fn listen_url_with_a_name_on_an_upgraded_member() {
     // The member already runs with the option, so this rung does not introduce the violation.
     healthy("3.2.20").to("3.2.32").runs("m1", "3.2.32").option("m1", "listen-client-urls", "http://x:2379").planned();
 }
 
 #[test]
-fn options_that_are_there_and_empty_are_not_set() {
+fn empty_options_count_as_unset() {
     // As in etcd's sample config file.
-    let there = healthy("3.1.20").to("3.2.32").option("m1", "initial-cluster", "m1=http://10.0.0.11:2380");
-    let sample = there.clone().option("m1", "discovery", "").option("m1", "discovery-srv", "");
+    let situation = healthy("3.1.20").to("3.2.32").option("m1", "initial-cluster", "m1=http://10.0.0.11:2380");
+    let sample = situation.clone().option("m1", "discovery", "").option("m1", "discovery-srv", "");
     sample.planned();
-    there.option("m1", "discovery", "http://10.0.0.1/x").refused_by(&["one-way-to-find-members"]);
+    situation.option("m1", "discovery", "http://10.0.0.1/x").refused_by(&["one-way-to-find-members"]);
 }
 
 #[test]
@@ -37,19 +37,19 @@ fn a_removed_option_as_an_argument() {
 
 /// A member restarted with an option that only the new version accepts would fail to start.
 #[test]
-fn what_takes_its_place_is_written_now_only_where_the_present_version_takes_it() {
-    let told = |from: &str, to: &str, option: &str, value: &str| {
+fn replacement_is_suggested_now_only_if_the_running_version_accepts_it() {
+    let refusal = |from: &str, to: &str, option: &str, value: &str| {
         let text = healthy(from).to(to).by(&[from]).option("m1", option, value).refused("option-removed");
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    let later = told("3.4.23", "3.5.33", "experimental-backend-bbolt-freelist-type", "array");
+    let later = refusal("3.4.23", "3.5.33", "experimental-backend-bbolt-freelist-type", "array");
     let advice =
         "remove it (3.4.23 does not accept --backend-bbolt-freelist-type=array, so add that once 3.5.33 is running)";
     assert!(later.contains(advice), "{later}");
-    let down = told("3.6.14", "3.5.33", "feature-gates", "InitialCorruptCheck=true");
+    let down = refusal("3.6.14", "3.5.33", "feature-gates", "InitialCorruptCheck=true");
     let advice = "write --experimental-initial-corrupt-check=true instead; restart the member on 3.6.14";
     assert!(down.contains(advice), "{down}");
-    let now = told("3.3.27", "3.4.45", "ca-file", "/etc/etcd/ca.crt");
+    let now = refusal("3.3.27", "3.4.45", "ca-file", "/etc/etcd/ca.crt");
     assert!(now.contains("write --client-cert-auth=true --trusted-ca-file=/etc/etcd/ca.crt instead"), "{now}");
 }
 
@@ -57,10 +57,10 @@ fn what_takes_its_place_is_written_now_only_where_the_present_version_takes_it()
 fn an_option_under_its_old_and_its_new_name() {
     let key = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "string".to_owned() };
     let to_3_6 = healthy("3.5.33").to("3.6.14");
-    let span = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "int".to_owned() };
+    let int_key = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "int".to_owned() };
     let old = "experimental-corrupt-check-time";
-    let both = to_3_6.clone().option_from("m1", old, "4h", span(old));
-    let both = both.option_from("m1", "corrupt-check-time", "4h", span("corrupt-check-time"));
+    let both = to_3_6.clone().option_from("m1", old, "4h", int_key(old));
+    let both = both.option_from("m1", "corrupt-check-time", "4h", int_key("corrupt-check-time"));
     assert_snapshot!(both.refused("old-and-new-name-together"));
     let old = "experimental-initial-corrupt-check";
     let gated = to_3_6.option_from("m1", old, "true", key(old));
@@ -75,7 +75,7 @@ fn a_removed_option_in_the_environment() {
 }
 
 #[test]
-fn a_removed_option_in_the_environment_that_guards() {
+fn removed_security_option_in_the_environment() {
     // As an argument it would make the new binary exit. In the environment it is ignored, so clients would no longer
     // need a certificate.
     let set = to_3_4().option_from("m1", "ca-file", "/etc/etcd/ca.crt", OptionSource::Environment);
@@ -87,7 +87,7 @@ fn a_removed_option_in_the_environment_that_guards() {
 }
 
 #[test]
-fn what_is_warned_of_on_several_members_is_said_once() {
+fn warning_for_several_members_is_shown_once() {
     let set = |hosts: Situation, member: &str| hosts.option_from(member, "debug", "true", OptionSource::Environment);
     let all = ["m1", "m2", "m3"].into_iter().fold(healthy("3.4.23").to("3.5.33"), set);
     let planned = all.planned().split_whitespace().collect::<Vec<_>>().join(" ");
@@ -97,7 +97,7 @@ fn what_is_warned_of_on_several_members_is_said_once() {
 
 /// etcd's sample config file has an empty `ca-file` in both sections.
 #[test]
-fn an_empty_option_is_none() {
+fn empty_removed_option_is_ignored_except_as_an_argument() {
     let key = |name: &str| OptionSource::ConfigFile { key: name.to_owned(), yaml_type: "null".to_owned() };
     let set = to_3_4()
         .option_from("m1", "ca-file", "", key("client-transport-security.ca-file"))
@@ -139,7 +139,7 @@ fn an_option_set_in_two_places() {
 }
 
 #[test]
-fn what_etcd_does_not_hold_against_its_config_file() {
+fn argument_rules_do_not_apply_with_a_config_file() {
     let to_3_6 = healthy("3.5.33").to("3.6.14");
     to_3_6.clone().option("m1", "discovery-fallback", "proxy").refused("discovery-fallback-not-proxy");
     let key = "discovery-fallback".to_owned();

@@ -4,7 +4,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::drift::Check;
-use crate::observe::inventory::{OwningPackage, PackageManager, Seen};
+use crate::observe::inventory::{Observed, OwningPackage, PackageManager};
 use crate::plan::model::{Action, Plan};
 use crate::plan::{basis, wanted_releases};
 
@@ -61,22 +61,22 @@ fn one_warning_names_the_package_until_its_advice_is_followed() {
 }
 
 #[test]
-fn a_member_that_still_runs_gets_its_file_back_without_a_restart() {
+fn running_member_is_repaired_without_a_restart() {
     let situation = reinstalled(upgraded(), "m2", OLD);
     let plan = situation.plan().unwrap();
     assert_eq!(changes(&plan), ["repair m2 to 3.5.33"]);
-    assert_eq!(plan.basis, basis::of(&situation.inventory));
-    assert_snapshot!(told(&plan));
+    assert_eq!(plan.basis, basis::from_inventory(&situation.inventory));
+    assert_snapshot!(render_plan(&plan));
 }
 
 #[test]
 fn a_stopped_or_crash_looping_member_is_repaired_and_started() {
     let stopped = reinstalled(upgraded().down("m3"), "m3", OLD);
     let mut looping = upgraded().runs("m3", OLD);
-    looping.view("m3").etcd = Seen::Unknown { why: "nothing listens".into() };
+    looping.view("m3").etcd = Observed::Unknown { why: "nothing listens".into() };
     for (situation, check) in [(stopped, Check::MemberRunning), (looping, Check::MemberAnswers)] {
         assert_eq!(changes(&situation.plan().unwrap()), ["repair m3 to 3.5.33", "start m3"]);
-        let findings = crate::drift::tests::told(situation).drift().findings;
+        let findings = crate::drift::tests::scenario(situation).drift().findings;
         assert!(findings.iter().any(|finding| finding.check == check), "{findings:?}");
         let binary = findings.iter().find(|finding| finding.check == Check::BinaryOnDisk).unwrap();
         assert_eq!(binary.found, "the file is 3.4.23, which cannot start in a 3.5 cluster");
@@ -113,6 +113,6 @@ fn a_newer_file_a_file_of_no_package_and_a_hung_member_are_still_refused() {
     reinstalled(upgraded(), "m2", "3.6.14").refused("binary-on-disk");
     reinstalled(healthy(NEW), "m2", OLD).refused("binary-on-disk");
     let mut hung = reinstalled(upgraded(), "m3", OLD);
-    hung.view("m3").etcd = Seen::Unknown { why: "no answer".into() };
+    hung.view("m3").etcd = Observed::Unknown { why: "no answer".into() };
     assert!(hung.plan().unwrap_err().iter().any(|refusal| refusal.rule == "member-answers"));
 }

@@ -33,7 +33,7 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
             prop_assert!(voters(plan) >= 3, "a member is stopped with only {} voters", voters(plan));
             let backup = rung.steps.iter().position(|step| matches!(step.action, Action::Backup(_)));
             prop_assert!(backup.is_some_and(|backup| backup < first), "no backup before the first stop");
-            finished(&rung.steps)?;
+            check_final_step(&rung.steps)?;
         }
         if let Some(from) = rung.from {
             let goes_down = KNOWLEDGE.rung_down_from(from).is_some_and(|known| known.from == rung.to);
@@ -57,24 +57,24 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
             prop_assert!(stopped.insert(&action.member), "{} is stopped twice", action.member);
         }
     }
-    nothing_waits_for_a_member_that_is_down(plan)?;
+    check_no_gate_waits_for_a_stopped_member(plan)?;
     prop_assert_eq!(&serde_json::from_str::<Plan>(&serde_json::to_string(plan).unwrap()).unwrap(), plan);
     Ok(())
 }
 
 /// Checks that cluster-wide gates appear only where all members are up, and that no stop loses quorum.
-fn nothing_waits_for_a_member_that_is_down(plan: &Plan) -> Result<(), TestCaseError> {
+fn check_no_gate_waits_for_a_stopped_member(plan: &Plan) -> Result<(), TestCaseError> {
     let basis = plan.basis.members.iter().filter(|(_, member)| member.server_version.is_none());
     let mut down: BTreeSet<_> = basis.map(|(name, _)| name.clone()).collect();
-    let asks_all =
+    let is_cluster_wide =
         |gates: &[Gate]| gates.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. } | Gate::OneLeader { .. }));
     for step in plan.steps() {
-        prop_assert!(down.is_empty() || !asks_all(&step.before), "step {:?} waits for {:?}", step.id, down);
+        prop_assert!(down.is_empty() || !is_cluster_wide(&step.before), "step {:?} waits for {:?}", step.id, down);
         if let Some(action) = stops(step) {
-            let of_the_rest =
+            let stays_up =
                 |name: &str| name != action.member.as_str() && !down.iter().any(|down| down.as_str() == name);
             let listed = plan.basis.member_list.iter().filter(|member| !member.is_learner);
-            let left = listed.filter(|member| of_the_rest(&member.name)).count();
+            let left = listed.filter(|member| stays_up(&member.name)).count();
             prop_assert!(
                 left > voters(plan) / 2,
                 "stopping {} leaves only {left} of {} voters",
@@ -89,13 +89,13 @@ fn nothing_waits_for_a_member_that_is_down(plan: &Plan) -> Result<(), TestCaseEr
             Action::StartTogether { .. } => down.clear(),
             _ => {}
         }
-        prop_assert!(down.is_empty() || !asks_all(&step.after), "after step {:?} {:?} are down", step.id, down);
+        prop_assert!(down.is_empty() || !is_cluster_wide(&step.after), "after step {:?} {:?} are down", step.id, down);
     }
     Ok(())
 }
 
 /// Checks that the last step, apart from a data comparison, waits for the cluster version.
-fn finished(steps: &[Step]) -> Result<(), TestCaseError> {
+fn check_final_step(steps: &[Step]) -> Result<(), TestCaseError> {
     let last = steps.iter().rev().find(|step| !matches!(step.action, Action::CompareData { .. }));
     let Some(Step { action: Action::Finish { minor, .. }, after, .. }) = last else {
         return Err(TestCaseError::fail(format!("the rung ends with {last:?}")));
@@ -106,9 +106,10 @@ fn finished(steps: &[Step]) -> Result<(), TestCaseError> {
 }
 
 fn well_formed(action: &MemberAction, step: &Step) -> Result<(), TestCaseError> {
-    let of = |wanted: fn(&Operation) -> bool| action.operations.iter().filter(|operation| wanted(operation)).count();
-    let stops = of(|operation| matches!(operation, Operation::Stop { .. }));
-    let starts = of(|operation| matches!(operation, Operation::Start { .. }));
+    let count_of =
+        |wanted: fn(&Operation) -> bool| action.operations.iter().filter(|operation| wanted(operation)).count();
+    let stops = count_of(|operation| matches!(operation, Operation::Stop { .. }));
+    let starts = count_of(|operation| matches!(operation, Operation::Start { .. }));
     prop_assert!(stops <= 1 && starts == 1, "{:?}", action.operations);
     prop_assert!(matches!(action.operations.last(), Some(Operation::Start { .. })), "a member is left down");
     let runs = |gate: &Gate| match gate {
@@ -118,7 +119,7 @@ fn well_formed(action: &MemberAction, step: &Step) -> Result<(), TestCaseError> 
     prop_assert!(step.after.iter().any(runs), "no gate checks the version of {} after its step", action.member);
     let all_healthy = step.after.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
     prop_assert!(all_healthy || stops == 0, "no gate checks the health of the other members");
-    if of(|operation| matches!(operation, Operation::SwapBinary)) > 0 {
+    if count_of(|operation| matches!(operation, Operation::SwapBinary)) > 0 {
         let wanted = if action.readd.is_some() { Undo::Readd } else { Undo::SwapBack };
         prop_assert_eq!(&step.undo, &wanted);
     }
@@ -151,7 +152,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_plan_keeps_the_promises(situation in situation()) {
+    fn every_plan_upholds_the_invariants(situation in situation()) {
         match situation.plan() {
             Ok(plan) => {
                 check(&plan)?;
@@ -181,7 +182,7 @@ proptest! {
 
     /// No spec produces a plan for a cluster with an unreachable host.
     #[test]
-    fn a_host_that_is_not_seen_is_never_planned_over(situation in situation(), number in 0..7_usize) {
+    fn unreachable_host_is_always_refused(situation in situation(), number in 0..7_usize) {
         let name = situation.inventory.members[number % situation.inventory.members.len()].name.to_string();
         prop_assert!(situation.unreachable(&name).plan().is_err());
     }

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::builders::*;
-use crate::observe::inventory::{HostFacts, NextStart, OptionSource, Seen, SnapFile};
+use crate::observe::inventory::{HostFacts, NextStart, Observed, OptionSource, SnapFile};
 use crate::spec::model::{HoldPoint, OnFailure, Toggle, Verify};
 use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Span};
 
@@ -100,10 +100,10 @@ pub fn situation() -> impl Strategy<Value = Situation> {
     let size = prop_oneof![6 => Just(3_usize), 1 => 1..=7_usize];
     let changes = prop::collection::vec(change(), 0..5);
     (versions, size, changes, 0..20_u8).prop_map(|((running, declared), size, changes, empty)| {
-        let mut situation = if empty == 0 { empty_hosts(declared) } else { of_members(running, size).to(declared) };
+        let mut situation = if empty == 0 { empty_hosts(declared) } else { with_members(running, size).to(declared) };
         situation = situation.by(&[running, "3.6.14"]);
         for change in changes {
-            situation = change.applied(situation);
+            situation = change.apply_to(situation);
         }
         situation
     })
@@ -194,26 +194,26 @@ fn cluster_change() -> impl Strategy<Value = ClusterChange> {
 }
 
 impl Change {
-    pub fn applied(self, situation: Situation) -> Situation {
+    pub fn apply_to(self, situation: Situation) -> Situation {
         match self {
             Self::Member(number, change) => {
                 let number = number % situation.inventory.members.len();
-                change.applied(number, situation)
+                change.apply_to(number, situation)
             }
-            Self::Cluster(change) => change.applied(situation),
+            Self::Cluster(change) => change.apply_to(situation),
         }
     }
 }
 
 impl MemberChange {
-    fn applied(self, number: usize, mut situation: Situation) -> Situation {
+    fn apply_to(self, number: usize, mut situation: Situation) -> Situation {
         let declared = situation.cluster.version.to_string();
         let view = &mut situation.inventory.members[number];
         let mut host = match &mut view.host {
-            Seen::Known(host) => Some(host),
-            Seen::Unknown { .. } => None,
+            Observed::Known(host) => Some(host),
+            Observed::Unknown { .. } => None,
         };
-        let silence = || Seen::Unknown { why: "no answer".to_owned() };
+        let no_response = || Observed::Unknown { why: "no answer".to_owned() };
         let binary = |host: &mut HostFacts, release: &str| {
             if let Some(facts) = &mut host.member {
                 facts.binary.version = Some(version(release));
@@ -244,17 +244,17 @@ impl MemberChange {
             }
             self.change_host(host);
         }
-        if let (Self::Done | Self::Runs(_), Seen::Known(etcd)) = (&self, &mut view.etcd) {
+        if let (Self::Done | Self::Runs(_), Observed::Known(etcd)) = (&self, &mut view.etcd) {
             let release = if let Self::Runs(release) = &self { *release } else { declared.as_str() };
             etcd.server_version = version(release);
         }
         match &self {
             Self::Down | Self::DownOnNew | Self::Silent | Self::Absent | Self::AbsentWithData | Self::DataGone => {
-                view.etcd = silence();
+                view.etcd = no_response();
             }
             Self::Unreachable => {
-                view.etcd = silence();
-                view.host = Seen::Unknown { why: "no route to host".to_owned() };
+                view.etcd = no_response();
+                view.host = Observed::Unknown { why: "no route to host".to_owned() };
             }
             _ => self.change_etcd(&mut view.etcd),
         }
@@ -317,8 +317,8 @@ impl MemberChange {
         }
     }
 
-    fn change_etcd(&self, etcd: &mut Seen<crate::observe::inventory::EtcdFacts>) {
-        let Seen::Known(etcd) = etcd else { return };
+    fn change_etcd(&self, etcd: &mut Observed<crate::observe::inventory::EtcdFacts>) {
+        let Observed::Known(etcd) = etcd else { return };
         match self {
             Self::Leader(0) => etcd.leader = None,
             Self::Leader(number) => etcd.leader = Some(member_id(*number)),
@@ -335,12 +335,12 @@ impl MemberChange {
 }
 
 impl ClusterChange {
-    fn applied(self, situation: Situation) -> Situation {
+    fn apply_to(self, situation: Situation) -> Situation {
         match self {
             Self::Managed => situation.managed(),
             Self::Processes => situation.processes(),
             Self::Declared(release) => situation.to(release),
-            Self::NoRelease => situation.nowhere("nowhere"),
+            Self::NoRelease => situation.release_missing("nowhere"),
             Self::V2(keys, size) => situation.v2_data(keys, Bytes(size)),
             Self::NeverWritten => situation.every_etcd(|etcd| etcd.revision = Some(Revision(1))),
             Self::NoLeader => situation.without_leader(),
@@ -361,7 +361,7 @@ impl ClusterChange {
                 cluster.rollout.on_failure = if hold { OnFailure::Halt } else { OnFailure::RollbackMember };
                 cluster.backup.verify = if hashes { Verify::Restore } else { Verify::Hash };
             }),
-            Self::ToldDownTo(minor) => situation.told_down_to(minor),
+            Self::ToldDownTo(minor) => situation.downgrade_enabled(minor),
             Self::At(minor) => situation.cluster_at(minor),
             Self::AllDone => Self::all(situation, &MemberChange::Done),
             Self::AllDown => Self::all(situation, &MemberChange::Down),
@@ -369,6 +369,6 @@ impl ClusterChange {
     }
 
     fn all(situation: Situation, change: &MemberChange) -> Situation {
-        (0..situation.inventory.members.len()).fold(situation, |all, number| change.clone().applied(number, all))
+        (0..situation.inventory.members.len()).fold(situation, |all, number| change.clone().apply_to(number, all))
     }
 }

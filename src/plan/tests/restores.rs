@@ -21,8 +21,8 @@ use crate::view::{Style, refusals_text};
 pub(super) const RUN: &str = "20260103T000000Z-0badcafe";
 
 /// Returns a backup taken on the given version, with v3 keys if that version has them.
-pub(super) fn backup(of: &str) -> RestoreSource {
-    let of = version(of);
+pub(super) fn backup(taken_on: &str) -> RestoreSource {
+    let taken_on = version(taken_on);
     RestoreSource {
         id: "20260101T020304Z-5eed5eed".to_owned(),
         path: "/srv/quorate/.quorate/backups/20260101T020304Z-5eed5eed".into(),
@@ -31,7 +31,7 @@ pub(super) fn backup(of: &str) -> RestoreSource {
         taken_at: "2026-01-01T02:03:04Z".to_owned(),
         member: name("m2"),
         proof: Proof::Trial,
-        v3: (of >= version("3.0.0")).then(|| SavedV3 {
+        v3: (taken_on >= version("3.0.0")).then(|| SavedV3 {
             size: Bytes::mebi(20),
             revision: Revision(12_000),
             keys: Some((2_400, Sha256::of(b"keys"))),
@@ -43,28 +43,28 @@ pub(super) fn backup(of: &str) -> RestoreSource {
         snapshot_file: None,
         bump_revision: None,
         v2: None,
-        version: of,
+        version: taken_on,
     }
 }
 
-pub(super) fn with_v2(of: &str) -> RestoreSource {
+pub(super) fn with_v2(taken_on: &str) -> RestoreSource {
     let v2 = SavedV2 { size: Bytes::mebi(2), keys: Some((310, Sha256::of(b"v2 keys"))) };
-    RestoreSource { v2: Some(v2), ..backup(of) }
+    RestoreSource { v2: Some(v2), ..backup(taken_on) }
 }
 
 /// A restore request in a situation. By default the controller has no packed data directories.
-pub(super) struct Wanted {
+pub(super) struct RestoreCase {
     pub(super) situation: Situation,
     backup: RestoreSource,
     pub(super) begin: Begin,
     packed: bool,
 }
 
-pub(super) fn restore(situation: Situation, backup: RestoreSource) -> Wanted {
-    Wanted { situation, backup, begin: Begin::GoOn, packed: false }
+pub(super) fn restore(situation: Situation, backup: RestoreSource) -> RestoreCase {
+    RestoreCase { situation, backup, begin: Begin::GoOn, packed: false }
 }
 
-impl Wanted {
+impl RestoreCase {
     pub(super) fn plan(&self) -> Result<Plan, Vec<Refusal>> {
         plan(&RestoreInput {
             input: Input {
@@ -89,7 +89,7 @@ impl Wanted {
 
     fn planned(&self) -> String {
         match self.plan() {
-            Ok(plan) => told(&plan),
+            Ok(plan) => render_plan(&plan),
             Err(refusals) => panic!("{}", refusals_text("prod", &refusals, Style::plain(100))),
         }
     }
@@ -102,7 +102,7 @@ impl Wanted {
     }
 
     /// Simulates an interrupted run of this plan: all members are down and have a marker file in `phase`.
-    pub(super) fn cut_off(mut self, phase: ReplacementPhase) -> Self {
+    pub(super) fn interrupted(mut self, phase: ReplacementPhase) -> Self {
         let plan = self.plan().unwrap();
         let note = plan.replacement().cloned().unwrap();
         let note = Replacement { id: Some(RUN.to_owned()), phase, ..note };
@@ -117,15 +117,15 @@ impl Wanted {
 }
 
 /// Returns the steps' action types, as named in a saved plan.
-fn verbs(plan: &Plan) -> Vec<String> {
+fn action_types(plan: &Plan) -> Vec<String> {
     let kind = |action: &Action| serde_json::to_value(action).unwrap()["type"].as_str().unwrap().to_owned();
     plan.steps().map(|step| kind(&step.action)).collect()
 }
 
 /// Removes every trace of the member from its host.
 fn absent(mut situation: Situation, member: &str) -> Situation {
-    let nobody = empty_hosts("3.5.33").view(member).etcd.clone();
-    situation.view(member).etcd = nobody;
+    let not_listening = empty_hosts("3.5.33").view(member).etcd.clone();
+    situation.view(member).etcd = not_listening;
     situation.host(member, |host| {
         host.member = None;
         host.unit = None;
@@ -175,12 +175,12 @@ fn one_host_is_new() {
 }
 
 #[test]
-fn a_host_is_new_and_quorate_makes_no_members() {
+fn empty_host_with_adopted_members() {
     assert_snapshot!(restore(absent(healthy("3.5.33"), "m3"), backup("3.5.33")).refused("member-found"));
 }
 
 #[test]
-fn a_host_that_is_not_reached() {
+fn unreachable_host() {
     assert_snapshot!(restore(healthy("3.5.33").unreachable("m3"), backup("3.5.33")).refused("host-reachable"));
 }
 
@@ -189,11 +189,11 @@ fn all_members_are_down() {
     let down = NAMES.iter().fold(healthy("3.2.32"), |down, member| down.down(member));
     let plan = restore(down, backup("3.2.32")).plan().unwrap();
     assert_eq!(plan.summary.from, Some(version("3.2.32")));
-    assert!(verbs(&plan).contains(&"stop-all".to_owned()), "a member may be started between plan and apply");
+    assert!(action_types(&plan).contains(&"stop-all".to_owned()), "a member may be started between plan and apply");
 }
 
 #[test]
-fn a_version_that_must_not_have_it() {
+fn unsupported_target_version() {
     assert_snapshot!(restore(healthy("3.6.14").to("3.5.33"), backup("3.6.14")).refused("restore-known"));
     restore(healthy("3.7.1").to("3.6.14"), backup("3.7.1")).refused("restore-known");
     restore(healthy("3.3.27"), with_v2("3.2.32")).refused("restore-known");
@@ -201,13 +201,13 @@ fn a_version_that_must_not_have_it() {
 }
 
 #[test]
-fn too_little_room() {
+fn not_enough_disk_space() {
     let full = healthy("3.2.32").facts("m1", |facts| facts.data_dir.free = Bytes::mebi(100));
     assert_snapshot!(restore(full, backup("3.2.32")).refused("room-for-restore"));
 }
 
 #[test]
-fn what_another_clusters_backup_costs_is_no_number_of_revisions() {
+fn foreign_backup_warning_has_no_revision_count() {
     let lost = |situation: Situation, cluster: &str| {
         let source = RestoreSource { cluster: cluster.parse().unwrap(), ..backup("3.2.32") };
         let plan = restore(situation, source).plan().unwrap();
@@ -224,16 +224,16 @@ fn what_another_clusters_backup_costs_is_no_number_of_revisions() {
 }
 
 #[test]
-fn a_backup_that_was_not_tried_says_so() {
+fn backup_without_a_test_restore_warns() {
     let source = RestoreSource { proof: Proof::Manifest, ..backup("3.2.32") };
     let plan = restore(healthy("3.2.32"), source).plan().unwrap();
     assert!(plan.warnings.iter().any(|note| note.rule == "backup-not-tried"), "{:?}", plan.warnings);
 }
 
 #[test]
-fn cut_off_while_data_was_replaced_it_goes_on_under_the_same_id() {
-    let wanted = restore(healthy("3.2.32"), backup("3.2.32")).cut_off(ReplacementPhase::Replacing);
-    let plan = wanted.plan().unwrap();
+fn interrupted_replacement_resumes_with_the_same_id() {
+    let case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Replacing);
+    let plan = case.plan().unwrap();
     assert_eq!(plan.replacement().unwrap().id.as_deref(), Some(RUN));
     for step in plan.steps() {
         match &step.action {
@@ -249,60 +249,63 @@ fn cut_off_while_data_was_replaced_it_goes_on_under_the_same_id() {
 #[test]
 fn restored_data_that_is_in_place_is_not_replaced_again() {
     let in_place = |members: &[&str]| {
-        let mut wanted = restore(healthy("3.2.32"), backup("3.2.32")).cut_off(ReplacementPhase::Replacing);
+        let mut case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Replacing);
         for member in members {
-            wanted.situation = wanted.situation.facts(member, |facts| {
+            case.situation = case.situation.facts(member, |facts| {
                 facts.data_dir.set_aside = vec![RUN.to_owned()];
                 facts.data_dir.ran_since = true;
             });
         }
-        wanted
+        case
     };
     let only_started = ["mark-replacement", "start-together", "finish", "compare-restored", "end-replacement"];
-    assert_eq!(verbs(&in_place(&NAMES).plan().unwrap()), only_started);
+    assert_eq!(action_types(&in_place(&NAMES).plan().unwrap()), only_started);
     assert_snapshot!(in_place(&["m1", "m2"]).refused("served-meanwhile"));
-    let mut anew = in_place(&["m1", "m2"]);
-    anew.begin = Begin::Anew;
-    assert_eq!(anew.plan().unwrap().replacement().unwrap().over.as_deref(), Some(RUN));
+    let mut from_scratch = in_place(&["m1", "m2"]);
+    from_scratch.begin = Begin::Anew;
+    assert_eq!(from_scratch.plan().unwrap().replacement().unwrap().over.as_deref(), Some(RUN));
     // The run was interrupted between the two renames, and the host started the member empty. Its restored data is
     // still staged.
     let mut between = in_place(&NAMES);
     between.situation = between.situation.facts("m3", |facts| facts.data_dir.laid_ready = vec![RUN.to_owned()]);
     between.refused("served-meanwhile");
-    assert!(verbs(&in_place(&["m1"]).plan().unwrap()).contains(&"lay-restored".to_owned()));
+    assert!(action_types(&in_place(&["m1"]).plan().unwrap()).contains(&"lay-restored".to_owned()));
 }
 
 #[test]
-fn cut_off_while_members_were_started_nothing_is_replaced_again() {
-    let wanted = restore(healthy("3.2.32"), backup("3.2.32")).cut_off(ReplacementPhase::Starting);
-    assert_eq!(verbs(&wanted.plan().unwrap()), ["start-together", "finish", "compare-restored", "end-replacement"]);
+fn interrupted_start_replaces_nothing_again() {
+    let case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Starting);
+    assert_eq!(
+        action_types(&case.plan().unwrap()),
+        ["start-together", "finish", "compare-restored", "end-replacement"]
+    );
 }
 
 #[test]
-fn whatever_phase_members_are_started_in_they_are_only_started() {
+fn later_phases_only_start_members() {
     for phase in [ReplacementPhase::Starting, ReplacementPhase::Joining] {
-        let mut wanted = restore(healthy("3.1.20"), with_v2("3.1.20")).cut_off(phase);
+        let mut case = restore(healthy("3.1.20"), with_v2("3.1.20")).interrupted(phase);
         // Nothing is staged any more, so neither the packed data nor disk space for it is needed.
-        wanted.situation = wanted.situation.facts("m1", |facts| facts.data_dir.free = Bytes::mebi(1));
-        let plan = wanted.plan().unwrap();
-        assert_eq!(verbs(&plan), ["start-together", "finish", "compare-restored", "end-replacement"]);
-        wanted.situation = absent(wanted.situation, "m3");
-        wanted.refused("member-found");
+        case.situation = case.situation.facts("m1", |facts| facts.data_dir.free = Bytes::mebi(1));
+        let plan = case.plan().unwrap();
+        assert_eq!(action_types(&plan), ["start-together", "finish", "compare-restored", "end-replacement"]);
+        case.situation = absent(case.situation, "m3");
+        case.refused("member-found");
     }
 }
 
 #[test]
-fn a_note_that_speaks_of_other_folders_is_not_acted_on() {
+fn marker_with_other_directories_is_refused() {
     let elsewhere = |change: fn(&mut Replacement)| {
-        let mut wanted = restore(healthy("3.2.32"), backup("3.2.32")).cut_off(ReplacementPhase::Replacing);
+        let mut case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Replacing);
         for member in NAMES {
-            wanted.situation = wanted.situation.facts(member, |facts| {
+            case.situation = case.situation.facts(member, |facts| {
                 let mut note: Replacement = serde_json::from_str(facts.data_dir.replacing.as_deref().unwrap()).unwrap();
                 change(&mut note);
                 facts.data_dir.replacing = Some(serde_json::to_string(&note).unwrap());
             });
         }
-        wanted
+        case
     };
     let m2 = |note: &mut Replacement| note.members.get_mut(&name("m2")).unwrap().data_dir = "/etc".to_owned();
     assert_snapshot!(elsewhere(m2).refused("replacement-note"));
@@ -310,26 +313,26 @@ fn a_note_that_speaks_of_other_folders_is_not_acted_on() {
     elsewhere(wal).refused("replacement-note");
     let fewer = |note: &mut Replacement| drop(note.members.remove(&name("m1")));
     elsewhere(fewer).refused("replacement-note");
-    let mut anew = elsewhere(m2);
-    anew.begin = Begin::Anew;
-    assert!(anew.plan().is_ok(), "-anew ignores the marker's content");
+    let mut from_scratch = elsewhere(m2);
+    from_scratch.begin = Begin::Anew;
+    assert!(from_scratch.plan().is_ok(), "-from-scratch ignores the marker's content");
     let hostile = |note: &mut Replacement| note.source = "x; rm -rf /".to_owned();
-    let told = elsewhere(hostile).refused("replacement-under-way");
-    assert!(told.contains("`quorate restore BACKUP`"), "{told}");
+    let text = elsewhere(hostile).refused("replacement-under-way");
+    assert!(text.contains("`quorate restore BACKUP`"), "{text}");
 }
 
 #[test]
-fn a_wal_directory_goes_along_where_it_is_told_apart_from_the_data() {
+fn external_wal_directory_is_replaced_too() {
     let with_wal = |wal: &str| {
         let wal = wal.to_owned();
         restore(healthy("3.2.32").facts("m1", |facts| facts.data_dir.wal_dir = Some(wal.clone())), backup("3.2.32"))
     };
-    let laid = |wal: &str| {
+    let planned_wal_dir = |wal: &str| {
         let plan = with_wal(wal).plan().unwrap();
         plan.replacement().unwrap().members[&name("m1")].wal_dir.clone()
     };
-    assert_eq!(laid("/wal").as_deref(), Some("/wal"));
-    assert_eq!(laid("/var/lib/etcd/member/wal"), None);
+    assert_eq!(planned_wal_dir("/wal").as_deref(), Some("/wal"));
+    assert_eq!(planned_wal_dir("/var/lib/etcd/member/wal"), None);
     assert_snapshot!(with_wal("/var/lib/etcd/wal").refused("wal-dir"));
 }
 
@@ -344,7 +347,7 @@ fn a_host_that_would_not_start_its_member_again_is_found_before_any_stop() {
 }
 
 #[test]
-fn a_member_that_is_not_declared_is_told_of() {
+fn undeclared_member_causes_a_warning() {
     let situation = healthy("3.2.32").every_etcd(|etcd| {
         let mut fourth = etcd.members[0].clone();
         fourth.name = "m4".to_owned();
@@ -370,21 +373,21 @@ fn a_backup_of_a_full_cluster_is_restored_with_its_alarm() {
 
 /// A backup taken during a downgrade records that the downgrade is enabled.
 #[test]
-fn a_restored_cluster_is_not_taken_down_any_more() {
+fn restore_cancels_a_recorded_downgrade() {
     let mut source = backup("3.6.14");
     source.v3.as_mut().unwrap().told_down_to = Some("3.5".parse().unwrap());
     let plan = restore(healthy("3.6.14"), source).plan().unwrap();
-    let place = |wanted: fn(&Action) -> bool| plan.steps().position(|step| wanted(&step.action)).unwrap();
-    let cancel = place(|action| matches!(action, Action::CancelDowngrade(order) if !order.fact.is_empty()));
-    assert_eq!(cancel, place(|action| matches!(action, Action::StartTogether { .. })) + 1);
-    assert_eq!(cancel + 1, place(|action| matches!(action, Action::Finish { .. })));
+    let index_of = |is_match: fn(&Action) -> bool| plan.steps().position(|step| is_match(&step.action)).unwrap();
+    let cancel = index_of(|action| matches!(action, Action::CancelDowngrade(order) if !order.fact.is_empty()));
+    assert_eq!(cancel, index_of(|action| matches!(action, Action::StartTogether { .. })) + 1);
+    assert_eq!(cancel + 1, index_of(|action| matches!(action, Action::Finish { .. })));
     let without = restore(healthy("3.6.14"), backup("3.6.14")).plan().unwrap();
     assert!(without.steps().all(|step| !matches!(step.action, Action::CancelDowngrade(_))));
 }
 
 /// Otherwise two clusters would be serving.
 #[test]
-fn members_that_are_not_declared_and_have_a_quorum_end_a_restore_before_it_begins() {
+fn undeclared_quorum_refuses_the_restore() {
     let situation = healthy("3.2.32").every_etcd(|etcd| {
         let others = ["m4", "m5", "m6", "m7"].map(|name| {
             let mut other = etcd.members[0].clone();
@@ -397,47 +400,47 @@ fn members_that_are_not_declared_and_have_a_quorum_end_a_restore_before_it_begin
 }
 
 #[test]
-fn what_finishes_a_restore_names_its_backup() {
-    let mut wanted = restore(healthy("3.2.32"), backup("3.2.32"));
+fn finish_command_names_the_backup() {
+    let mut case = restore(healthy("3.2.32"), backup("3.2.32"));
     assert_eq!(
-        wanted.plan().unwrap().finished_by(),
+        case.plan().unwrap().finished_by(),
         ["restore", "/srv/quorate/.quorate/backups/20260101T020304Z-5eed5eed"]
     );
-    wanted.situation.cluster.backup.dir = "/srv/quorate/.quorate/backups".into();
-    assert_eq!(wanted.plan().unwrap().finished_by(), ["restore", "20260101T020304Z-5eed5eed"]);
+    case.situation.cluster.backup.dir = "/srv/quorate/.quorate/backups".into();
+    assert_eq!(case.plan().unwrap().finished_by(), ["restore", "20260101T020304Z-5eed5eed"]);
 }
 
 #[test]
-fn cut_off_without_what_was_packed_a_v2_restore_begins_again() {
-    let mut wanted = restore(healthy("3.1.20"), with_v2("3.1.20")).cut_off(ReplacementPhase::Replacing);
-    assert_eq!(wanted.plan().unwrap().replacement().unwrap().id, None);
-    wanted.packed = true;
-    assert_eq!(wanted.plan().unwrap().replacement().unwrap().id.as_deref(), Some(RUN));
+fn interrupted_v2_restore_starts_over_without_packed_data() {
+    let mut case = restore(healthy("3.1.20"), with_v2("3.1.20")).interrupted(ReplacementPhase::Replacing);
+    assert_eq!(case.plan().unwrap().replacement().unwrap().id, None);
+    case.packed = true;
+    assert_eq!(case.plan().unwrap().replacement().unwrap().id.as_deref(), Some(RUN));
 }
 
 #[test]
-fn another_backup_waits_until_the_first_is_finished_or_given_up() {
-    let mut wanted = restore(healthy("3.2.32"), backup("3.2.32")).cut_off(ReplacementPhase::Starting);
-    wanted.backup.id = "20260102T000000Z-00000000".to_owned();
-    assert_snapshot!(wanted.refused("replacement-under-way"));
-    wanted.begin = Begin::Anew;
-    let plan = wanted.plan().unwrap();
+fn another_backup_is_refused_until_the_first_is_finished_or_abandoned() {
+    let mut case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Starting);
+    case.backup.id = "20260102T000000Z-00000000".to_owned();
+    assert_snapshot!(case.refused("replacement-under-way"));
+    case.begin = Begin::Anew;
+    let plan = case.plan().unwrap();
     assert_eq!(plan.replacement().unwrap().id, None);
-    assert!(verbs(&plan).contains(&"replace-data".to_owned()));
+    assert!(action_types(&plan).contains(&"replace-data".to_owned()));
 }
 
 #[test]
-fn nothing_else_is_planned_while_a_restore_is_under_way() {
-    let wanted = restore(healthy("3.2.32"), backup("3.2.32")).cut_off(ReplacementPhase::Replacing);
-    assert_snapshot!(wanted.situation.refused("replacement-under-way"));
+fn nothing_else_is_planned_during_a_restore() {
+    let case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Replacing);
+    assert_snapshot!(case.situation.refused("replacement-under-way"));
 }
 
 #[test]
-fn everything_that_takes_time_is_done_while_all_members_run() {
+fn slow_steps_run_while_all_members_are_up() {
     for source in [backup("3.1.20"), with_v2("3.1.20")] {
         let plan = restore(healthy("3.2.32").to("3.1.20"), source).plan().unwrap();
         let effects: Vec<Effect> = plan.steps().flat_map(effects).collect();
-        let at = |wanted: &Effect| effects.iter().position(|effect| effect == wanted);
+        let at = |expected: &Effect| effects.iter().position(|effect| effect == expected);
         let stop = at(&Effect::StopAll).unwrap();
         for early in [Effect::Preflight, Effect::Prepare, Effect::LayRestored] {
             assert!(at(&early).unwrap() < stop, "{early:?}");
@@ -454,16 +457,20 @@ fn everything_that_takes_time_is_done_while_all_members_run() {
 #[test]
 fn the_same_input_gives_the_same_plan() {
     let digest = |begin| {
-        let wanted = Wanted { begin, ..restore(healthy("3.2.32"), backup("3.2.32")) };
-        wanted.plan().unwrap().digest()
+        let case = RestoreCase { begin, ..restore(healthy("3.2.32"), backup("3.2.32")) };
+        case.plan().unwrap().digest()
     };
     assert_eq!(digest(Begin::GoOn), digest(Begin::GoOn));
-    assert_eq!(digest(Begin::GoOn), digest(Begin::Anew), "-anew makes no difference if no restore is in progress");
+    assert_eq!(
+        digest(Begin::GoOn),
+        digest(Begin::Anew),
+        "-from-scratch makes no difference if no restore is in progress"
+    );
 }
 
 /// Returns a plain snapshot file from a Kubernetes cluster.
-fn kubernetes_snapshot(of: &str, bump_revision: Option<u64>) -> RestoreSource {
-    let source = backup(of);
+fn kubernetes_snapshot(taken_on: &str, bump_revision: Option<u64>) -> RestoreSource {
+    let source = backup(taken_on);
     RestoreSource {
         id: "snapshot-0123456789abcdef".to_owned(),
         path: "/var/backups/my etcd.db".into(),
@@ -474,8 +481,8 @@ fn kubernetes_snapshot(of: &str, bump_revision: Option<u64>) -> RestoreSource {
     }
 }
 
-fn revision_warning(wanted: &Wanted) -> Option<String> {
-    wanted.plan().unwrap().warnings.into_iter().find(|note| note.rule == "revisions-go-back").map(|note| note.text)
+fn revision_warning(case: &RestoreCase) -> Option<String> {
+    case.plan().unwrap().warnings.into_iter().find(|note| note.rule == "revisions-go-back").map(|note| note.text)
 }
 
 #[test]
@@ -504,10 +511,10 @@ fn a_bump_that_cannot_be_performed_is_refused() {
 }
 
 #[test]
-fn a_resumed_restore_keeps_the_bump_that_it_began_with() {
-    let resumed = |began, asked| {
-        let wanted = restore(healthy("3.5.33"), kubernetes_snapshot("3.5.33", began));
-        Wanted { backup: kubernetes_snapshot("3.5.33", asked), ..wanted.cut_off(ReplacementPhase::Replacing) }
+fn resumed_restore_keeps_its_original_bump() {
+    let resumed = |original, asked| {
+        let case = restore(healthy("3.5.33"), kubernetes_snapshot("3.5.33", original));
+        RestoreCase { backup: kubernetes_snapshot("3.5.33", asked), ..case.interrupted(ReplacementPhase::Replacing) }
     };
     for asked in [None, Some(7)] {
         let plan = resumed(Some(7), asked).plan().unwrap();
@@ -516,6 +523,6 @@ fn a_resumed_restore_keeps_the_bump_that_it_began_with() {
     assert!(resumed(Some(7), Some(8)).refused("replacement-under-way").contains("started with -bump-revision=7"));
     assert!(resumed(None, Some(8)).refused("replacement-under-way").contains("started without -bump-revision"));
     assert!(!revision_warning(&resumed(None, None)).unwrap().contains("-bump-revision"));
-    let plan = Wanted { begin: Begin::Anew, ..resumed(Some(7), Some(8)) }.plan().unwrap();
+    let plan = RestoreCase { begin: Begin::Anew, ..resumed(Some(7), Some(8)) }.plan().unwrap();
     assert_eq!(plan.replacement().unwrap().bump_revision, Some(8));
 }

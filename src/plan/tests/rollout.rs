@@ -19,25 +19,25 @@ fn hold_before_the_point_of_no_return() {
 }
 
 #[test]
-fn a_hold_that_stops_nothing_is_said() {
-    let said = |situation: Situation| situation.planned().contains("hold_before has no effect here");
+fn ineffective_hold_is_reported() {
+    let reports = |situation: Situation| situation.planned().contains("hold_before has no effect here");
     let held =
         |to: &str| healthy("3.1.19").to(to).declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::NoReturn));
-    assert!(said(held("3.1.20")));
-    assert!(!said(held("3.2.32")) && !said(held("3.1.19")) && !said(healthy("3.1.19").to("3.1.20")));
+    assert!(reports(held("3.1.20")));
+    assert!(!reports(held("3.2.32")) && !reports(held("3.1.19")) && !reports(healthy("3.1.19").to("3.1.20")));
 }
 
 #[test]
-fn a_bound_for_what_clients_are_put_through_stands_among_what_they_notice() {
-    let told = |situation: &Situation| situation.plan().unwrap().rungs[0].clients.clone();
-    let bound = rung().declared(|cluster| cluster.rollout.availability.max_stall = Some(Span::from_secs(2)));
-    let line = told(&bound).into_iter().find(|line| line.contains("max_stall")).unwrap();
+fn max_stall_appears_in_the_client_notes() {
+    let client_notes = |situation: &Situation| situation.plan().unwrap().rungs[0].clients.clone();
+    let limited = rung().declared(|cluster| cluster.rollout.availability.max_stall = Some(Span::from_secs(2)));
+    let line = client_notes(&limited).into_iter().find(|line| line.contains("max_stall")).unwrap();
     assert!(line.starts_with("if no member responds for longer than 2s"), "{line}");
-    assert!(!told(&rung()).iter().any(|line| line.contains("max_stall")));
+    assert!(!client_notes(&rung()).iter().any(|line| line.contains("max_stall")));
 }
 
 /// Returns why the plan skips the hold, if it does.
-fn hold_of(situation: &Situation) -> Option<GoesOn> {
+fn hold_skip_reason(situation: &Situation) -> Option<GoesOn> {
     let plan = situation.plan().unwrap();
     plan.rungs[0].no_return.clone().unwrap().goes_on
 }
@@ -48,44 +48,44 @@ fn nearly_done() -> Situation {
     held.runs("m1", "3.2.32").runs("m3", "3.2.32")
 }
 
-fn held_before(situation: &Situation, member: &str) -> Held {
+fn paused_before(situation: &Situation, member: &str) -> Held {
     let plan = situation.plan().unwrap();
-    let is_it = |step: &&Step| matches!(&step.action, Action::Member(action) if action.member.as_str() == member);
-    let before = plan.steps().find(is_it).unwrap().id;
-    Held::of("20260102T150405Z-00000001", &plan, before).unwrap()
+    let is_match = |step: &&Step| matches!(&step.action, Action::Member(action) if action.member.as_str() == member);
+    let before = plan.steps().find(is_match).unwrap().id;
+    Held::from_run("20260102T150405Z-00000001", &plan, before).unwrap()
 }
 
 #[test]
-fn a_run_that_was_held_there_goes_on() {
+fn run_that_already_paused_continues() {
     let mut left = nearly_done();
-    left.held = Some(held_before(&left, "m2"));
+    left.held = Some(paused_before(&left, "m2"));
     assert!(left.planned().contains("run 20260102T150405Z-00000001 paused here"), "{}", left.planned());
-    assert!(matches!(hold_of(&left), Some(GoesOn::WasHeld { .. })));
+    assert!(matches!(hold_skip_reason(&left), Some(GoesOn::WasHeld { .. })));
 }
 
 #[test]
-fn a_run_that_was_never_held_stops_before_the_last_member_also_when_it_begins_with_it() {
+fn new_run_pauses_even_if_it_starts_with_the_last_member() {
     let left = nearly_done();
     assert!(left.planned().contains("the run pauses here"));
-    assert_eq!(hold_of(&left), None);
+    assert_eq!(hold_skip_reason(&left), None);
 }
 
 #[test]
-fn a_hold_before_another_member_or_of_another_cluster_counts_for_nothing() {
+fn pause_for_another_member_or_cluster_is_ignored() {
     let mut left = nearly_done();
-    left.held = Some(held_before(&nearly_done().runs("m2", "3.2.32").runs("m3", "3.1.20"), "m3"));
-    assert_eq!(hold_of(&left), None);
-    left.held = Some(held_before(&nearly_done().every_etcd(|etcd| etcd.cluster_id = ClusterId(7)), "m2"));
-    assert_eq!(hold_of(&left), None);
-    left.held = Some(held_before(&left, "m2"));
-    assert_eq!(hold_of(&left.runs("m1", "3.1.20")), None);
+    left.held = Some(paused_before(&nearly_done().runs("m2", "3.2.32").runs("m3", "3.1.20"), "m3"));
+    assert_eq!(hold_skip_reason(&left), None);
+    left.held = Some(paused_before(&nearly_done().every_etcd(|etcd| etcd.cluster_id = ClusterId(7)), "m2"));
+    assert_eq!(hold_skip_reason(&left), None);
+    left.held = Some(paused_before(&left, "m2"));
+    assert_eq!(hold_skip_reason(&left.runs("m1", "3.1.20")), None);
 }
 
 #[test]
 fn a_last_member_that_is_down_on_the_new_binary_is_started_without_a_hold() {
     let held = rung().declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::NoReturn));
     let down = held.runs("m2", "3.2.32").runs("m3", "3.2.32").stopped_with_new_binary("m1");
-    assert_eq!(hold_of(&down), Some(GoesOn::OnlyStarts));
+    assert_eq!(hold_skip_reason(&down), Some(GoesOn::OnlyStarts));
 }
 
 #[test]

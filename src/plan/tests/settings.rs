@@ -12,7 +12,7 @@ use crate::observe::settings::{
 use crate::plan::model::{Action, MemberAction, Operation, Plan, Step};
 use crate::plan::steps::settings;
 use crate::plan::survey::Survey;
-use crate::plan::tests::rollback::{back, completed, mixed};
+use crate::plan::tests::rollback::{completed, mixed, rollback_of};
 use crate::spec::model::{SettingsPolicy, V2Content};
 use crate::units::{Minor, Version};
 
@@ -20,12 +20,12 @@ use crate::units::{Minor, Version};
 fn set_in_its_unit(situation: Situation, args: &str) -> Situation {
     situation.facts("m1", |facts| {
         facts.args.extend(args.split_whitespace().map(str::to_owned));
-        by_its_unit(facts);
+        write_args_to_unit(facts);
     })
 }
 
 /// Puts the member's arguments in a readable unit file under /etc.
-pub fn by_its_unit(facts: &mut MemberFacts) {
+pub fn write_args_to_unit(facts: &mut MemberFacts) {
     let text = format!("[Service]\nExecStart=/usr/bin/etcd {}\nUser=etcd\n", facts.args.join(" "));
     let path = "/etc/systemd/system/etcd.service".to_owned();
     let sources = Sources { args: facts.args.clone(), environment: Vec::new() };
@@ -53,12 +53,12 @@ fn step_of<'p>(plan: &'p Plan, member: &str) -> &'p MemberAction {
 }
 
 #[test]
-fn what_is_refused_comes_with_the_change_that_would_do() {
+fn refusal_shows_the_proposed_rewrite() {
     assert_snapshot!(to_3_7().refused_by(&["option-removed", "option-removed"]));
 }
 
 #[test]
-fn what_is_not_accepted_is_rewritten_in_the_members_step() {
+fn rejected_options_are_rewritten_in_the_members_step() {
     let plan = rewriting(to_3_7()).plan().unwrap();
     let step = step_of(&plan, "m1");
     assert!(matches!(
@@ -73,52 +73,52 @@ fn what_is_not_accepted_is_rewritten_in_the_members_step() {
 
 /// Returns members at the declared version, each with an editable unit that lacks a declared option.
 fn with_other_options() -> Situation {
-    rewriting(healthy("3.5.33").every_facts(by_its_unit).setting("snapshot-count", "5000"))
+    rewriting(healthy("3.5.33").every_facts(write_args_to_unit).setting("snapshot-count", "5000"))
 }
 
 #[test]
 fn declared_options_are_set_and_members_restarted_one_by_one() {
-    let there = with_other_options();
-    assert_snapshot!(there.planned());
-    let plan = there.plan().unwrap();
+    let case = with_other_options();
+    assert_snapshot!(case.planned());
+    let plan = case.plan().unwrap();
     for member in ["m1", "m2", "m3"] {
         let step = step_of(&plan, member);
         let restart = [
-            |one: &Operation| matches!(one, Operation::HandOver { .. }),
-            |one: &Operation| matches!(one, Operation::Stop { .. }),
-            |one: &Operation| matches!(one, Operation::RewriteSettings),
-            |one: &Operation| matches!(one, Operation::Start { .. }),
+            |operation: &Operation| matches!(operation, Operation::HandOver { .. }),
+            |operation: &Operation| matches!(operation, Operation::Stop { .. }),
+            |operation: &Operation| matches!(operation, Operation::RewriteSettings),
+            |operation: &Operation| matches!(operation, Operation::Start { .. }),
         ];
         assert!(step.keeps_its_binary() && step.operations.len() == 4, "{step:?}");
-        assert!(step.operations.iter().zip(restart).all(|(one, is)| is(one)), "{step:?}");
+        assert!(step.operations.iter().zip(restart).all(|(operation, is_expected)| is_expected(operation)), "{step:?}");
     }
     // A member that has the options is left alone. One whose file has them still needs a restart.
     let after = |facts: &mut MemberFacts| {
         facts.args.push("--snapshot-count=5000".to_owned());
-        by_its_unit(facts);
+        write_args_to_unit(facts);
     };
-    let two_left = there.clone().facts("m1", after).facts("m2", |facts| {
+    let two_left = case.clone().facts("m1", after).facts("m2", |facts| {
         facts.files[0].text = "[Service]\nExecStart=/usr/bin/etcd --snapshot-count=5000\n".to_owned()
     });
     assert_eq!(two_left.plan().unwrap().members_changed(), 2);
-    assert!(there.clone().every_facts(after).plan().unwrap().is_empty());
+    assert!(case.clone().every_facts(after).plan().unwrap().is_empty());
     // A stopped member is started with the options, and the others follow in the same run.
-    let down = there.clone().down("m3").plan().unwrap();
+    let down = case.clone().down("m3").plan().unwrap();
     assert_eq!(down.members_changed(), 3);
     assert!(matches!(step_of(&down, "m3").operations[..], [Operation::RewriteSettings, Operation::Start { .. }]));
     // During an upgrade, the options are set together with the new binary.
-    let up = there.clone().to("3.6.14").plan().unwrap();
+    let up = case.clone().to("3.6.14").plan().unwrap();
     assert_eq!(up.members_changed(), 3);
     assert!(step_of(&up, "m1").settings.as_ref().unwrap().args.contains(&"--snapshot-count=5000".to_owned()));
     // quorate cannot change options that are set in a script.
-    let refused = there.facts("m2", |facts| facts.files.clear()).refused("settings-as-declared");
+    let refused = case.facts("m2", |facts| facts.files.clear()).refused("settings-as-declared");
     assert!(unwrapped(&refused).contains("cannot change"), "{refused}");
 }
 
 #[test]
-fn an_option_that_a_run_wrote_and_left_a_member_down_with_goes_back_where_it_does_not_start() {
-    let lays = with_other_options().plan().unwrap();
-    let change = step_of(&lays, "m3").settings.clone().unwrap();
+fn option_written_by_an_interrupted_run_is_reverted_if_the_start_fails() {
+    let rewrite_plan = with_other_options().plan().unwrap();
+    let change = step_of(&rewrite_plan, "m3").settings.clone().unwrap();
     let killed = written(with_other_options(), "m3", ("3.5.33", "3.5.33"), &change);
     let plan = killed.down("m3").plan().unwrap();
     let first = step_of(&plan, "m3");
@@ -127,11 +127,11 @@ fn an_option_that_a_run_wrote_and_left_a_member_down_with_goes_back_where_it_doe
 }
 
 #[test]
-fn an_option_that_ends_on_the_way_is_refused_and_one_that_comes_later_is_set_with_its_version() {
-    let climb = || rewriting(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]).every_facts(by_its_unit));
-    let refused = climb().setting("enable-v2", "false").refused("option-removed");
+fn removed_option_is_refused_and_new_option_is_set_with_its_version() {
+    let multi_version = || rewriting(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]).every_facts(write_args_to_unit));
+    let refused = multi_version().setting("enable-v2", "false").refused("option-removed");
     assert!(refused.contains("`settings` declares enable-v2"), "{refused}");
-    let plan = climb().setting("feature-gates", "InitialCorruptCheck=true").plan().unwrap();
+    let plan = multi_version().setting("feature-gates", "InitialCorruptCheck=true").plan().unwrap();
     assert_eq!(step_of(&plan, "m1").settings, None);
     let last = plan.later.last().unwrap().rung.steps.iter().find_map(|step| match &step.action {
         Action::Member(action) => action.settings.clone(),
@@ -141,31 +141,31 @@ fn an_option_that_ends_on_the_way_is_refused_and_one_that_comes_later_is_set_wit
 }
 
 #[test]
-fn keys_of_the_v2_api_are_given_up_before_3_6_where_the_spec_says_so() {
-    let there =
+fn v2_keys_are_deleted_before_3_6_if_the_spec_allows_it() {
+    let case =
         healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).v2_data(40, crate::units::Bytes::mebi(1)).every_facts(|facts| {
             facts.args.push("--enable-v2=true".to_owned());
-            by_its_unit(facts);
+            write_args_to_unit(facts);
         });
-    rewriting(there.clone()).refused_by(&["no-v2-content", "v2-api-off", "v2-api-off", "v2-api-off"]);
-    let given_up = rewriting(there).declared(|cluster| cluster.rollout.v2_content = V2Content::Delete);
-    let mut plan = given_up.plan().unwrap();
-    let place = |is: fn(&Action) -> bool| plan.steps().position(|step| is(&step.action)).unwrap();
-    let backup = place(|action| matches!(action, Action::Backup(backup) if backup.v2.is_some()));
-    let deletion = place(|action| matches!(action, Action::DeleteV2Keys { keys: 40, .. }));
-    let restart = place(|action| matches!(action, Action::Member(_)));
+    rewriting(case.clone()).refused_by(&["no-v2-content", "v2-api-off", "v2-api-off", "v2-api-off"]);
+    let deleting = rewriting(case).declared(|cluster| cluster.rollout.v2_content = V2Content::Delete);
+    let mut plan = deleting.plan().unwrap();
+    let index_of = |is_match: fn(&Action) -> bool| plan.steps().position(|step| is_match(&step.action)).unwrap();
+    let backup = index_of(|action| matches!(action, Action::Backup(backup) if backup.v2.is_some()));
+    let deletion = index_of(|action| matches!(action, Action::DeleteV2Keys { keys: 40, .. }));
+    let restart = index_of(|action| matches!(action, Action::Member(_)));
     assert!(backup < deletion && deletion < restart, "{backup} {deletion} {restart}");
     let step = step_of(&plan, "m1");
     assert!(step.keeps_its_binary() && step.settings.as_ref().unwrap().args.contains(&"--enable-v2=false".to_owned()));
     assert_eq!(plan.later.len(), 1);
     assert_eq!((&plan.later[0].from, &plan.later[0].to), (&version("3.5.33"), &version("3.6.14")));
-    assert_snapshot!(told(&plan));
+    assert_snapshot!(render_plan(&plan));
     // Stopping before 3.6 deletes nothing.
     assert!(plan.stop_at(Minor::new(3, 5)) && plan.is_empty());
     // In a multi-version upgrade, the deletion comes just before that rung.
-    let climb = given_up.runs("m1", "3.4.45").runs("m2", "3.4.45").runs("m3", "3.4.45");
-    let climb = climb.every_etcd(|etcd| etcd.cluster_version = Some(Version::new(3, 4, 0)));
-    let mut plan = climb.plan().unwrap();
+    let multi_version = deleting.runs("m1", "3.4.45").runs("m2", "3.4.45").runs("m3", "3.4.45");
+    let multi_version = multi_version.every_etcd(|etcd| etcd.cluster_version = Some(Version::new(3, 4, 0)));
+    let mut plan = multi_version.plan().unwrap();
     let later: Vec<(String, String)> =
         plan.later.iter().map(|later| (later.from.to_string(), later.to.to_string())).collect();
     assert_eq!(later, [("3.5.33", "3.5.33"), ("3.5.33", "3.6.14")].map(|(from, to)| (from.to_owned(), to.to_owned())));
@@ -173,37 +173,37 @@ fn keys_of_the_v2_api_are_given_up_before_3_6_where_the_spec_says_so() {
 }
 
 #[test]
-fn a_value_that_the_new_version_refuses_becomes_the_one_that_does_the_same() {
-    let there = set_in_its_unit(healthy("3.4.45").to("3.5.33"), "--logger=capnslog");
-    let refused = there.refused_by(&["logger-not-capnslog"]);
+fn rejected_value_is_rewritten_to_its_equivalent() {
+    let case = set_in_its_unit(healthy("3.4.45").to("3.5.33"), "--logger=capnslog");
+    let refused = case.refused_by(&["logger-not-capnslog"]);
     assert!(refused.contains("settings = \"rewrite\"") && refused.contains("--logger=zap"), "{refused}");
-    let plan = rewriting(there).plan().unwrap();
+    let plan = rewriting(case).plan().unwrap();
     assert!(step_of(&plan, "m1").settings.as_ref().unwrap().args.contains(&"--logger=zap".to_owned()));
 }
 
 #[test]
-fn the_v2_api_goes_off_where_nothing_is_in_it() {
-    let there = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).v2_data(0, crate::units::Bytes::mebi(1));
-    let there = set_in_its_unit(there.every_facts(by_its_unit), "--enable-v2=true");
-    there.refused_by(&["option-removed", "v2-api-off"]);
-    let plan = rewriting(there).plan().unwrap();
+fn empty_v2_api_is_disabled() {
+    let case = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).v2_data(0, crate::units::Bytes::mebi(1));
+    let case = set_in_its_unit(case.every_facts(write_args_to_unit), "--enable-v2=true");
+    case.refused_by(&["option-removed", "v2-api-off"]);
+    let plan = rewriting(case).plan().unwrap();
     assert!(step_of(&plan, "m1").settings.as_ref().unwrap().args.contains(&"--enable-v2=false".to_owned()));
     assert_eq!(plan.later.len(), 1);
 }
 
 /// The v2 API is disabled, but its keys remain in the members' store.
 #[test]
-fn keys_that_no_api_shows_are_refused_before_3_6_or_brought_back_in_sight_and_deleted() {
+fn unserved_v2_keys_are_refused_or_served_again_and_deleted() {
     let left = V2Left { keys: 40, first: ["\"/a\"", "\"/b\"", "\"/c\""].map(str::to_owned).to_vec() };
-    let there = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).every_etcd(|etcd| etcd.v2_keys = None);
-    let there = there.every_facts(by_its_unit).facts("m2", |facts| facts.data_dir.v2_left = Some(left.clone()));
-    let refused = rewriting(there.clone()).refused_by(&["no-v2-content"]);
+    let case = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).every_etcd(|etcd| etcd.v2_keys = None);
+    let case = case.every_facts(write_args_to_unit).facts("m2", |facts| facts.data_dir.v2_left = Some(left.clone()));
+    let refused = rewriting(case.clone()).refused_by(&["no-v2-content"]);
     assert!(refused.contains("the members have 40 v2 keys (\"/a\", \"/b\", \"/c\", …)"), "{refused}");
     // Without permission to rewrite options, quorate cannot enable the API to reach the keys.
-    let given_up = |scene: Situation| scene.declared(|cluster| cluster.rollout.v2_content = V2Content::Delete);
-    given_up(there.clone()).refused_by(&["no-v2-content"]);
+    let deleting = |situation: Situation| situation.declared(|cluster| cluster.rollout.v2_content = V2Content::Delete);
+    deleting(case.clone()).refused_by(&["no-v2-content"]);
 
-    let plan = given_up(rewriting(there)).plan().unwrap();
+    let plan = deleting(rewriting(case)).plan().unwrap();
     let serves = |step: &MemberAction, value: &str| {
         step.keeps_its_binary() && step.settings.as_ref().unwrap().args.contains(&format!("--enable-v2={value}"))
     };
@@ -224,7 +224,8 @@ fn keys_that_no_api_shows_are_refused_before_3_6_or_brought_back_in_sight_and_de
 fn a_file_that_was_changed_since_makes_the_plan_stale() {
     let plan = rewriting(to_3_7()).plan().unwrap();
     let later = to_3_7().facts("m1", |facts| facts.files[0].text.push_str("# me\n"));
-    let differences = crate::plan::basis::differences(&plan.basis, &crate::plan::basis::of(&later.inventory));
+    let differences =
+        crate::plan::basis::differences(&plan.basis, &crate::plan::basis::from_inventory(&later.inventory));
     assert_eq!(differences.len(), 1, "{differences:?}");
     assert!(differences[0].starts_with("m1: digest of its settings files was"), "{differences:?}");
 }
@@ -239,10 +240,10 @@ fn what_cannot_be_rewritten_is_refused_with_the_reason() {
 #[test]
 fn a_member_that_lacks_only_its_new_settings_gets_them_before_it_is_started() {
     // The run was interrupted between the binary swap and the unit rewrite.
-    let cut_off = rewriting(to_3_7()).stopped_with_new_binary("m1").host("m1", |host| {
+    let interrupted = rewriting(to_3_7()).stopped_with_new_binary("m1").host("m1", |host| {
         host.staged.insert(version("3.6.14"), etcd_digest("3.6.14"));
     });
-    let plan = cut_off.plan().unwrap();
+    let plan = interrupted.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(matches!(first.operations[..], [Operation::RewriteSettings, Operation::Start { .. }]), "{first:?}");
     assert_eq!(first.from, version("3.6.14"));
@@ -252,16 +253,16 @@ fn a_member_that_lacks_only_its_new_settings_gets_them_before_it_is_started() {
 /// a half-finished rewrite.
 #[test]
 fn a_member_that_is_down_starts_with_the_file_that_it_ran_with() {
-    let climbed = rewriting(rewritten(healthy("3.6.14").to("3.7.1").down("m1").cut_off()));
-    let plan = climbed.plan().unwrap();
+    let upgraded = rewriting(rewritten(healthy("3.6.14").to("3.7.1").down("m1").interrupted()));
+    let plan = upgraded.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(first.settings.is_none() && matches!(first.operations[..], [Operation::Start { .. }]), "{first:?}");
 }
 
 #[test]
-fn every_rung_of_a_climb_finds_what_the_one_before_has_left() {
-    let climb = set_in_its_unit(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]), "--debug --enable-v2=false");
-    let plan = rewriting(climb).plan().unwrap();
+fn each_rung_sees_the_previous_rungs_rewrite() {
+    let multi_version = set_in_its_unit(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]), "--debug --enable-v2=false");
+    let plan = rewriting(multi_version).plan().unwrap();
     let later = plan.later.iter().flat_map(|later| &later.rung.steps);
     let changes: Vec<&MemberAction> = plan
         .steps()
@@ -282,17 +283,17 @@ fn every_rung_of_a_climb_finds_what_the_one_before_has_left() {
 }
 
 /// Gives m1 its rewritten settings and the record of the previous ones.
-fn rewritten(there: Situation) -> Situation {
+fn rewritten(case: Situation) -> Situation {
     let change = step_of(&rewriting(to_3_7()).plan().unwrap(), "m1").settings.clone().unwrap();
     let before = to_3_7().inventory;
     let files = before.members[0].host.known().unwrap().member.as_ref().unwrap().files.clone();
-    let there = there.host("m1", |host| host.member.as_mut().unwrap().files = files);
-    written(there, "m1", ("3.6.14", "3.7.1"), &change)
+    let case = case.host("m1", |host| host.member.as_mut().unwrap().files = files);
+    written(case, "m1", ("3.6.14", "3.7.1"), &change)
 }
 
 /// Applies `change` to a member, as made between the two versions, and adds the record of its previous settings.
-fn written(there: Situation, member: &str, (from, to): (&str, &str), change: &SettingsChange) -> Situation {
-    there.host(member, |host| {
+fn written(case: Situation, member: &str, (from, to): (&str, &str), change: &SettingsChange) -> Situation {
+    case.host(member, |host| {
         let facts = host.member.as_mut().unwrap();
         host.kept_settings.push(KeptSettings {
             format: KEPT_SETTINGS_FORMAT,
@@ -313,25 +314,25 @@ fn written(there: Situation, member: &str, (from, to): (&str, &str), change: &Se
 
 /// For example, when the binary is part of a read-only system image.
 #[test]
-fn a_restart_for_other_options_puts_no_binary_anywhere() {
-    let mut there = rewriting(healthy("3.6.14")).setting("snapshot-count", "5000");
+fn options_restart_works_with_a_read_only_binary() {
+    let mut case = rewriting(healthy("3.6.14")).setting("snapshot-count", "5000");
     for member in ["m1", "m2", "m3"] {
-        there = there.facts(member, |facts| {
-            by_its_unit(facts);
+        case = case.facts(member, |facts| {
+            write_args_to_unit(facts);
             facts.binary.read_only = true;
         });
     }
-    assert!(step_of(&there.plan().unwrap(), "m1").settings.is_some());
+    assert!(step_of(&case.plan().unwrap(), "m1").settings.is_some());
 }
 
 /// Each rung may have changed a file, and so may a restart with new options between rungs.
 #[test]
-fn what_several_runs_wrote_goes_back_over_each() {
+fn rollback_reverts_the_edits_of_several_runs() {
     let files = to_3_7().inventory.members[0].host.known().unwrap().member.as_ref().unwrap().files.clone();
     let file =
-        |there: &Situation| there.inventory.members[0].host.known().unwrap().member.as_ref().unwrap().files[0].clone();
-    let mut there = healthy("3.5.33").host("m1", |host| host.member.as_mut().unwrap().files = files);
-    let original = file(&there).text;
+        |case: &Situation| case.inventory.members[0].host.known().unwrap().member.as_ref().unwrap().files[0].clone();
+    let mut case = healthy("3.5.33").host("m1", |host| host.member.as_mut().unwrap().files = files);
+    let original = file(&case).text;
     let mut texts = vec![original.clone()];
     for (from, to, line) in [
         ("3.4.23", "3.5.33", "one"),
@@ -341,24 +342,24 @@ fn what_several_runs_wrote_goes_back_over_each() {
     ] {
         let last = texts.last().unwrap();
         let text = if line.is_empty() { texts[2].clone() } else { format!("{last}# {line}\n") };
-        let edit = FileEdit::of(&file(&there), &text).unwrap();
+        let edit = FileEdit::between(&file(&case), &text).unwrap();
         let change = SettingsChange { files: vec![edit], args_before: Vec::new(), args: Vec::new() };
-        there = written(there, "m1", (from, to), &change);
+        case = written(case, "m1", (from, to), &change);
         texts.push(text);
     }
-    let survey = Survey::of(&there.inventory);
-    let back = |to: &str| settings::back(&survey.members[0], &version(to));
+    let survey = Survey::from_inventory(&case.inventory);
+    let back = |to: &str| settings::rollback_change(&survey.members[0], &version(to));
     let edit = back("3.4.23").unwrap().files.remove(0);
-    assert_eq!(edit.apply(&file(&there).text), Some(original));
+    assert_eq!(edit.apply(&file(&case).text), Some(original));
     assert_eq!(back("3.5.33"), None, "the file already has that content");
     // The upgrade from 3.3 did not change this file.
     let edit = back("3.3.27").unwrap().files.remove(0);
-    assert!(edit.apply(&file(&there).text).is_some_and(|text| text == texts[0]));
+    assert!(edit.apply(&file(&case).text).is_some_and(|text| text == texts[0]));
 }
 
 #[test]
-fn what_was_rewritten_goes_back_with_the_binary() {
-    let plan = back(rewritten(mixed("3.6.14", "3.7.1"))).plan();
+fn rewrite_is_reverted_with_the_binary() {
+    let plan = rollback_of(rewritten(mixed("3.6.14", "3.7.1"))).plan();
     let step = step_of(&plan, "m1");
     assert!(matches!(
         step.operations[..],
@@ -372,59 +373,59 @@ fn what_was_rewritten_goes_back_with_the_binary() {
 }
 
 #[test]
-fn what_somebody_has_changed_since_stays() {
-    let there = rewritten(mixed("3.6.14", "3.7.1"));
-    let there = there.facts("m1", |facts| facts.files[0].text.push_str("# me\n"));
-    assert_eq!(step_of(&back(there).plan(), "m1").settings, None);
+fn user_edits_are_not_reverted() {
+    let case = rewritten(mixed("3.6.14", "3.7.1"));
+    let case = case.facts("m1", |facts| facts.files[0].text.push_str("# me\n"));
+    assert_eq!(step_of(&rollback_of(case).plan(), "m1").settings, None);
 }
 
 #[test]
-fn what_was_rewritten_goes_back_with_the_rollback_point() {
-    let plan = back(rewritten(completed("3.6.14", "3.7.1"))).by_points().plan();
+fn rewrite_is_reverted_with_the_rollback_point() {
+    let plan = rollback_of(rewritten(completed("3.6.14", "3.7.1"))).by_points().plan();
     let replaced = plan.replacement().unwrap();
-    let of = |member: &str| replaced.members[&name(member)].settings.as_ref();
-    assert_eq!(of("m1").unwrap().files.len(), 1);
-    assert_eq!(of("m2"), None);
+    let settings_of = |member: &str| replaced.members[&name(member)].settings.as_ref();
+    assert_eq!(settings_of("m1").unwrap().files.len(), 1);
+    assert_eq!(settings_of("m2"), None);
 }
 
 #[test]
 fn a_member_that_has_its_old_binary_again_gets_its_old_settings_before_it_is_started() {
     // After a power loss, only one of the two renames persisted.
     let (old, new) = ("--experimental-initial-corrupt-check", "--feature-gates=InitialCorruptCheck=true");
-    let there = rewriting(set_in_its_unit(healthy("3.5.33").to("3.6.14").down("m1").cut_off(), old));
-    let facts = there.inventory.members[0].host.known().unwrap().member.clone().unwrap();
-    let edit = FileEdit::of(&facts.files[0], &facts.files[0].text.replace(old, new)).unwrap();
+    let case = rewriting(set_in_its_unit(healthy("3.5.33").to("3.6.14").down("m1").interrupted(), old));
+    let facts = case.inventory.members[0].host.known().unwrap().member.clone().unwrap();
+    let edit = FileEdit::between(&facts.files[0], &facts.files[0].text.replace(old, new)).unwrap();
     let args = facts.args.iter().map(|arg| arg.replace(old, new)).collect();
     let change = SettingsChange { files: vec![edit], args_before: facts.args.clone(), args };
     // 3.5 does not start with that option.
-    let there = written(there, "m1", ("3.5.33", "3.6.14"), &change);
-    let plan = there.plan().unwrap();
+    let case = written(case, "m1", ("3.5.33", "3.6.14"), &change);
+    let plan = case.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(matches!(first.operations[..], [Operation::RewriteSettings, Operation::Start { .. }]), "{first:?}");
     assert!(first.settings.as_ref().unwrap().args.iter().any(|arg| arg == "--experimental-initial-corrupt-check"));
 }
 
 #[test]
-fn what_an_earlier_run_has_rewritten_goes_back_where_the_new_binary_does_not_come_up() {
+fn earlier_rewrite_is_reverted_if_the_new_binary_fails() {
     // The run was interrupted after the swap, or during the member's rollback.
-    let there = rewritten(healthy("3.6.14").to("3.7.1").stopped_with_new_binary("m1"));
-    let there = rewriting(there).host("m1", |host| {
+    let case = rewritten(healthy("3.6.14").to("3.7.1").stopped_with_new_binary("m1"));
+    let case = rewriting(case).host("m1", |host| {
         host.staged.insert(version("3.6.14"), etcd_digest("3.6.14"));
     });
-    let plan = there.plan().unwrap();
+    let plan = case.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(matches!(first.operations[..], [Operation::Start { .. }]), "{first:?}");
     let back = first.settings.as_ref().unwrap().reversed();
     assert!(back.args.iter().any(|arg| arg == "--experimental-initial-corrupt-check"), "{:?}", back.args);
-    assert!(!there.planned().contains("+ExecStart"), "no file changes before the member is started");
+    assert!(!case.planned().contains("+ExecStart"), "no file changes before the member is started");
 }
 
 #[test]
-fn a_config_file_that_the_old_binary_cannot_read_is_found_before_a_member_goes_back() {
-    let with = |there: Situation, yaml_type: &str| {
+fn config_file_the_old_binary_cannot_read_refuses_the_rollback() {
+    let with = |case: Situation, yaml_type: &str| {
         let source =
             OptionSource::ConfigFile { key: "auto-compaction-retention".to_owned(), yaml_type: yaml_type.to_owned() };
-        back(there.option_from("m1", "auto-compaction-retention", "1", source))
+        rollback_of(case.option_from("m1", "auto-compaction-retention", "1", source))
     };
     let text = with(mixed("3.2.32", "3.3.27"), "string").refused(&["retention-without-quotes"]);
     assert!(text.contains("auto-compaction-retention in the config file of m1 has type string"), "{text}");
@@ -436,13 +437,13 @@ fn a_config_file_that_the_old_binary_cannot_read_is_found_before_a_member_goes_b
 
 #[test]
 fn a_switch_counts_under_the_name_that_the_new_version_knows() {
-    let there = healthy("3.6.14")
+    let case = healthy("3.6.14")
         .to("3.7.1")
         .option("m1", "peer-client-cert-auth", "true")
         .facts("m1", |facts| facts.certificates = vec![certificate("peer-cert-file", &["10.9.9.9"])]);
-    there.clone().option("m1", "peer-skip-client-san-verification", "true").plan().unwrap();
+    case.clone().option("m1", "peer-skip-client-san-verification", "true").plan().unwrap();
     let ignored = "experimental-peer-skip-client-san-verification";
-    there.option_from("m1", ignored, "true", OptionSource::Environment).refused("peer-certificates-name-hosts");
+    case.option_from("m1", ignored, "true", OptionSource::Environment).refused("peer-certificates-name-hosts");
 }
 
 #[test]
@@ -458,15 +459,15 @@ fn advice_for_a_config_file_names_the_section() {
         in_file(&format!("{misplaced}client-transport-security:\n  ca-file: /ca\n")).refused("option-that-guards")
     );
     let warnings = in_file(misplaced).plan().unwrap().warnings;
-    let told = "expects `client-cert-auth: true` below client-transport-security";
-    assert!(warnings.iter().any(|note| note.text.ends_with(told)), "{warnings:?}");
+    let output = "expects `client-cert-auth: true` below client-transport-security";
+    assert!(warnings.iter().any(|note| note.text.ends_with(output)), "{warnings:?}");
     in_file("auto-compaction-retention:\nclient-transport-security:\n  ca-file: null\n").plan().unwrap();
 }
 
 /// A downgrade finished m3 and was interrupted between m1's binary swap and its rewrite. The higher version is then
 /// declared again.
 #[test]
-fn a_member_gets_the_files_of_the_binary_in_place_and_then_its_own_again() {
+fn settings_are_rewritten_for_the_installed_binary_and_then_back() {
     let cases = [
         ("3.6.14", "3.5.33", "--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check=true"),
         ("3.5.33", "3.4.45", "--log-level=warn", "--next-cluster-version-compatible=true"),
@@ -475,21 +476,21 @@ fn a_member_gets_the_files_of_the_binary_in_place_and_then_its_own_again() {
         let going_down = healthy(higher).to(lower).stopped_with_new_binary("m1");
         let going_down = going_down.cluster_at(&lower[..3]).runs("m3", lower).facts("m3", |facts| {
             facts.args.push(needed.to_owned());
-            by_its_unit(facts);
+            write_args_to_unit(facts);
         });
         let plan = rewriting(set_in_its_unit(going_down.to(higher), set)).plan().unwrap();
-        let of_m1 = plan.steps().filter_map(|step| match &step.action {
+        let m1_changes = plan.steps().filter_map(|step| match &step.action {
             Action::Member(action) if action.member == name("m1") => action.settings.as_ref(),
             _ => None,
         });
-        let [first, second] = of_m1.collect::<Vec<_>>()[..] else { panic!("{plan:?}") };
+        let [first, second] = m1_changes.collect::<Vec<_>>()[..] else { panic!("{plan:?}") };
         assert!(first.args.iter().any(|arg| arg == needed), "{first:?}");
         assert_eq!(*second, first.reversed());
     }
 }
 
 #[test]
-fn who_is_let_in_does_not_change_by_which_keys_a_version_reads() {
+fn version_change_does_not_silently_change_access_control() {
     let source =
         OptionSource::ConfigFile { key: "peer-transport-security.allowed-cn".to_owned(), yaml_type: "list".to_owned() };
     for (from, to, is_refused) in [("3.4.45", "3.5.33", true), ("3.5.33", "3.4.45", true), ("3.5.33", "3.6.14", false)]
@@ -501,7 +502,7 @@ fn who_is_let_in_does_not_change_by_which_keys_a_version_reads() {
 }
 
 #[test]
-fn peers_judge_the_certificate_that_a_member_connects_with() {
+fn peer_check_uses_the_client_certificate() {
     let with = |serves: &str, connects: &str| {
         healthy("3.6.14").to("3.7.1").option("m1", "peer-client-cert-auth", "true").facts("m1", |facts| {
             facts.certificates =
@@ -514,8 +515,8 @@ fn peers_judge_the_certificate_that_a_member_connects_with() {
 
 #[test]
 fn an_address_becomes_a_url_with_the_scheme_that_it_had() {
-    let there = healthy("2.3.8").to("3.0.17").facts("m1", |facts| facts.args.retain(|arg| !arg.contains("peer-urls")));
-    let plan = rewriting(set_in_its_unit(there, "--peer-addr=10.0.0.11:2380 --peer-cert-file=/a")).plan().unwrap();
+    let case = healthy("2.3.8").to("3.0.17").facts("m1", |facts| facts.args.retain(|arg| !arg.contains("peer-urls")));
+    let plan = rewriting(set_in_its_unit(case, "--peer-addr=10.0.0.11:2380 --peer-cert-file=/a")).plan().unwrap();
     let args = &step_of(&plan, "m1").settings.as_ref().unwrap().args;
     for url in ["--initial-advertise-peer-urls=https://10.0.0.11:2380", "--listen-peer-urls=https://0.0.0.0:2380"] {
         assert!(args.iter().any(|arg| arg == url), "{args:?}");

@@ -34,11 +34,11 @@ fn nothing_to_do() {
 
 #[test]
 fn nothing_to_do_needs_no_release() {
-    assert_snapshot!(healthy("3.2.32").nowhere("https://mirror.example: connection refused").planned());
+    assert_snapshot!(healthy("3.2.32").release_missing("https://mirror.example: connection refused").planned());
 }
 
 #[test]
-fn a_patch_is_no_rung() {
+fn patch_upgrade_is_not_a_rung() {
     assert_snapshot!(healthy("3.2.20").to("3.2.32").planned());
 }
 
@@ -56,7 +56,7 @@ fn only_the_leader_is_left() {
 fn all_are_done_and_the_cluster_version_has_not_moved() {
     let done = NAMES.iter().fold(healthy("3.1.20").to("3.2.32"), |done, member| done.runs(member, "3.2.32"));
     // The release is no longer needed.
-    assert_snapshot!(done.nowhere("https://mirror.example: connection refused").planned());
+    assert_snapshot!(done.release_missing("https://mirror.example: connection refused").planned());
 }
 
 #[test]
@@ -65,15 +65,15 @@ fn the_new_binary_is_in_place_and_the_process_is_old() {
 }
 
 #[test]
-fn the_new_binary_is_in_place_and_the_release_is_not_at_hand_yet() {
-    let swapped = healthy("3.1.20").to("3.2.32").binary_swapped("m1").nowhere("not looked for yet");
+fn new_binary_is_installed_and_the_release_is_not_fetched_yet() {
+    let swapped = healthy("3.1.20").to("3.2.32").binary_swapped("m1").release_missing("not looked for yet");
     let refusals = swapped.plan().unwrap_err();
     let rules: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
     assert_eq!(rules, ["release-available"]);
 }
 
 #[test]
-fn a_file_that_somebody_put_there_is_never_thrown_away_by_a_swap() {
+fn unknown_binary_is_never_discarded_by_a_swap() {
     let other = |declared: &str| {
         healthy("3.1.20").to(declared).facts("m1", |facts| {
             facts.binary.version = Some(version("3.1.19"));
@@ -87,17 +87,17 @@ fn a_file_that_somebody_put_there_is_never_thrown_away_by_a_swap() {
 
 /// A host rebooted during a swap, the controller died, and the spec was reverted to the release that is still running.
 #[test]
-fn a_file_that_a_run_left_there_is_told_as_that() {
-    let turned = healthy("3.1.20").to("3.2.32").binary_swapped("m1").to("3.1.20");
-    let turned = turned.host("m1", |host| {
+fn binary_left_by_a_run_is_identified() {
+    let reverted = healthy("3.1.20").to("3.2.32").binary_swapped("m1").to("3.1.20");
+    let reverted = reverted.host("m1", |host| {
         host.staged.insert(version("3.2.32"), etcd_digest("3.2.32"));
     });
-    assert_snapshot!(turned.refused("binary-on-disk"));
+    assert_snapshot!(reverted.refused("binary-on-disk"));
 }
 
 /// Old binaries are kept where new ones are staged, so a match does not show who installed the file.
 #[test]
-fn an_old_binary_that_is_kept_and_in_place_is_told_as_that() {
+fn kept_old_binary_is_identified() {
     let back = healthy("3.2.32").to("3.2.32").facts("m1", |facts| {
         facts.binary.sha256 = Some(etcd_digest("3.1.20"));
         facts.binary.version = Some(version("3.1.20"));
@@ -129,14 +129,14 @@ fn v2_data_settles_as_well_where_no_raft_snapshot_was_taken_yet() {
             facts.data_dir.log_size = Some(log);
         })
     };
-    let told = |log| unwrapped(&with(log).planned());
-    assert!(told(Bytes::mebi(60)).contains("2 min for v2 data of 60 MB to settle"));
-    assert!(!told(Bytes::mebi(49)).contains("to settle"));
+    let output = |log| unwrapped(&with(log).planned());
+    assert!(output(Bytes::mebi(60)).contains("2 min for v2 data of 60 MB to settle"));
+    assert!(!output(Bytes::mebi(49)).contains("to settle"));
 }
 
 /// A few large keys can exist long before the first raft snapshot.
 #[test]
-fn what_the_v2_keys_take_counts_where_it_is_more() {
+fn v2_key_size_is_used_if_it_is_larger() {
     let large = healthy("3.1.20").to("3.2.32").every_etcd(|etcd| {
         (etcd.v2_keys, etcd.v2_size) = (Some(60), Some(Bytes::mebi(60)));
     });
@@ -144,13 +144,13 @@ fn what_the_v2_keys_take_counts_where_it_is_more() {
 }
 
 #[test]
-fn a_hundred_and_twenty_megabytes_of_v2_data_settle_twice_what_the_spec_says() {
+fn over_100_mb_of_v2_data_doubles_the_declared_wait() {
     let much = healthy("2.1.3").to("2.2.5").v2_data(130_000, Bytes::mebi(120));
     assert_snapshot!(much.declared(|cluster| cluster.rollout.v2_settle = "3m".parse().unwrap()).planned());
 }
 
 /// Returns the hazard that the plan's first write clears, if it has one.
-fn writes_first(plan: &Plan) -> Option<String> {
+fn first_write_hazard(plan: &Plan) -> Option<String> {
     plan.steps().find_map(|step| match &step.action {
         Action::FirstWrite(write) => Some(write.hazard.clone()),
         _ => None,
@@ -167,9 +167,9 @@ fn a_database_that_was_never_written_is_written_before_3_5() {
             .every_etcd(|etcd| etcd.revision = Some(Revision(revision)))
             .every_facts(|facts| facts.data_dir.newest_snap = newest.clone())
     };
-    assert_eq!(writes_first(&with(1, None).plan().unwrap()).as_deref(), Some("members-taken-for-removed"));
-    assert_eq!(writes_first(&with(2, None).plan().unwrap()), None);
-    assert_eq!(writes_first(&with(1, Some(100_001)).plan().unwrap()), None);
+    assert_eq!(first_write_hazard(&with(1, None).plan().unwrap()).as_deref(), Some("members-taken-for-removed"));
+    assert_eq!(first_write_hazard(&with(2, None).plan().unwrap()), None);
+    assert_eq!(first_write_hazard(&with(1, Some(100_001)).plan().unwrap()), None);
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn where_only_the_v2_api_ever_wrote_one_key_is_written_through_v3_before_3_2() {
         etcd.revision = Some(crate::units::Revision(1));
         etcd.v3_keys = Some(0);
     });
-    assert_eq!(writes_first(&v2_only.plan().unwrap()).as_deref(), Some("v2-only-data-3.2"));
+    assert_eq!(first_write_hazard(&v2_only.plan().unwrap()).as_deref(), Some("v2-only-data-3.2"));
     assert_snapshot!(v2_only.planned());
 }
 

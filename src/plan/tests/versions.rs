@@ -20,9 +20,9 @@ fn a_member_newer_than_declared() {
 }
 
 #[test]
-fn a_member_of_a_minor_that_is_neither() {
-    let astray = healthy("3.1.20").to("3.1.20").runs("m3", "3.2.32");
-    assert_snapshot!(astray.refused("members-near-cluster-version"));
+fn member_on_neither_the_live_nor_the_declared_minor() {
+    let mixed = healthy("3.1.20").to("3.1.20").runs("m3", "3.2.32");
+    assert_snapshot!(mixed.refused("members-near-cluster-version"));
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn an_older_patch() {
 }
 
 #[test]
-fn a_minor_that_nobody_knows() {
+fn unknown_minor() {
     assert_snapshot!(healthy("3.1.20").to("3.9.0").refused("release-known"));
 }
 
@@ -64,18 +64,19 @@ fn a_pre_release_that_the_spec_allows() {
 }
 
 #[test]
-fn a_release_that_cannot_be_had() {
-    let nowhere = healthy("3.1.20").to("3.2.32").nowhere("https://mirror.example/etcd-v3.2.32-linux-amd64.tar.gz: 404");
-    assert_snapshot!(nowhere.refused("release-available"));
+fn unavailable_release() {
+    let unavailable =
+        healthy("3.1.20").to("3.2.32").release_missing("https://mirror.example/etcd-v3.2.32-linux-amd64.tar.gz: 404");
+    assert_snapshot!(unavailable.refused("release-available"));
 }
 
 /// Each missing release is reported only in its own refusal.
 #[test]
-fn of_several_releases_that_cannot_be_had_each_is_told_of_once() {
-    let mut nowhere = healthy("3.1.20").to("3.3.27").nowhere("");
-    nowhere.missing =
+fn each_unavailable_release_is_reported_once() {
+    let mut unavailable = healthy("3.1.20").to("3.3.27").release_missing("");
+    unavailable.missing =
         ["3.2.32", "3.3.27"].map(|version| format!("etcd {version} for linux on amd64: no source has it")).to_vec();
-    let text = nowhere.refused_by(&["release-available", "release-available"]);
+    let text = unavailable.refused_by(&["release-available", "release-available"]);
     assert_eq!(text.matches("no source has it").count(), 2, "{text}");
 }
 
@@ -84,18 +85,18 @@ fn hosts_of_two_architectures_and_a_release_for_one() {
     let mixed = healthy("3.1.20").to("3.2.32").host("m3", |host| host.arch = "arm64".to_owned());
     let mixed =
         mixed.option_from("m3", "unsupported-arch", "arm64", crate::observe::inventory::OptionSource::Environment);
-    assert_snapshot!(mixed.nowhere_for("arm64").refused("release-available"));
+    assert_snapshot!(mixed.release_missing_for("arm64").refused("release-available"));
 }
 
 #[test]
-fn a_checksum_that_nothing_vouches_for() {
+fn unverified_checksum() {
     let mut first = healthy("3.1.20").to("3.2.32");
     first.releases[0].checked = "first-use".to_owned();
     assert_snapshot!(first.planned());
 }
 
 impl Situation {
-    fn nowhere_for(mut self, arch: &str) -> Self {
+    fn release_missing_for(mut self, arch: &str) -> Self {
         self.missing = vec![format!("https://mirror.example has no etcd 3.2.32 for linux-{arch}")];
         self
     }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::answer::ask;
 use super::create::CREATE_DEADLINE;
-use super::service::{LAST_LINES, MARGIN, now, start_deadline, started, stopped};
+use super::response::run_script;
+use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::check_path;
 use super::{
     CreateSpec, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room, RuntimeError,
@@ -78,12 +78,12 @@ impl MemberRuntime for ProcessMember<'_> {
     }
 
     async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
-        now(&ask(self.host, scripts::NOW_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
+        parse_state(&run_script(self.host, scripts::NOW_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
     }
 
     async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
         let args = [self.dir, &hundredths(timeout), &self.site.data_dir, self.wal_dir(), room.word()];
-        stopped(&ask(self.host, scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN)).await?)
+        stopped(&run_script(self.host, scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN)).await?)
     }
 
     async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
@@ -98,7 +98,7 @@ impl MemberRuntime for ProcessMember<'_> {
         let watched = hundredths(watch);
         let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
         args.extend(more.iter().map(String::as_str));
-        started(&ask(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
+        started(&run_script(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
     }
 
     /// The extra arguments were never written down.
@@ -121,14 +121,14 @@ impl MemberRuntime for ProcessMember<'_> {
         let data_dir = spec.site()?.data_dir;
         let (words, environment) = (member_args(spec)?.join("\n"), spec.environment()?.join("\n"));
         let args = [self.dir, &data_dir, &staged, &words, &environment];
-        ask(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
+        run_script(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
     }
 
     async fn remove(&self) -> Result<(), RuntimeError> {
-        ask(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop)
+        run_script(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop)
     }
 }
 
-fn hundredths(span: Duration) -> String {
-    (span.as_millis() / 10).to_string()
+fn hundredths(duration: Duration) -> String {
+    (duration.as_millis() / 10).to_string()
 }

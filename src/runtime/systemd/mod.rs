@@ -9,9 +9,9 @@ use std::time::Duration;
 use tonic::async_trait;
 
 use self::unit::{check_user, systemd_quote};
-use super::answer::ask;
 use super::create::CREATE_DEADLINE;
-use super::service::{LAST_LINES, MARGIN, now, start_deadline, started, stopped};
+use super::response::run_script;
+use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::{check_path, check_unit};
 use super::{
     CreateSpec, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room, RuntimeError,
@@ -84,27 +84,27 @@ impl MemberRuntime for SystemdMember<'_> {
     }
 
     async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
-        now(&ask(self.host, scripts::NOW_SYSTEMD, &[self.unit, digest.word()], MARGIN).await?)
+        parse_state(&run_script(self.host, scripts::NOW_SYSTEMD, &[self.unit, digest.word()], MARGIN).await?)
     }
 
     async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
         let wal = self.site.wal_dir.as_deref().unwrap_or_default();
         let args = [self.unit, &seconds(timeout), &self.site.data_dir, wal, room.word()];
-        stopped(&ask(self.host, scripts::STOP_SYSTEMD, &args, timeout.saturating_add(MARGIN)).await?)
+        stopped(&run_script(self.host, scripts::STOP_SYSTEMD, &args, timeout.saturating_add(MARGIN)).await?)
     }
 
     async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
         let args = [self.unit, &seconds(watch), LAST_LINES];
-        started(&ask(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
+        started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        ask(self.host, scripts::START_JOINING, &[self.unit, &in_a_unit(more)], MARGIN).await?;
+        run_script(self.host, scripts::START_JOINING, &[self.unit, &quote_for_unit(more)], MARGIN).await?;
         self.start(watch).await
     }
 
     async fn end_joining(&self) -> Result<(), RuntimeError> {
-        ask(self.host, scripts::END_JOINING, &[self.unit], MARGIN).await.map(drop)
+        run_script(self.host, scripts::END_JOINING, &[self.unit], MARGIN).await.map(drop)
     }
 
     /// The start script leaves an active unit alone, and starts the units that its stop took down.
@@ -135,7 +135,7 @@ impl MemberRuntime for SystemdMember<'_> {
         for (program, source) in PROGRAMS.iter().zip(&staged) {
             args.extend([*program, source.as_str()]);
         }
-        ask(self.host, scripts::CREATE_SYSTEMD, &args, CREATE_DEADLINE).await.map(drop)
+        run_script(self.host, scripts::CREATE_SYSTEMD, &args, CREATE_DEADLINE).await.map(drop)
     }
 
     async fn remove(&self) -> Result<(), RuntimeError> {
@@ -145,12 +145,12 @@ impl MemberRuntime for SystemdMember<'_> {
 }
 
 /// Formats a duration as whole seconds, at least one, which every `timeout` implementation accepts.
-fn seconds(span: Duration) -> String {
-    span.as_millis().div_ceil(1000).max(1).to_string()
+fn seconds(duration: Duration) -> String {
+    duration.as_millis().div_ceil(1000).max(1).to_string()
 }
 
 /// Quotes arguments for a command line in a unit file.
-fn in_a_unit(words: &[String]) -> String {
+fn quote_for_unit(words: &[String]) -> String {
     words.iter().map(|word| systemd_quote(word, "%$")).collect::<Vec<_>>().join(" ")
 }
 
@@ -159,8 +159,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_unit_gets_each_argument_as_it_is() {
+    fn arguments_are_quoted_for_a_unit() {
         let words = ["--data-dir=/var/lib/my etcd".to_owned(), "--name=50%$x\"".to_owned()];
-        assert_eq!(in_a_unit(&words), r#""--data-dir=/var/lib/my etcd" "--name=50%%$$x\"""#);
+        assert_eq!(quote_for_unit(&words), r#""--data-dir=/var/lib/my etcd" "--name=50%%$$x\"""#);
     }
 }

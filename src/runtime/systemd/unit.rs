@@ -4,7 +4,7 @@ use std::path::Path;
 
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, context};
 
-use crate::runtime::create_spec::wrong;
+use crate::runtime::create_spec::invalid;
 use crate::runtime::site::check_unit;
 use crate::runtime::{CreateSpec, RuntimeError, UnitTemplate, member_args};
 use crate::spec::model::{Runtime, Systemd};
@@ -15,7 +15,7 @@ const UNIT_TEMPLATE: &str = include_str!("../../../modules/runtime/systemd/etcd.
 const UNIT_TEMPLATE_FILE: &str = "systemd/etcd.service.j2";
 
 /// The maximum size of a template.
-const MOST_TEMPLATE: u64 = 1024 * 1024;
+const MAX_TEMPLATE_BYTES: u64 = 1024 * 1024;
 
 /// The built-in or user-provided templates.
 #[derive(Debug, Clone)]
@@ -40,7 +40,7 @@ impl Templates {
         match std::fs::metadata(&file) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Self::default()),
             Err(error) => return Err(failed(error.to_string())),
-            Ok(facts) if facts.len() > MOST_TEMPLATE => return Err(failed("it is larger than 1 MB".to_owned())),
+            Ok(facts) if facts.len() > MAX_TEMPLATE_BYTES => return Err(failed("it is larger than 1 MB".to_owned())),
             Ok(_) => {}
         }
         let unit = std::fs::read_to_string(&file).map_err(|error| failed(error.to_string()))?;
@@ -60,7 +60,7 @@ impl Templates {
             None => (self.name.as_str(), self.unit.as_str()),
         };
         let Runtime::Systemd(systemd) = &spec.runtime else {
-            return Err(wrong("member", spec.name.as_str(), "is a plain process and has no unit"));
+            return Err(invalid("member", spec.name.as_str(), "is a plain process and has no unit"));
         };
         check_unit(&systemd.unit)?;
         let site = spec.site()?;
@@ -101,14 +101,18 @@ pub(super) fn check_user(systemd: &Systemd) -> Result<&str, RuntimeError> {
     let good = user.starts_with(|c: char| c.is_ascii_lowercase() || c == '_')
         && user.len() <= 31
         && user.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-' || b == b'_');
-    if good { Ok(user) } else { Err(wrong("user", user, "is not a plain account name")) }
+    if good { Ok(user) } else { Err(invalid("user", user, "is not a plain account name")) }
 }
 
 /// Checks that a program path has only plain characters. systemd does not unescape `$$` in that path, so it must not
 /// contain `$`.
 fn plain_program(path: &str) -> Result<&str, RuntimeError> {
     let good = path.bytes().all(|b| b.is_ascii_alphanumeric() || b"/-_.+".contains(&b));
-    if good { Ok(path) } else { Err(wrong("binary", path, "contains characters other than letters, digits and /-_.+")) }
+    if good {
+        Ok(path)
+    } else {
+        Err(invalid("binary", path, "contains characters other than letters, digits and /-_.+"))
+    }
 }
 
 /// Quotes one word for a unit file, and doubles the characters in `doubled`, which systemd would otherwise expand.
@@ -183,7 +187,7 @@ mod tests {
 
     /// With Type=notify, systemd would wait forever for such a version, and so would the host's other units.
     #[test]
-    fn a_version_that_does_not_tell_systemd_when_it_is_ready() {
+    fn a_version_without_sd_notify_gets_a_simple_unit() {
         let kind = |tells_ready| {
             let unit = render_unit(&CreateSpec { tells_ready, ..spec() }).unwrap();
             unit.lines().find(|line| line.starts_with("Type=")).map(str::to_owned)
@@ -202,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_stand_on_one_line_is_refused() {
+    fn values_that_would_break_a_unit_line_are_refused() {
         let mut with_newline = spec();
         with_newline.token = "a\nExecStartPre=/bin/evil".into();
         assert!(matches!(render_unit(&with_newline), Err(RuntimeError::Value { .. })));
@@ -218,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_win_over_urls_but_never_over_who_the_member_is() {
+    fn settings_override_urls_but_not_the_identity() {
         let mut spec = spec();
         spec.settings.insert("listen-client-urls".into(), "http://0.0.0.0:2379".into());
         let args = member_args(&spec).unwrap();
@@ -232,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plain_process_has_its_data_in_its_folder_and_no_unit() {
+    fn a_plain_process_has_its_data_in_its_directory_and_no_unit() {
         let mut spec = spec();
         spec.runtime = Runtime::Process(Process { dir: "/srv/etcd".into() });
         assert!(member_args(&spec).unwrap().contains(&"--data-dir=/srv/etcd/m1/data".to_owned()));
@@ -240,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_template_of_the_users_own_is_used_and_its_mistakes_are_named() {
+    fn a_user_template_is_used_and_its_errors_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(
             Templates::from_dir(dir.path()).unwrap().render_unit(&spec()).unwrap(),

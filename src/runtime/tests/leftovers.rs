@@ -4,38 +4,38 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use super::{Bench, program};
+use super::{Fixture, program};
 use crate::runtime::*;
 
 const POINT: &str = "quorate-20260101T000000Z-aa-v3.1.20";
 
 /// Creates a store, and a member whose data and WAL directories have unusual names.
-fn odd_site(bench: &Bench) -> (Site, String) {
-    let store = bench.text("my store");
-    let binary = bench.path("bin/etcd");
+fn odd_site(fixture: &Fixture) -> (Site, String) {
+    let store = fixture.text("my store");
+    let binary = fixture.path("bin/etcd");
     program(&binary, "");
-    for folder in ["my data", "my wal [1]"] {
-        fs::create_dir_all(bench.path(folder)).unwrap();
+    for dir in ["my data", "my wal [1]"] {
+        fs::create_dir_all(fixture.path(dir)).unwrap();
     }
     fs::create_dir_all(&store).unwrap();
     let site = Site {
-        service: Service::Process { dir: bench.text("bin") },
+        service: Service::Process { dir: fixture.text("bin") },
         binary: binary.display().to_string(),
-        data_dir: bench.text("my data"),
-        wal_dir: Some(bench.text("my wal [1]")),
+        data_dir: fixture.text("my data"),
+        wal_dir: Some(fixture.text("my wal [1]")),
     };
     (site, store)
 }
 
-fn folder(bench: &Bench, name: &str) -> String {
-    fs::create_dir_all(bench.path(name)).unwrap();
-    fs::write(bench.path(name).join("x"), vec![7; 100_000]).unwrap();
-    bench.text(name)
+fn make_dir(fixture: &Fixture, name: &str) -> String {
+    fs::create_dir_all(fixture.path(name)).unwrap();
+    fs::write(fixture.path(name).join("x"), vec![7; 100_000]).unwrap();
+    fixture.text(name)
 }
 
-async fn found(bench: &Bench, site: &Site, store: &str) -> Vec<(String, LeftoverKind)> {
-    let here = bench.path("").display().to_string();
-    let all = leftovers(&bench.host, site, store).await.unwrap();
+async fn found(fixture: &Fixture, site: &Site, store: &str) -> Vec<(String, LeftoverKind)> {
+    let here = fixture.path("").display().to_string();
+    let all = leftovers(&fixture.host, site, store).await.unwrap();
     let mut all: Vec<_> = all
         .into_iter()
         // Ignore the backups of other tests that run on this machine.
@@ -46,9 +46,9 @@ async fn found(bench: &Bench, site: &Site, store: &str) -> Vec<(String, Leftover
 }
 
 #[tokio::test]
-async fn everything_of_ours_is_found_and_nothing_else() {
-    let bench = Bench::new().await;
-    let (site, store) = odd_site(&bench);
+async fn only_quorates_leftovers_are_found() {
+    let fixture = Fixture::new().await;
+    let (site, store) = odd_site(&fixture);
     let version: crate::units::Version = "3.1.20".parse().unwrap();
     let point = LeftoverKind::RollbackPoint { run: "20260101T000000Z-aa".to_owned(), version: version.clone() };
     for name in [
@@ -65,17 +65,17 @@ async fn everything_of_ours_is_found_and_nothing_else() {
         "my wal 1.quorate-x",
         "my data.quorate-two words",
     ] {
-        folder(&bench, name);
+        make_dir(&fixture, name);
     }
-    let note = format!("my data.{POINT}.json");
-    for file in [&note, "my data.quorate-r0-v1.0.0.json", "my store/3.1.20/etcd.part-01", "bin/.etcd.quorate-new"] {
-        fs::write(bench.path(file), "{}").unwrap();
+    let marker = format!("my data.{POINT}.json");
+    for file in [&marker, "my data.quorate-r0-v1.0.0.json", "my store/3.1.20/etcd.part-01", "bin/.etcd.quorate-new"] {
+        fs::write(fixture.path(file), "{}").unwrap();
     }
-    symlink(bench.path("my data.bak"), bench.path("my data.quorate-r9-v3.1.20")).unwrap();
-    symlink(bench.path("my data.bak"), bench.path("my store/3.9.9")).unwrap();
+    symlink(fixture.path("my data.bak"), fixture.path("my data.quorate-r9-v3.1.20")).unwrap();
+    symlink(fixture.path("my data.bak"), fixture.path("my store/3.9.9")).unwrap();
     let part = LeftoverKind::Part;
     assert_eq!(
-        found(&bench, &site, &store).await,
+        found(&fixture, &site, &store).await,
         [
             ("bin/.etcd.quorate-new".to_owned(), part.clone()),
             (format!("my data.part.{POINT}"), part.clone()),
@@ -88,11 +88,11 @@ async fn everything_of_ours_is_found_and_nothing_else() {
         ]
     );
     let paths: Vec<String> =
-        found(&bench, &site, &store).await.into_iter().map(|(path, _)| bench.text(&path)).collect();
-    let removed = remove_leftovers(&bench.host, &site, &store, &paths).await.unwrap();
+        found(&fixture, &site, &store).await.into_iter().map(|(path, _)| fixture.text(&path)).collect();
+    let removed = remove_leftovers(&fixture.host, &site, &store, &paths).await.unwrap();
     assert_eq!((removed.gone.len(), removed.kept), (8, Vec::new()));
-    assert!(found(&bench, &site, &store).await.is_empty());
-    assert!(!bench.path(&note).exists(), "the marker file is removed with its rollback point");
+    assert!(found(&fixture, &site, &store).await.is_empty());
+    assert!(!fixture.path(&marker).exists(), "the marker file is removed with its rollback point");
     for stays in [
         "my data.bak/x",
         "my data 2.quorate-x/x",
@@ -100,49 +100,49 @@ async fn everything_of_ours_is_found_and_nothing_else() {
         "my data.quorate-two words/x",
         "my wal 1.quorate-x/x",
     ] {
-        assert!(bench.path(stays).exists(), "{stays}");
+        assert!(fixture.path(stays).exists(), "{stays}");
     }
 }
 
 #[tokio::test]
-async fn only_what_is_ours_and_unused_is_removed_whatever_is_asked_for() {
-    let bench = Bench::new().await;
-    let (site, store) = odd_site(&bench);
+async fn only_unused_quorate_leftovers_can_be_removed() {
+    let fixture = Fixture::new().await;
+    let (site, store) = odd_site(&fixture);
     let others = [
-        folder(&bench, "my data"),
-        folder(&bench, "my data.bak"),
-        folder(&bench, "my store/notes"),
+        make_dir(&fixture, "my data"),
+        make_dir(&fixture, "my data.bak"),
+        make_dir(&fixture, "my store/notes"),
         format!("{store}/3.1.20/../notes"),
         format!("{}.quorate-x/../../etc", site.data_dir),
-        bench.text(""),
+        fixture.text(""),
         store.clone(),
         "/var/tmp".to_owned(),
         "/".to_owned(),
     ];
-    let removed = remove_leftovers(&bench.host, &site, &store, &others).await.unwrap();
+    let removed = remove_leftovers(&fixture.host, &site, &store, &others).await.unwrap();
     assert!(removed.gone.iter().all(|path| !Path::new(path).exists()), "{removed:?}");
     for path in &others[..3] {
         assert!(Path::new(path).join("x").exists(), "{path}");
     }
     // Two things are in use: a release that the member's binary links to, and a copy that a process has open.
-    let kept_binary = bench.path("my store/3.2.32/etcd");
+    let kept_binary = fixture.path("my store/3.2.32/etcd");
     program(&kept_binary, "new");
     fs::remove_file(&site.binary).unwrap();
     symlink(&kept_binary, &site.binary).unwrap();
-    let point = folder(&bench, &format!("my data.{POINT}"));
+    let point = make_dir(&fixture, &format!("my data.{POINT}"));
     let open = fs::File::open(Path::new(&point).join("x")).unwrap();
-    let release = bench.text("my store/3.2.32");
-    assert!(found(&bench, &site, &store).await.contains(&("my store/3.2.32".to_owned(), LeftoverKind::UsedRelease)));
-    let removed = remove_leftovers(&bench.host, &site, &store, &[release, point.clone()]).await.unwrap();
+    let release = fixture.text("my store/3.2.32");
+    assert!(found(&fixture, &site, &store).await.contains(&("my store/3.2.32".to_owned(), LeftoverKind::UsedRelease)));
+    let removed = remove_leftovers(&fixture.host, &site, &store, &[release, point.clone()]).await.unwrap();
     assert_eq!((removed.gone.len(), removed.kept.len()), (0, 2), "{removed:?}");
     assert!(removed.kept[1].contains("has it open"), "{removed:?}");
     assert!(kept_binary.exists() && Path::new(&point).exists());
     drop(open);
     // Nothing next to the data is removed while it is being replaced.
-    fs::write(bench.path("my data.quorate-replacing"), "{}").unwrap();
-    let removed = remove_leftovers(&bench.host, &site, &store, std::slice::from_ref(&point)).await.unwrap();
+    fs::write(fixture.path("my data.quorate-replacing"), "{}").unwrap();
+    let removed = remove_leftovers(&fixture.host, &site, &store, std::slice::from_ref(&point)).await.unwrap();
     assert_eq!(removed.gone, Vec::<String>::new());
-    fs::remove_file(bench.path("my data.quorate-replacing")).unwrap();
-    let removed = remove_leftovers(&bench.host, &site, &store, std::slice::from_ref(&point)).await.unwrap();
+    fs::remove_file(fixture.path("my data.quorate-replacing")).unwrap();
+    let removed = remove_leftovers(&fixture.host, &site, &store, std::slice::from_ref(&point)).await.unwrap();
     assert_eq!(removed.gone, [point]);
 }

@@ -31,12 +31,12 @@ use crate::runtime::{MemberNow, Site};
 const SERVES: &str =
     "echo serving; exec 0</dev/null; trap 'echo bye; trap - TERM; kill -TERM $$' TERM; while :; do sleep 0.02; done";
 
-struct Bench {
+struct Fixture {
     dir: TempDir,
     host: Host,
 }
 
-impl Bench {
+impl Fixture {
     async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let host = Host::connect(&Connection::Local { become_: Become::No }, dir.path()).await.unwrap();
@@ -91,12 +91,12 @@ fn is_root() -> bool {
 }
 
 /// Waits for a condition, with a timeout.
-async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+async fn until<T>(what: &str, mut poll: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(20);
     let mut tick = tokio::time::interval(Duration::from_millis(5));
     loop {
-        if let Some(seen) = look().await {
-            return seen;
+        if let Some(value) = poll().await {
+            return value;
         }
         assert!(Instant::now() < deadline, "timed out after 20 s waiting until {what}");
         tick.tick().await;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
-use super::{Bench, SERVES, digest_of, program, stopped, until};
+use super::{Fixture, SERVES, digest_of, program, stopped, until};
 use crate::runtime::*;
 use crate::spec::model::Runtime;
 use crate::units::Version;
@@ -19,133 +19,133 @@ fn running(outcome: StartOutcome) -> Started {
     }
 }
 
-async fn now(bench: &Bench, site: &Site) -> ProcessNow {
-    match is_running(&bench.host, site, Digest::Compute).await.unwrap() {
+async fn now(fixture: &Fixture, site: &Site) -> ProcessNow {
+    match is_running(&fixture.host, site, Digest::Compute).await.unwrap() {
         MemberNow::Running(now) => now,
         MemberNow::Stopped { last_exit, .. } => panic!("it is not running: {last_exit:?}"),
     }
 }
 
 /// Waits until the stand-in logs that it is serving, which means that its trap is set.
-async fn serving(bench: &Bench) {
+async fn serving(fixture: &Fixture) {
     until("the stand-in is serving", async || {
-        fs::read_to_string(bench.path("run/m1/log")).ok().filter(|log| log.contains("serving"))
+        fs::read_to_string(fixture.path("run/m1/log")).ok().filter(|log| log.contains("serving"))
     })
     .await;
 }
 
 #[tokio::test]
 async fn starts_once_shows_what_runs_and_stops_cleanly() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    let first = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    let first = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
     assert!(!first.already);
-    let again = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
+    let again = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
     assert_eq!((again.pid, again.started, again.already), (first.pid, first.started, true));
 
-    serving(&bench).await;
-    let seen = now(&bench, &site).await;
-    assert_eq!((seen.pid, seen.started), (first.pid, first.started));
-    assert_eq!(seen.exe, site.binary);
-    assert!(!seen.exe_replaced);
-    assert_eq!(seen.exe_sha256, Some(digest_of(site.binary.as_ref())));
+    serving(&fixture).await;
+    let process = now(&fixture, &site).await;
+    assert_eq!((process.pid, process.started), (first.pid, first.started));
+    assert_eq!(process.exe, site.binary);
+    assert!(!process.exe_replaced);
+    assert_eq!(process.exe_sha256, Some(digest_of(site.binary.as_ref())));
 
-    let StopOutcome::Stopped { exit, took } = stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap() else {
+    let StopOutcome::Stopped { exit, took } = stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap() else {
         panic!("it was not stopped")
     };
     assert_eq!(exit, Some(Exit::Signal(15)));
     assert!(took < LONG);
     assert_eq!(
-        stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(),
+        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { last_exit: exit }
     );
 }
 
 #[tokio::test]
-async fn what_runs_is_told_by_its_digest_after_the_file_was_replaced() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
+async fn the_running_binary_is_identified_after_its_file_is_replaced() {
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
     let old = digest_of(site.binary.as_ref());
-    program(&bench.path("fresh"), "new build");
-    fs::rename(bench.path("fresh"), &site.binary).unwrap();
-    let seen = now(&bench, &site).await;
-    assert!(seen.exe_replaced);
-    assert_eq!(seen.exe_sha256, Some(old));
-    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
+    program(&fixture.path("fresh"), "new build");
+    fs::rename(fixture.path("fresh"), &site.binary).unwrap();
+    let process = now(&fixture, &site).await;
+    assert!(process.exe_replaced);
+    assert_eq!(process.exe_sha256, Some(old));
+    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_death_at_start_comes_with_its_status_and_last_lines() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in("echo first; printf 'flag provided but not defined: \\033[31m-x\\n'; exit 2");
-    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else {
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in("echo first; printf 'flag provided but not defined: \\033[31m-x\\n'; exit 2");
+    let StartOutcome::Died(death) = start(&fixture.host, &site, LONG).await.unwrap() else {
         panic!("it is still running")
     };
     assert_eq!(death.exit, Some(Exit::Code(2)));
     assert_eq!(death.log, ["first", "flag provided but not defined: \\u{1b}[31m-x"]);
     // The next crash reports only its own lines.
-    fs::write(bench.path("run/m1/args"), "-c\necho second; kill -9 $$\n").unwrap();
-    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else {
+    fs::write(fixture.path("run/m1/args"), "-c\necho second; kill -9 $$\n").unwrap();
+    let StartOutcome::Died(death) = start(&fixture.host, &site, LONG).await.unwrap() else {
         panic!("it is still running")
     };
     assert_eq!((death.exit, death.log), (Some(Exit::Signal(9)), vec!["second".to_owned()]));
-    assert_eq!(stopped(&bench.host, &site).await, Some(Exit::Signal(9)));
+    assert_eq!(stopped(&fixture.host, &site).await, Some(Exit::Signal(9)));
 }
 
 #[tokio::test]
-async fn one_that_ignores_the_signal_is_reported_and_not_killed() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in("trap '' TERM; echo serving; while [ ! -e stop-now ]; do sleep 0.02; done");
-    let started = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
-    let outcome = stop(&bench.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
+async fn a_process_that_ignores_sigterm_is_reported_and_not_killed() {
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in("trap '' TERM; echo serving; while [ ! -e stop-now ]; do sleep 0.02; done");
+    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
+    let outcome = stop(&fixture.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { pid, .. } if pid == started.pid), "{outcome:?}");
-    assert_eq!(now(&bench, &site).await.pid, started.pid);
+    assert_eq!(now(&fixture, &site).await.pid, started.pid);
     // A suspended process does not handle the signal.
     let signal =
         |name: &str| std::process::Command::new("kill").args([name, &started.pid.to_string()]).status().unwrap();
     signal("-STOP");
-    let outcome = stop(&bench.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
+    let outcome = stop(&fixture.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { suspended: true, .. }), "{outcome:?}");
     signal("-CONT");
-    fs::write(bench.path("run/m1/stop-now"), "").unwrap();
-    assert_eq!(stopped(&bench.host, &site).await, Some(Exit::Code(0)));
+    fs::write(fixture.path("run/m1/stop-now"), "").unwrap();
+    assert_eq!(stopped(&fixture.host, &site).await, Some(Exit::Code(0)));
 }
 
 #[tokio::test]
-async fn a_pid_that_was_used_again_is_never_hit() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
+async fn a_reused_pid_is_never_signaled() {
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
     // Use this test's own pid, first with the wrong start time, and then with the right one but another program.
     let own = std::process::id();
-    fs::write(bench.path("run/m1/pid"), format!("{own}\n1\n")).unwrap();
+    fs::write(fixture.path("run/m1/pid"), format!("{own}\n1\n")).unwrap();
     assert_eq!(
-        stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(),
+        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { last_exit: None }
     );
     let stat = fs::read_to_string("/proc/self/stat").unwrap();
     let started = stat.rsplit(") ").next().unwrap().split(' ').nth(19).unwrap().to_owned();
-    fs::write(bench.path("run/m1/pid"), format!("{own}\n{started}\n")).unwrap();
+    fs::write(fixture.path("run/m1/pid"), format!("{own}\n{started}\n")).unwrap();
     assert_eq!(
-        stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(),
+        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { last_exit: None }
     );
 }
 
 #[tokio::test]
 async fn a_lost_or_garbled_pid_file_does_not_hide_the_process() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    let started = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
     for text in ["", "nonsense\n$(id)\n", "1\n"] {
-        fs::write(bench.path("run/m1/pid"), text).unwrap();
-        assert_eq!(now(&bench, &site).await.pid, started.pid, "{text:?}");
+        fs::write(fixture.path("run/m1/pid"), text).unwrap();
+        assert_eq!(now(&fixture, &site).await.pid, started.pid, "{text:?}");
     }
-    fs::remove_file(bench.path("run/m1/pid")).unwrap();
-    assert!(matches!(stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
+    fs::remove_file(fixture.path("run/m1/pid")).unwrap();
+    assert!(matches!(stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
 }
 
 /// Starts the member's binary outside quorate. The process is killed on drop.
@@ -157,87 +157,87 @@ fn start_by_hand(site: &Site, argument: &str) -> tokio::process::Child {
 
 #[tokio::test]
 async fn a_member_started_by_hand_after_a_stop_is_not_started_twice() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
-    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
-    stopped(&bench.host, &site).await;
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
+    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    stopped(&fixture.host, &site).await;
     let by_hand = start_by_hand(&site, "--name=m1");
 
-    let started = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
+    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
     assert_eq!((Some(started.pid), started.already), (by_hand.id(), true));
-    let pid_file = fs::read_to_string(bench.path("run/m1/pid")).unwrap();
+    let pid_file = fs::read_to_string(fixture.path("run/m1/pid")).unwrap();
     assert_eq!(pid_file, format!("{}\n{}\n", started.pid, started.started));
-    assert!(!bench.path("run/m1/exit").exists());
+    assert!(!fixture.path("run/m1/exit").exists());
 }
 
 #[tokio::test]
-async fn a_version_check_is_not_taken_for_the_member() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
+async fn a_version_check_is_not_mistaken_for_the_member() {
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
     let _check = start_by_hand(&site, "--version");
-    assert!(!running(start(&bench.host, &site, NO_WATCH).await.unwrap()).already);
-    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
+    assert!(!running(start(&fixture.host, &site, NO_WATCH).await.unwrap()).already);
+    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
 }
 
 #[tokio::test]
 async fn nothing_is_started_on_data_that_another_program_has_locked() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    let db = fs::File::create(bench.path("run/m1/data/member/snap/db")).unwrap();
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    let db = fs::File::create(fixture.path("run/m1/data/member/snap/db")).unwrap();
     db.lock().unwrap();
-    let error = start(&bench.host, &site, NO_WATCH).await.unwrap_err();
+    let error = start(&fixture.host, &site, NO_WATCH).await.unwrap_err();
     assert!(matches!(&error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
-    assert!(!bench.path("run/m1/pid").exists());
+    assert!(!fixture.path("run/m1/pid").exists());
 }
 
 #[tokio::test]
 async fn a_process_that_still_uses_the_data_is_named_after_the_stop() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    fs::write(bench.path("run/m1/data/member/snap/db"), "db").unwrap();
-    let db = fs::File::open(bench.path("run/m1/data/member/snap/db")).unwrap();
-    running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    fs::write(fixture.path("run/m1/data/member/snap/db"), "db").unwrap();
+    let db = fs::File::open(fixture.path("run/m1/data/member/snap/db")).unwrap();
+    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
     db.lock().unwrap();
-    let error = stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap_err();
+    let error = stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap_err();
     assert!(
         matches!(&error, RuntimeError::Refused { refusal: Refusal::Busy, seen, .. } if seen.contains(&std::process::id().to_string())),
         "{error}"
     );
     drop(db);
     assert!(matches!(
-        stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(),
+        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { .. }
     ));
 }
 
 #[tokio::test]
 async fn log_lines_since_a_cursor_are_bounded_and_escaped() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
-    let log = bench.path("run/m1/log");
-    let cursor = log_cursor(&bench.host, &site).await.unwrap();
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
+    let log = fixture.path("run/m1/log");
+    let cursor = log_cursor(&fixture.host, &site).await.unwrap();
     fs::write(&log, "one\n  two \u{202e}\n").unwrap();
-    let first = log_lines_since(&bench.host, &site, &cursor, 10).await.unwrap();
+    let first = log_lines_since(&fixture.host, &site, &cursor, 10).await.unwrap();
     assert_eq!(first.lines, ["one", "  two \\u{202e}"]);
-    assert!(log_lines_since(&bench.host, &site, &first.cursor, 10).await.unwrap().lines.is_empty());
+    assert!(log_lines_since(&fixture.host, &site, &first.cursor, 10).await.unwrap().lines.is_empty());
     let many: String = (0..5000).map(|n| format!("line {n} {}\n", "x".repeat(900))).collect();
     fs::write(&log, format!("one\n  two \u{202e}\n{many}")).unwrap();
-    let next = log_lines_since(&bench.host, &site, &first.cursor, 3).await.unwrap();
+    let next = log_lines_since(&fixture.host, &site, &first.cursor, 3).await.unwrap();
     assert_eq!(next.lines.len(), 3);
     assert!(next.lines[2].starts_with("line 4999") && next.lines[2].len() <= 500);
     // After the log is truncated, all of its lines are new.
     fs::write(&log, "fresh\n").unwrap();
-    assert_eq!(log_lines_since(&bench.host, &site, &next.cursor, 3).await.unwrap().lines, ["fresh"]);
+    assert_eq!(log_lines_since(&fixture.host, &site, &next.cursor, 3).await.unwrap().lines, ["fresh"]);
 }
 
-fn spec(bench: &Bench) -> CreateSpec {
+fn spec(fixture: &Fixture) -> CreateSpec {
     let url = |port: u16| vec![format!("http://127.0.0.1:{port}")];
     CreateSpec {
         name: "m1".parse().unwrap(),
-        runtime: Runtime::Process(bench.runtime()),
+        runtime: Runtime::Process(fixture.runtime()),
         version: Version::new(3, 5, 33),
         data_dir: None,
         listen_client_urls: url(2379),
@@ -254,51 +254,51 @@ fn spec(bench: &Bench) -> CreateSpec {
 }
 
 #[tokio::test]
-async fn creates_starts_and_removes_a_member_and_passes_every_word_as_it_is() {
-    let bench = Bench::new().await;
-    let spec = spec(&bench);
-    program(&bench.path("run/.quorate/3.5.33/etcd"), "");
+async fn creates_starts_and_removes_a_member_and_passes_arguments_verbatim() {
+    let fixture = Fixture::new().await;
+    let spec = spec(&fixture);
+    program(&fixture.path("run/.quorate/3.5.33/etcd"), "");
     let templates = Templates::default();
-    let site = create(&bench.host, &spec, &templates).await.unwrap();
-    assert_eq!(site, bench.site());
-    create(&bench.host, &spec, &templates).await.expect("a repeated create succeeds");
+    let site = create(&fixture.host, &spec, &templates).await.unwrap();
+    assert_eq!(site, fixture.site());
+    create(&fixture.host, &spec, &templates).await.expect("a repeated create succeeds");
 
     // The stand-in is a shell that prints its arguments and its environment.
-    let args = fs::read_to_string(bench.path("run/m1/args")).unwrap();
+    let args = fs::read_to_string(fixture.path("run/m1/args")).unwrap();
     assert_eq!(args.lines().map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
     let script = "env >seen-env; for word; do printf '%s\\n' \"$word\"; done >seen.part; mv seen.part seen; echo serving; trap 'exit 0' TERM; while :; do sleep 0.02; done";
-    fs::write(bench.path("run/m1/args"), format!("-c\n{script}\nsh\n{args}")).unwrap();
-    running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
-    assert_eq!(fs::read_to_string(bench.path("run/m1/seen")).unwrap(), args);
-    let environment = fs::read_to_string(bench.path("run/m1/seen-env")).unwrap();
+    fs::write(fixture.path("run/m1/args"), format!("-c\n{script}\nsh\n{args}")).unwrap();
+    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
+    assert_eq!(fs::read_to_string(fixture.path("run/m1/seen")).unwrap(), args);
+    let environment = fs::read_to_string(fixture.path("run/m1/seen-env")).unwrap();
     assert!(environment.contains("ETCD_UNSUPPORTED_ARCH=arm 64\n"), "{environment}");
     assert!(!environment.contains("CARGO"), "{environment}");
 
-    let error = remove_created(&bench.host, &site).await.unwrap_err();
+    let error = remove_created(&fixture.host, &site).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
-    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
-    fs::remove_file(bench.path("run/m1/seen")).unwrap();
-    let error = remove_created(&bench.host, &site).await.unwrap_err();
+    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    fs::remove_file(fixture.path("run/m1/seen")).unwrap();
+    let error = remove_created(&fixture.host, &site).await.unwrap_err();
     assert!(error.to_string().contains("seen-env"), "{error}");
-    fs::remove_file(bench.path("run/m1/seen-env")).unwrap();
-    remove_created(&bench.host, &site).await.unwrap();
-    assert!(!bench.path("run/m1").exists());
-    remove_created(&bench.host, &site).await.expect("there is nothing left to remove");
+    fs::remove_file(fixture.path("run/m1/seen-env")).unwrap();
+    remove_created(&fixture.host, &site).await.unwrap();
+    assert!(!fixture.path("run/m1").exists());
+    remove_created(&fixture.host, &site).await.expect("there is nothing left to remove");
 }
 
 #[tokio::test]
-async fn refuses_to_create_over_what_is_there() {
-    let bench = Bench::new().await;
-    let spec = spec(&bench);
+async fn refuses_to_create_over_existing_files() {
+    let fixture = Fixture::new().await;
+    let spec = spec(&fixture);
     let templates = Templates::default();
-    let missing = create(&bench.host, &spec, &templates).await.unwrap_err();
+    let missing = create(&fixture.host, &spec, &templates).await.unwrap_err();
     assert!(matches!(missing, RuntimeError::Refused { refusal: Refusal::Missing, .. }), "{missing}");
-    program(&bench.path("run/.quorate/3.5.33/etcd"), "");
+    program(&fixture.path("run/.quorate/3.5.33/etcd"), "");
     for (file, content) in
         [("data/member", None), ("args", Some("--name=other\n")), ("etcd", Some("x")), ("notes", Some("x"))]
     {
-        let path = bench.path("run/m1").join(file);
+        let path = fixture.path("run/m1").join(file);
         match content {
             None => fs::create_dir_all(&path).unwrap(),
             Some(text) => {
@@ -306,14 +306,14 @@ async fn refuses_to_create_over_what_is_there() {
                 fs::write(&path, text).unwrap();
             }
         }
-        let error = create(&bench.host, &spec, &templates).await.unwrap_err();
-        let seen = matches!(error, RuntimeError::Refused { refusal: Refusal::Exists, .. });
-        assert!(seen, "{file}: {error}");
-        fs::remove_dir_all(bench.path("run/m1")).unwrap();
+        let error = create(&fixture.host, &spec, &templates).await.unwrap_err();
+        let is_refused = matches!(error, RuntimeError::Refused { refusal: Refusal::Exists, .. });
+        assert!(is_refused, "{file}: {error}");
+        fs::remove_dir_all(fixture.path("run/m1")).unwrap();
     }
     // A member with arguments that the program does not know dies at its first start, and logs why.
-    let site = create(&bench.host, &spec, &templates).await.unwrap();
-    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else {
+    let site = create(&fixture.host, &spec, &templates).await.unwrap();
+    let StartOutcome::Died(death) = start(&fixture.host, &site, LONG).await.unwrap() else {
         panic!("it is still running")
     };
     assert!(death.exit.is_some_and(|exit| !exit.is_clean()));
@@ -323,47 +323,47 @@ async fn refuses_to_create_over_what_is_there() {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn a_member_on_a_disk_that_is_too_full_to_start_again_is_not_stopped() {
-    let bench = Bench::new().await;
-    let home = bench.stand_in(SERVES);
-    let disk = super::SmallDisk::mount(&bench.path("run/m1/disk"), "80m");
+    let fixture = Fixture::new().await;
+    let home = fixture.stand_in(SERVES);
+    let disk = super::SmallDisk::mount(&fixture.path("run/m1/disk"), "80m");
     fs::create_dir_all(disk.path.join("data/member")).unwrap();
     let site = Site { data_dir: disk.path.join("data").to_str().unwrap().to_owned(), ..home };
-    let started = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
+    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
     fs::write(disk.path.join("data/member/db"), vec![1; 10 << 20]).unwrap();
     // 70 MB are free, which is enough to start but not to copy 10 MB as well.
-    let error = stop(&bench.host, &site, LONG, Room::ForCopy).await.unwrap_err();
+    let error = stop(&fixture.host, &site, LONG, Room::ForCopy).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
-    assert_eq!(now(&bench, &site).await.pid, started.pid);
+    assert_eq!(now(&fixture, &site).await.pid, started.pid);
     fs::write(disk.path.join("filler"), vec![1; 10 << 20]).unwrap();
-    let error = stop(&bench.host, &site, LONG, Room::ForStart).await.unwrap_err();
+    let error = stop(&fixture.host, &site, LONG, Room::ForStart).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
-    assert_eq!(now(&bench, &site).await.pid, started.pid);
+    assert_eq!(now(&fixture, &site).await.pid, started.pid);
     // For a rollback, it is stopped regardless of disk space.
-    assert!(matches!(stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
+    assert!(matches!(stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
 }
 
 #[tokio::test]
-async fn arguments_of_one_start_come_last_and_are_not_there_at_the_next() {
-    let bench = Bench::new().await;
-    let site = bench.stand_in(SERVES);
+async fn join_arguments_come_last_and_apply_to_one_start() {
+    let fixture = Fixture::new().await;
+    let site = fixture.stand_in(SERVES);
     let script = "for word; do printf '%s\\n' \"$word\"; done >seen.part; mv seen.part seen; echo serving; trap 'exit 0' TERM; while :; do sleep 0.02; done";
     let args = format!("-c\n{script}\nsh\n--name=m1\n\n");
-    fs::write(bench.path("run/m1/args"), &args).unwrap();
+    fs::write(fixture.path("run/m1/args"), &args).unwrap();
     let more = ["--initial-cluster-state=existing".to_owned(), "--x=a b $c".to_owned()];
-    running(start_joining(&bench.host, &site, &more, NO_WATCH).await.unwrap());
-    serving(&bench).await;
-    let seen = || fs::read_to_string(bench.path("run/m1/seen")).unwrap();
-    assert_eq!(seen(), "--name=m1\n\n--initial-cluster-state=existing\n--x=a b $c\n");
-    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
-    end_joining(&bench.host, &site).await.unwrap();
-    assert_eq!(fs::read_to_string(bench.path("run/m1/args")).unwrap(), args);
-    fs::remove_file(bench.path("run/m1/seen")).unwrap();
-    fs::write(bench.path("run/m1/log"), "").unwrap();
-    running(start(&bench.host, &site, NO_WATCH).await.unwrap());
-    serving(&bench).await;
-    assert_eq!(seen(), "--name=m1\n\n");
-    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
+    running(start_joining(&fixture.host, &site, &more, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
+    let received_args = || fs::read_to_string(fixture.path("run/m1/seen")).unwrap();
+    assert_eq!(received_args(), "--name=m1\n\n--initial-cluster-state=existing\n--x=a b $c\n");
+    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    end_joining(&fixture.host, &site).await.unwrap();
+    assert_eq!(fs::read_to_string(fixture.path("run/m1/args")).unwrap(), args);
+    fs::remove_file(fixture.path("run/m1/seen")).unwrap();
+    fs::write(fixture.path("run/m1/log"), "").unwrap();
+    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    serving(&fixture).await;
+    assert_eq!(received_args(), "--name=m1\n\n");
+    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
     let two_lines = ["--x=a\nb".to_owned()];
-    assert!(start_joining(&bench.host, &site, &two_lines, NO_WATCH).await.is_err());
+    assert!(start_joining(&fixture.host, &site, &two_lines, NO_WATCH).await.is_err());
 }

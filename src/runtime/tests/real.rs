@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::{Bench, digest_of, until};
+use super::{Fixture, digest_of, until};
 use crate::etcd::testing::free_port;
 use crate::runtime::*;
 use crate::spec::model::Runtime;
@@ -36,7 +36,7 @@ pub(super) fn program(local: &Path) -> Program {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn a_real_member_is_made_upgraded_and_taken_back() {
+async fn a_real_member_is_created_upgraded_and_rolled_back() {
     let releases = releases();
     for pair in releases.windows(2) {
         upgrade_one(&pair[0], &pair[1]).await;
@@ -44,12 +44,12 @@ async fn a_real_member_is_made_upgraded_and_taken_back() {
 }
 
 async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new): &(Version, PathBuf)) {
-    let bench = Bench::new().await;
-    let runtime = Runtime::Process(bench.runtime());
+    let fixture = Fixture::new().await;
+    let runtime = Runtime::Process(fixture.runtime());
     let store = store_dir(&runtime).unwrap();
     let quiet = |_: &str, _| {};
-    stage(&bench.host, &store, old_version, &[program(old)], &quiet).await.unwrap();
-    stage(&bench.host, &store, new_version, &[program(new)], &quiet).await.unwrap();
+    stage(&fixture.host, &store, old_version, &[program(old)], &quiet).await.unwrap();
+    stage(&fixture.host, &store, new_version, &[program(new)], &quiet).await.unwrap();
     let (client, peer) = (free_port(), free_port());
     let url = |port: u16| vec![format!("http://127.0.0.1:{port}")];
     let spec = CreateSpec {
@@ -68,10 +68,10 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
         tells_ready: true,
         unit_template: None,
     };
-    let site = create(&bench.host, &spec, &Templates::default()).await.unwrap();
+    let site = create(&fixture.host, &spec, &Templates::default()).await.unwrap();
     let staged = staged_path(&store, new_version, "etcd");
 
-    let mut try_out = Preflight {
+    let mut check = Preflight {
         binary: staged.clone(),
         sha256: Some(digest_of(new)),
         user: None,
@@ -79,48 +79,48 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
         unsupported_arch: None,
         wanted: new_version.clone(),
     };
-    let accepted = preflight(&bench.host, &try_out).await.unwrap();
+    let accepted = preflight(&fixture.host, &check).await.unwrap();
     assert!(matches!(accepted, PreflightOutcome::Accepted { .. }), "{new_version}: {accepted:?}");
-    try_out.args.push("--no-such-flag=1".into());
-    let rejected = preflight(&bench.host, &try_out).await.unwrap();
+    check.args.push("--no-such-flag=1".into());
+    let rejected = preflight(&fixture.host, &check).await.unwrap();
     assert!(
         matches!(&rejected, PreflightOutcome::Rejected { code: 2, complaint } if complaint.contains("no-such-flag")),
         "{new_version}: {rejected:?}"
     );
 
-    begin(&bench, &site, client).await;
-    let error = copy_data_dir(&bench.host, &site, &request(old_version), LONG, &|_| {}).await.unwrap_err();
+    start_and_wait(&fixture, &site, client).await;
+    let error = copy_data_dir(&fixture.host, &site, &request(old_version), LONG, &|_| {}).await.unwrap_err();
     assert!(
         matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }),
         "{old_version} locks its data: {error}"
     );
 
     let (old_digest, new_digest) = (digest_of(old), digest_of(new));
-    let kept = keep_binary(&bench.host, &site.binary, old_digest, &store, old_version).await.unwrap();
+    let kept = keep_binary(&fixture.host, &site.binary, old_digest, &store, old_version).await.unwrap();
     assert!(!kept.copied, "it is already staged");
     let swap = Swap::to_staged(&site.binary, &staged, old_digest, new_digest);
-    let prepared = prepare_swap(&bench.host, &swap, None).await.unwrap();
+    let prepared = prepare_swap(&fixture.host, &swap, None).await.unwrap();
 
-    let began = Instant::now();
-    end(&bench, &site).await;
-    let gone = began.elapsed();
-    commit_swap(&bench.host, &prepared).await.unwrap();
-    let swapped = began.elapsed();
-    let outcome = start(&bench.host, &site, Duration::ZERO).await.unwrap();
+    let started_at = Instant::now();
+    stop_cleanly(&fixture, &site).await;
+    let gone = started_at.elapsed();
+    commit_swap(&fixture.host, &prepared).await.unwrap();
+    let swapped = started_at.elapsed();
+    let outcome = start(&fixture.host, &site, Duration::ZERO).await.unwrap();
     assert!(matches!(outcome, StartOutcome::Running(_)), "{new_version}: {outcome:?}");
-    let started = began.elapsed();
+    let started = started_at.elapsed();
     eprintln!("{old_version} -> {new_version}: gone {gone:?}, swapped {swapped:?}, started {started:?}");
     reachable(client).await;
-    assert_runs(&bench, &site, new).await;
+    assert_runs(&fixture, &site, new).await;
 
-    end(&bench, &site).await;
-    let point = copy_data_dir(&bench.host, &site, &request(new_version), LONG, &|_| {}).await.unwrap();
+    stop_cleanly(&fixture, &site).await;
+    let point = copy_data_dir(&fixture.host, &site, &request(new_version), LONG, &|_| {}).await.unwrap();
     eprintln!("copy of {} in {:?}", point.size, point.took);
     let back =
         SwapBack { path: site.binary.clone(), kept: kept.path, old_target: None, old: old_digest, new: new_digest };
-    swap_back(&bench.host, &back).await.unwrap();
+    swap_back(&fixture.host, &back).await.unwrap();
     assert_eq!(digest_of(site.binary.as_ref()), old_digest);
-    remove_created(&bench.host, &site).await.unwrap();
+    remove_created(&fixture.host, &site).await.unwrap();
 }
 
 fn request(version: &Version) -> CopyRequest {
@@ -137,8 +137,8 @@ fn request(version: &Version) -> CopyRequest {
     }
 }
 
-async fn begin(bench: &Bench, site: &Site, client: u16) {
-    let outcome = start(&bench.host, site, Duration::ZERO).await.unwrap();
+async fn start_and_wait(fixture: &Fixture, site: &Site, client: u16) {
+    let outcome = start(&fixture.host, site, Duration::ZERO).await.unwrap();
     assert!(matches!(outcome, StartOutcome::Running(_)), "{outcome:?}");
     reachable(client).await;
     // Some versions listen before they create their data.
@@ -151,13 +151,13 @@ async fn reachable(client: u16) {
     until("etcd is listening", async || TcpStream::connect_timeout(&address, Duration::from_secs(1)).ok()).await;
 }
 
-async fn end(bench: &Bench, site: &Site) {
-    let outcome = stop(&bench.host, site, LONG, Room::Whatever).await.unwrap();
+async fn stop_cleanly(fixture: &Fixture, site: &Site) {
+    let outcome = stop(&fixture.host, site, LONG, Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::Stopped { exit: Some(exit), .. } if exit.is_clean()), "{outcome:?}");
 }
 
-async fn assert_runs(bench: &Bench, site: &Site, local: &Path) {
-    let MemberNow::Running(now) = is_running(&bench.host, site, Digest::Compute).await.unwrap() else {
+async fn assert_runs(fixture: &Fixture, site: &Site, local: &Path) {
+    let MemberNow::Running(now) = is_running(&fixture.host, site, Digest::Compute).await.unwrap() else {
         panic!("it is not running")
     };
     assert_eq!(now.exe_sha256, Some(digest_of(local)));

@@ -5,17 +5,17 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{Bench, SmallDisk};
+use super::{Fixture, SmallDisk};
 use crate::runtime::*;
 use crate::units::Bytes;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 const ID: &str = "01J-run_2";
-const NOTE: &str = r#"{"format":1,"id":"01J-run_2"}"#;
+const MARKER: &str = r#"{"format":1,"id":"01J-run_2"}"#;
 
 /// A member with data, and a rollback point next to it.
 struct Member {
-    bench: Bench,
+    fixture: Fixture,
     data: String,
     point: String,
     wal: Option<(String, String)>,
@@ -32,23 +32,23 @@ fn read(path: &str) -> String {
 
 impl Member {
     async fn new() -> Self {
-        let bench = Bench::new().await;
-        let data = bench.text("m1/data");
-        Self::at(bench, data)
+        let fixture = Fixture::new().await;
+        let data = fixture.text("m1/data");
+        Self::at(fixture, data)
     }
 
-    fn at(bench: Bench, data: String) -> Self {
+    fn at(fixture: Fixture, data: String) -> Self {
         let point = format!("{data}.quorate-01J-run_1-v3.1.20");
         write(&format!("{data}/member/snap/db"), "new");
         write(&format!("{data}/member/wal/0.wal"), "new");
         write(&format!("{point}/member/snap/db"), "old");
         write(&format!("{point}/member/wal/0.wal"), "old");
         write(&format!("{point}.json"), "{}");
-        Self { bench, data, point, wal: None }
+        Self { fixture, data, point, wal: None }
     }
 
     fn with_wal(mut self) -> Self {
-        let wal = self.bench.text("fast/wal");
+        let wal = self.fixture.text("fast/wal");
         let point = format!("{wal}.quorate-01J-run_1-v3.1.20");
         write(&format!("{wal}/0.wal"), "new");
         write(&format!("{point}/0.wal"), "old");
@@ -65,20 +65,20 @@ impl Member {
         DataPaths { data: &self.point, wal: self.wal.as_ref().map(|(_, point)| point.as_str()) }
     }
 
-    async fn lay(&self) -> Result<Laid, RuntimeError> {
-        lay_ready(&self.bench.host, self.to(), ID, self.from(), DEADLINE, &|_| {}).await
+    async fn stage(&self) -> Result<StagedCopy, RuntimeError> {
+        stage_rollback_point(&self.fixture.host, self.to(), ID, self.from(), DEADLINE, &|_| {}).await
     }
 
     async fn mark(&self) {
-        mark_replacement(&self.bench.host, self.to(), NOTE).await.unwrap();
+        mark_replacement(&self.fixture.host, self.to(), MARKER).await.unwrap();
     }
 
     async fn replace(&self) -> Result<Replaced, RuntimeError> {
-        replace_data(&self.bench.host, self.to(), ID).await
+        replace_data(&self.fixture.host, self.to(), ID).await
     }
 
-    fn db(&self, beside: &str) -> String {
-        read(&format!("{}{beside}/member/snap/db", self.data))
+    fn db(&self, suffix: &str) -> String {
+        read(&format!("{}{suffix}/member/snap/db", self.data))
     }
 }
 
@@ -90,13 +90,13 @@ fn refusal<T: std::fmt::Debug>(result: Result<T, RuntimeError>) -> Refusal {
 }
 
 #[tokio::test]
-async fn the_old_data_takes_the_place_and_the_new_is_kept() {
+async fn the_old_data_is_restored_and_the_new_data_is_kept() {
     let member = Member::new().await;
-    assert!(member.lay().await.unwrap().copied);
+    assert!(member.stage().await.unwrap().copied);
     assert_eq!((member.db("").as_str(), member.db(".quorate-in-01J-run_2").as_str()), ("new", "old"));
-    assert!(!member.lay().await.unwrap().copied, "it is already staged");
+    assert!(!member.stage().await.unwrap().copied, "it is already staged");
     member.mark().await;
-    assert_eq!(read(&format!("{}.quorate-replacing", member.data)), format!("{NOTE}\n"));
+    assert_eq!(read(&format!("{}.quorate-replacing", member.data)), format!("{MARKER}\n"));
     let replaced = member.replace().await.unwrap();
     assert!(replaced.replaced);
     assert_eq!(replaced.aside, format!("{}.quorate-replaced-01J-run_2", member.data));
@@ -104,10 +104,10 @@ async fn the_old_data_takes_the_place_and_the_new_is_kept() {
     assert_eq!(read(&format!("{}/member/snap/db", member.point)), "old", "the rollback point is unchanged");
     assert!(!member.replace().await.unwrap().replaced, "it is already replaced");
     // Staging again finds that the copy is in place and has not been run on.
-    assert!(!member.lay().await.unwrap().copied);
-    unmark_replacement(&member.bench.host, member.to()).await.unwrap();
-    unmark_replacement(&member.bench.host, member.to()).await.unwrap();
-    let mut names: Vec<_> = fs::read_dir(member.bench.path("m1"))
+    assert!(!member.stage().await.unwrap().copied);
+    unmark_replacement(&member.fixture.host, member.to()).await.unwrap();
+    unmark_replacement(&member.fixture.host, member.to()).await.unwrap();
+    let mut names: Vec<_> = fs::read_dir(member.fixture.path("m1"))
         .unwrap()
         .map(|file| file.unwrap().file_name().into_string().unwrap())
         .collect();
@@ -124,9 +124,9 @@ async fn the_old_data_takes_the_place_and_the_new_is_kept() {
 }
 
 #[tokio::test]
-async fn cut_off_between_the_two_renames_it_goes_on() {
+async fn a_replacement_interrupted_between_renames_resumes() {
     let member = Member::new().await;
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     member.mark().await;
     fs::rename(&member.data, format!("{}.quorate-replaced-01J-run_2", member.data)).unwrap();
     assert!(member.replace().await.unwrap().replaced);
@@ -136,11 +136,11 @@ async fn cut_off_between_the_two_renames_it_goes_on() {
 #[tokio::test]
 async fn a_member_that_ran_on_the_copy_gets_a_new_one() {
     let member = Member::new().await;
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     member.mark().await;
     member.replace().await.unwrap();
     write(&format!("{}/member/snap/db", member.data), "ran on");
-    assert!(member.lay().await.unwrap().copied);
+    assert!(member.stage().await.unwrap().copied);
     let replaced = member.replace().await.unwrap();
     assert_eq!(replaced.aside, format!("{}.quorate-replaced-01J-run_2", member.data));
     assert_eq!(member.db(""), "old");
@@ -149,10 +149,10 @@ async fn a_member_that_ran_on_the_copy_gets_a_new_one() {
 }
 
 #[tokio::test]
-async fn a_wal_directory_of_its_own_goes_along() {
+async fn a_dedicated_wal_directory_is_replaced_too() {
     let member = Member::new().await.with_wal();
     let (wal, point) = member.wal.clone().unwrap();
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     assert_eq!(read(&format!("{wal}.quorate-in-01J-run_2/0.wal")), "old");
     member.mark().await;
     // Simulate an interruption after the WAL was replaced but before the data was.
@@ -165,9 +165,9 @@ async fn a_wal_directory_of_its_own_goes_along() {
 }
 
 #[tokio::test]
-async fn where_nothing_was_there_an_empty_folder_says_so() {
+async fn missing_data_is_recorded_as_an_empty_directory() {
     let member = Member::new().await;
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     member.mark().await;
     fs::remove_dir_all(&member.data).unwrap();
     assert!(member.replace().await.unwrap().replaced);
@@ -180,9 +180,9 @@ async fn where_nothing_was_there_an_empty_folder_says_so() {
 async fn a_data_directory_behind_a_link_is_replaced_where_it_really_is() {
     let mut member = Member::new().await;
     let real = member.data.clone();
-    symlink(&real, member.bench.path("alias")).unwrap();
-    member.data = member.bench.text("alias");
-    member.lay().await.unwrap();
+    symlink(&real, member.fixture.path("alias")).unwrap();
+    member.data = member.fixture.text("alias");
+    member.stage().await.unwrap();
     member.mark().await;
     assert!(PathBuf::from(format!("{real}.quorate-replacing")).exists());
     let replaced = member.replace().await.unwrap();
@@ -193,30 +193,30 @@ async fn a_data_directory_behind_a_link_is_replaced_where_it_really_is() {
 
 #[tokio::test]
 #[ignore = "needs root"]
-async fn where_a_disk_is_mounted_what_is_in_it_is_replaced() {
-    let bench = Bench::new().await;
-    let disk = SmallDisk::mount(&bench.path("m1/data"), "10m");
+async fn the_contents_of_a_mount_point_are_replaced() {
+    let fixture = Fixture::new().await;
+    let disk = SmallDisk::mount(&fixture.path("m1/data"), "10m");
     let data = disk.path.to_str().unwrap().to_owned();
-    let member = Member::at(bench, data);
-    member.lay().await.unwrap();
+    let member = Member::at(fixture, data);
+    member.stage().await.unwrap();
     member.mark().await;
     let replaced = member.replace().await.unwrap();
     assert_eq!(replaced.aside, format!("{}/member.quorate-replaced-01J-run_2", member.data));
     assert_eq!(member.db(""), "old");
     assert_eq!(read(&format!("{}/member.quorate-replaced-01J-run_2/snap/db", member.data)), "new");
     assert!(!member.replace().await.unwrap().replaced);
-    assert!(!member.lay().await.unwrap().copied);
-    unmark_replacement(&member.bench.host, member.to()).await.unwrap();
+    assert!(!member.stage().await.unwrap().copied);
+    unmark_replacement(&member.fixture.host, member.to()).await.unwrap();
 }
 
 #[tokio::test]
-async fn what_is_not_right_is_refused_before_anything_is_moved() {
+async fn failed_preconditions_are_refused_before_anything_is_moved() {
     let member = Member::new().await;
     assert_eq!(refusal(member.replace().await), Refusal::NotPrepared, "no marker file");
     member.mark().await;
     assert_eq!(refusal(member.replace().await), Refusal::NotPrepared, "nothing is staged");
     fs::remove_file(format!("{}.quorate-replacing", member.data)).unwrap();
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     member.mark().await;
     let held = fs::File::open(format!("{}/member/snap/db", member.data)).unwrap();
     held.lock().unwrap();
@@ -231,21 +231,21 @@ async fn what_is_not_right_is_refused_before_anything_is_moved() {
         .unwrap()
         .set_modified(std::time::SystemTime::now() + Duration::from_secs(5))
         .unwrap();
-    assert_eq!(refusal(used.lay().await), Refusal::Changed);
+    assert_eq!(refusal(used.stage().await), Refusal::Changed);
     let bare = Member::new().await;
     fs::remove_file(format!("{}.json", bare.point)).unwrap();
-    assert_eq!(refusal(bare.lay().await), Refusal::Missing);
+    assert_eq!(refusal(bare.stage().await), Refusal::Missing);
     fs::remove_dir_all(&bare.point).unwrap();
-    assert_eq!(refusal(bare.lay().await), Refusal::Missing);
+    assert_eq!(refusal(bare.stage().await), Refusal::Missing);
     assert!(!Path::new(&format!("{}.quorate-in-01J-run_2", bare.data)).exists());
     for bad in ["", "../x", "a b", &"x".repeat(65)] {
         assert!(
-            matches!(replace_data(&bare.bench.host, bare.to(), bad).await, Err(RuntimeError::Value { .. })),
+            matches!(replace_data(&bare.fixture.host, bare.to(), bad).await, Err(RuntimeError::Value { .. })),
             "{bad}"
         );
     }
     let long = "x".repeat(200_000);
-    assert!(matches!(mark_replacement(&bare.bench.host, bare.to(), &long).await, Err(RuntimeError::Value { .. })));
+    assert!(matches!(mark_replacement(&bare.fixture.host, bare.to(), &long).await, Err(RuntimeError::Value { .. })));
 }
 
 /// A member that is started without its WAL bootstraps a new cluster, and pulls other members into it.
@@ -254,22 +254,22 @@ async fn a_point_that_lacks_its_log_is_refused_before_anything_is_moved() {
     let member = Member::new().await.with_wal();
     write(&format!("{}.json", member.point), r#"{"format":1,"files":3}"#);
     write(&format!("{}/member/wal/1.wal", member.point), "old");
-    assert!(matches!(refusal(member.lay().await), Refusal::Changed), "four files");
+    assert!(matches!(refusal(member.stage().await), Refusal::Changed), "four files");
     fs::remove_dir_all(format!("{}/member/wal", member.point)).unwrap();
-    assert!(matches!(refusal(member.lay().await), Refusal::Changed), "two files");
+    assert!(matches!(refusal(member.stage().await), Refusal::Changed), "two files");
     write(&format!("{}.json", member.point), r#"{"format":1,"files":2}"#);
-    assert!(member.lay().await.unwrap().copied);
+    assert!(member.stage().await.unwrap().copied);
 }
 
 /// A file's mtime and size do not reveal disk corruption.
 #[tokio::test]
-async fn a_point_that_its_disk_has_changed_is_refused_before_anything_is_moved() {
+async fn a_corrupt_point_is_refused_before_anything_is_moved() {
     let member = Member::new().await.with_wal();
     let (wal, wal_path) = member.wal.clone().unwrap();
     write(&format!("{}.json", member.point), r#"{"format":1}"#);
     let (path, wal_path) = (member.point.clone(), Some(wal_path));
     let point = RollbackPoint { path, wal_path, size: Bytes(6), took: Duration::ZERO, copied: true };
-    seal_rollback_point(&member.bench.host, &point).await.unwrap();
+    seal_rollback_point(&member.fixture.host, &point).await.unwrap();
     let file = format!("{}/0.wal", point.wal_path.as_ref().unwrap());
     let time = fs::metadata(&file).unwrap().modified().unwrap();
     let damage = |text: &str| {
@@ -277,37 +277,37 @@ async fn a_point_that_its_disk_has_changed_is_refused_before_anything_is_moved()
         fs::File::options().append(true).open(&file).unwrap().set_modified(time).unwrap();
     };
     damage("odd");
-    assert!(matches!(refusal(member.lay().await), Refusal::Changed));
+    assert!(matches!(refusal(member.stage().await), Refusal::Changed));
     assert_eq!(read(&format!("{wal}/0.wal")), "new");
     damage("old");
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
 }
 
 #[tokio::test]
-async fn copies_of_runs_that_never_began_make_room() {
+async fn stale_staged_copies_are_removed() {
     let member = Member::new().await;
     let left = format!("{}.quorate-in-another-run", member.data);
     write(&format!("{left}/member/snap/db"), "old");
     write(&format!("{}.part.quorate-in-01J-run_2/member/snap/db", member.data), "half");
     // Nothing is discarded while a replacement is in progress.
     member.mark().await;
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     assert!(Path::new(&left).exists());
     fs::remove_file(format!("{}.quorate-replacing", member.data)).unwrap();
-    member.lay().await.unwrap();
+    member.stage().await.unwrap();
     assert!(!Path::new(&left).exists());
     assert!(!Path::new(&format!("{}.part.quorate-in-01J-run_2", member.data)).exists());
 }
 
 #[tokio::test]
-async fn what_a_member_has_is_set_aside_and_an_empty_place_of_the_same_owner_takes_its_place() {
+async fn data_is_moved_aside_and_replaced_by_an_empty_directory() {
     let member = Member::new().await;
-    let host = &member.bench.host;
-    let before = look_at_data(host, member.to(), ID).await.unwrap();
+    let host = &member.fixture.host;
+    let before = inspect_data(host, member.to(), ID).await.unwrap();
     assert!(before.holds_data && before.has_database && !before.set_aside);
     // Without the marker file, nothing would explain the empty directory.
     assert!(set_data_aside(host, member.to(), ID).await.unwrap_err().to_string().contains("note"));
-    mark_replacement(host, member.to(), NOTE).await.unwrap();
+    mark_replacement(host, member.to(), MARKER).await.unwrap();
     let mode = |path: &str| std::os::unix::fs::MetadataExt::mode(&fs::metadata(path).unwrap());
     fs::set_permissions(&member.data, std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
     let aside = set_data_aside(host, member.to(), ID).await.unwrap().unwrap();
@@ -316,15 +316,15 @@ async fn what_a_member_has_is_set_aside_and_an_empty_place_of_the_same_owner_tak
     assert_eq!((fs::read_dir(&member.data).unwrap().count(), mode(&member.data) & 0o777), (0, 0o700));
     // A second call finds no data and does nothing.
     assert_eq!(set_data_aside(host, member.to(), ID).await.unwrap(), None);
-    let after = look_at_data(host, member.to(), ID).await.unwrap();
+    let after = inspect_data(host, member.to(), ID).await.unwrap();
     assert!(!after.holds_data && !after.has_database && after.set_aside);
 }
 
 #[tokio::test]
-async fn what_was_begun_in_that_place_goes_aside_as_well_and_so_does_a_wal_of_its_own() {
+async fn new_data_and_a_dedicated_wal_are_moved_aside_too() {
     let member = Member::new().await.with_wal();
-    let host = &member.bench.host;
-    mark_replacement(host, member.to(), NOTE).await.unwrap();
+    let host = &member.fixture.host;
+    mark_replacement(host, member.to(), MARKER).await.unwrap();
     set_data_aside(host, member.to(), ID).await.unwrap().unwrap();
     let wal = member.wal.as_ref().unwrap().0.clone();
     assert_eq!(read(&format!("{wal}.quorate-replaced-{ID}/0.wal")), "new");
@@ -336,10 +336,10 @@ async fn what_was_begun_in_that_place_goes_aside_as_well_and_so_does_a_wal_of_it
 }
 
 #[tokio::test]
-async fn a_move_aside_that_was_cut_off_between_two_renames_is_finished() {
+async fn a_move_aside_interrupted_between_renames_is_finished() {
     let member = Member::new().await;
-    let host = &member.bench.host;
-    mark_replacement(host, member.to(), NOTE).await.unwrap();
+    let host = &member.fixture.host;
+    mark_replacement(host, member.to(), MARKER).await.unwrap();
     fs::create_dir(format!("{}.quorate-in-{ID}", member.data)).unwrap();
     fs::rename(&member.data, format!("{}.quorate-replaced-{ID}", member.data)).unwrap();
     let aside = set_data_aside(host, member.to(), ID).await.unwrap().unwrap();

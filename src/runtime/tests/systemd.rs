@@ -92,7 +92,7 @@ fn running(outcome: StartOutcome) -> Started {
 
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
-async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
+async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
     let lab = Lab::open().await;
     let releases = releases();
     let host = &lab.host;
@@ -152,8 +152,8 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
     assert!(started.ready, "{started:?}");
     assert_eq!(started.unit.as_ref().unwrap().file_state, "enabled");
     // systemd must parse the quoted arguments back to the original ones.
-    let seen = lab.sh(&format!("tr '\\0' '\\n' </proc/{}/cmdline", started.pid)).await;
-    assert_eq!(seen.lines().skip(1).map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
+    let cmdline = lab.sh(&format!("tr '\\0' '\\n' </proc/{}/cmdline", started.pid)).await;
+    assert_eq!(cmdline.lines().skip(1).map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
     let log = log_lines_since(host, &site, &cursor, 200).await.unwrap();
     assert!(log.lines.iter().any(|line| line.contains(&old_version.to_string())), "{:?}", log.lines);
     let error = create(host, &spec, &templates).await.unwrap_err();
@@ -161,7 +161,7 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
 
     let staged = staged_path(&store, new_version, "etcd");
     let user = Some("quorate-real".to_owned());
-    let try_out = Preflight {
+    let check = Preflight {
         binary: staged.clone(),
         sha256: Some(digest_of(new)),
         user,
@@ -169,7 +169,7 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
         unsupported_arch: None,
         wanted: new_version.clone(),
     };
-    assert_eq!(preflight(host, &try_out).await.unwrap(), PreflightOutcome::Accepted { ran_as: "quorate-real".into() });
+    assert_eq!(preflight(host, &check).await.unwrap(), PreflightOutcome::Accepted { ran_as: "quorate-real".into() });
 
     let swap = Swap::to_staged(&site.binary, &staged, digest_of(old), digest_of(new));
     let prepared = prepare_swap(host, &swap, None).await.unwrap();
@@ -187,16 +187,20 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
     let error = copy_data_dir(host, &site, &request, LONG, &|_| {}).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
 
-    let began = Instant::now();
+    let started_at = Instant::now();
     let stopped = stop(host, &site, LONG, Room::Whatever).await.unwrap();
     assert!(matches!(stopped, StopOutcome::Stopped { exit: Some(exit), .. } if exit.is_clean()), "{stopped:?}");
-    let gone = began.elapsed();
+    let gone = started_at.elapsed();
     let point = copy_data_dir(host, &site, &request, LONG, &|_| {}).await.unwrap();
-    let copied = began.elapsed();
+    let copied = started_at.elapsed();
     commit_swap(host, &prepared).await.unwrap();
-    let swapped = began.elapsed();
+    let swapped = started_at.elapsed();
     let started = running(start(host, &site, LONG).await.unwrap());
-    eprintln!("gone {gone:?}, copied {copied:?} ({}), swapped {swapped:?}, ready {:?}", point.size, began.elapsed());
+    eprintln!(
+        "gone {gone:?}, copied {copied:?} ({}), swapped {swapped:?}, ready {:?}",
+        point.size,
+        started_at.elapsed()
+    );
     assert!(started.ready);
     let MemberNow::Running(now) = is_running(host, &site, Digest::Compute).await.unwrap() else { panic!("it is down") };
     assert_eq!((now.pid, now.exe_sha256, now.exe_replaced), (started.pid, Some(digest_of(new)), false));
@@ -212,7 +216,7 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
 
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
-async fn a_unit_that_dies_at_start_says_how_and_its_start_limit_is_cleared() {
+async fn a_crash_at_startup_is_reported_and_the_start_limit_is_cleared() {
     let lab = Lab::open().await;
     let unit = "quorate-dies.service";
     let exec = "ExecStart=/opt/quorate-dies.service/etcd -c \"echo flag provided but not defined; exit 2\"";
@@ -230,7 +234,7 @@ async fn a_unit_that_dies_at_start_says_how_and_its_start_limit_is_cleared() {
 
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
-async fn without_a_restart_counter_a_crash_loop_is_not_taken_for_a_slow_start() {
+async fn without_a_restart_counter_a_crash_loop_is_not_mistaken_for_a_slow_start() {
     let lab = Lab::open().await;
     let unit = "quorate-old.service";
     // The first process exits. The second is still starting when the unit is inspected.
@@ -292,17 +296,17 @@ async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
 /// A drop-in for a packaged unit is created with its directory, and removed without a trace.
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
-async fn a_drop_in_of_ours_comes_and_goes() {
+async fn quorates_drop_in_is_installed_and_removed() {
     let lab = Lab::open().await;
-    let (host, folder) = (&lab.host, "/etc/systemd/system/quorate-drop.service.d");
-    let path = format!("{folder}/zz-quorate.conf");
-    lab.sh(&format!("rm -rf {folder} /opt/quorate-drop")).await;
+    let (host, dir) = (&lab.host, "/etc/systemd/system/quorate-drop.service.d");
+    let path = format!("{dir}/zz-quorate.conf");
+    lab.sh(&format!("rm -rf {dir} /opt/quorate-drop")).await;
     let new = "# ours\n[Service]\nExecStart=\nExecStart=/usr/bin/etcd --name=%H\n";
     let nothing = SettingsFile { path: path.clone(), kind: SettingsKind::DropIn, text: String::new() };
-    let edit = FileEdit::of(&nothing, new).unwrap();
+    let edit = FileEdit::between(&nothing, new).unwrap();
     let keep = KeepSettings { path: "/opt/quorate-drop/settings.m1.0".to_owned(), note: "{}".to_owned() };
-    assert_eq!(ready_settings(host, &edit, &keep).await.unwrap(), SettingsState::Ready);
-    assert_eq!(lab.sh(&format!("ls {folder}")).await, "", "staging installs nothing");
+    assert_eq!(stage_settings(host, &edit, &keep).await.unwrap(), SettingsState::Ready);
+    assert_eq!(lab.sh(&format!("ls {dir}")).await, "", "staging installs nothing");
     for state in [SettingsState::Changed, SettingsState::Already] {
         assert_eq!(place_settings(host, &edit, &keep).await.unwrap(), state);
         assert_eq!(lab.sh(&format!("cat {path}")).await, new);
@@ -310,12 +314,12 @@ async fn a_drop_in_of_ours_comes_and_goes() {
     assert_eq!(lab.sh("stat -c %s /opt/quorate-drop/settings.m1.0").await, "0\n");
     let back = edit.reversed();
     for state in [SettingsState::Changed, SettingsState::Already] {
-        assert_eq!(put_settings_back(host, &back, &keep.path).await.unwrap(), state);
-        assert_eq!(lab.sh(&format!("ls -d {folder} || echo gone")).await, "gone\n");
+        assert_eq!(restore_settings(host, &back, &keep.path).await.unwrap(), state);
+        assert_eq!(lab.sh(&format!("ls -d {dir} || echo gone")).await, "gone\n");
     }
     // The same again, next to a user's own drop-in.
-    lab.sh(&format!("mkdir {folder}; echo '[Service]' >{folder}/limits.conf")).await;
+    lab.sh(&format!("mkdir {dir}; echo '[Service]' >{dir}/limits.conf")).await;
     place_settings(host, &edit, &keep).await.unwrap();
-    put_settings_back(host, &back, &keep.path).await.unwrap();
-    assert_eq!(lab.sh(&format!("ls -A {folder}; rm -r {folder} /opt/quorate-drop")).await, "limits.conf\n");
+    restore_settings(host, &back, &keep.path).await.unwrap();
+    assert_eq!(lab.sh(&format!("ls -A {dir}; rm -r {dir} /opt/quorate-drop")).await, "limits.conf\n");
 }

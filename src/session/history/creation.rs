@@ -46,11 +46,12 @@ impl Session {
 
     /// Records that the cluster exists, as soon as a member knows a leader. From then on it may hold acknowledged
     /// writes, so no member may be started empty and no new cluster may replace it.
-    pub(in crate::session) fn remember_that_it_serves(&self, inventory: &Inventory) {
+    pub(in crate::session) fn record_if_serving(&self, inventory: &Inventory) {
         // An unrelated etcd may be responding at the member's address.
-        let is_there = |member: &MemberView| member.host.known().is_some_and(|host| host.member.is_some());
-        let serves =
-            |member: &MemberView| is_there(member) && member.etcd.known().is_some_and(|etcd| etcd.leader.is_some());
+        let is_configured = |member: &MemberView| member.host.known().is_some_and(|host| host.member.is_some());
+        let serves = |member: &MemberView| {
+            is_configured(member) && member.etcd.known().is_some_and(|etcd| etcd.leader.is_some())
+        };
         if !inventory.members.iter().any(serves) || self.state.has_served(&self.cluster.name) {
             return;
         }
@@ -72,7 +73,7 @@ fn has_started_all(plan: &Plan, lines: &[Line]) -> bool {
 
 /// Returns whether the members were started, and not all of them were seen to exit immediately.
 fn may_have_served(plan: &Plan, lines: &[Line]) -> bool {
-    let all_ended = |entry: &Entry| match entry {
+    let all_exited = |entry: &Entry| match entry {
         Entry::Outcome { effect: Effect::StartTogether, result, .. } => {
             result.failure_cause() == Some(FailureCause::AllMembersExited)
         }
@@ -80,5 +81,5 @@ fn may_have_served(plan: &Plan, lines: &[Line]) -> bool {
         _ => false,
     };
     let started = |line: &Line| matches!(line.entry, Entry::Intent { effect: Effect::StartTogether, .. });
-    lines.iter().any(started) && !lines.iter().any(|line| all_ended(&line.entry))
+    lines.iter().any(started) && !lines.iter().any(|line| all_exited(&line.entry))
 }

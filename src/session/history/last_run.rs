@@ -8,23 +8,23 @@ use crate::session::records::{changing_runs, has_succeeded};
 
 impl Session {
     /// Returns whether the latest run that changes the cluster was started but did not succeed.
-    pub(in crate::session) fn cut_off(&self) -> bool {
+    pub(in crate::session) fn was_interrupted(&self) -> bool {
         let newest = changing_runs(&self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
         newest.and_then(|(_, run)| run.ok()).is_some_and(|run| !run.journal.lines.is_empty() && !has_succeeded(&run))
     }
 
-    /// Like [`Self::cut_off`], but only for a rollback.
-    pub(in crate::session) fn rollback_was_cut_off(&self) -> bool {
+    /// Like [`Self::was_interrupted`], but only for a rollback.
+    pub(in crate::session) fn rollback_was_interrupted(&self) -> bool {
         let newest = || changing_runs(&self.state, &self.cluster.name).ok()?.next()?.1.ok()?.plan.ok();
-        self.cut_off() && newest().is_some_and(|plan| plan.kind == Kind::Rollback)
+        self.was_interrupted() && newest().is_some_and(|plan| plan.kind == Kind::Rollback)
     }
 
     /// Returns where the latest run paused. An unreadable run counts as not paused, so the next run pauses again.
-    pub(in crate::session) fn held(&self) -> Option<Held> {
+    pub(in crate::session) fn paused_at(&self) -> Option<Held> {
         let (id, run) = changing_runs(&self.state, &self.cluster.name).ok()?.next()?;
         let run = run.ok()?;
         match &run.journal.lines.last()?.entry {
-            Entry::RunEnded { ending: Ending::Held { before } } => Held::of(&id, &run.plan.ok()?, *before),
+            Entry::RunEnded { ending: Ending::Held { before } } => Held::from_run(&id, &run.plan.ok()?, *before),
             _ => None,
         }
     }

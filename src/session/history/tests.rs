@@ -4,7 +4,7 @@ use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::tests::builders::healthy;
 use crate::session::Session;
 use crate::units::Sha256;
-use crate::view::testing::fixtures::{creation, held_upgrade};
+use crate::view::testing::fixtures::{creation, paused_upgrade};
 
 struct Runs {
     dir: tempfile::TempDir,
@@ -13,7 +13,7 @@ struct Runs {
 
 impl Runs {
     fn new() -> Self {
-        Self { dir: tempfile::tempdir().unwrap(), plan: held_upgrade() }
+        Self { dir: tempfile::tempdir().unwrap(), plan: paused_upgrade() }
     }
 
     fn session(&self) -> Session {
@@ -32,57 +32,57 @@ impl Runs {
         }
     }
 
-    fn held(&self) -> Ending {
+    fn paused(&self) -> Ending {
         let last = self.plan.steps().filter(|step| matches!(step.action, Action::Member(_))).last().unwrap();
         Ending::Held { before: last.id }
     }
 }
 
 #[test]
-fn only_a_run_that_ended_held_lets_the_next_one_pass() {
+fn only_a_paused_latest_run_lets_the_next_one_continue() {
     let runs = Runs::new();
-    assert!(runs.session().held().is_none());
-    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.held()));
-    assert!(runs.session().held().is_some());
+    assert!(runs.session().paused_at().is_none());
+    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.paused()));
+    assert!(runs.session().paused_at().is_some());
     let endings = [Some(Ending::Interrupted { signal: "SIGINT".to_owned() }), Some(Ending::Succeeded), None];
     for (day, ending) in (2..).zip(endings) {
         runs.run(&format!("2026010{day}T000000Z-a"), &runs.plan, ending);
-        assert!(runs.session().held().is_none());
+        assert!(runs.session().paused_at().is_none());
     }
-    runs.run("20260109T000000Z-a", &runs.plan, Some(runs.held()));
-    assert!(runs.session().held().is_some());
+    runs.run("20260109T000000Z-a", &runs.plan, Some(runs.paused()));
+    assert!(runs.session().paused_at().is_some());
 }
 
 #[test]
-fn a_run_goes_on_until_one_reaches_what_it_was_for() {
+fn work_counts_as_interrupted_until_a_run_succeeds() {
     let runs = Runs::new();
-    assert!(!runs.session().cut_off());
-    let endings = [(None, true), (Some(Ending::Succeeded), false), (Some(runs.held()), true)];
-    for (day, (ending, is_cut_off)) in (1..).zip(endings) {
+    assert!(!runs.session().was_interrupted());
+    let endings = [(None, true), (Some(Ending::Succeeded), false), (Some(runs.paused()), true)];
+    for (day, (ending, is_interrupted)) in (1..).zip(endings) {
         runs.run(&format!("2026010{day}T000000Z-a"), &runs.plan, ending);
-        assert_eq!(runs.session().cut_off(), is_cut_off, "{day}");
+        assert_eq!(runs.session().was_interrupted(), is_interrupted, "{day}");
     }
 }
 
 #[test]
-fn a_creation_was_cut_off_until_some_run_has_succeeded() {
+fn a_creation_counts_as_interrupted_until_a_run_succeeds() {
     let runs = Runs::new();
-    let of = |kind| Plan { kind, ..runs.plan.clone() };
+    let plan_of_kind = |kind| Plan { kind, ..runs.plan.clone() };
     let creation = || runs.session().creation();
     assert_eq!(creation(), Creation::NotKnown);
-    runs.run("20260101T000000Z-a", &of(Kind::Create), None);
+    runs.run("20260101T000000Z-a", &plan_of_kind(Kind::Create), None);
     assert_eq!(creation(), Creation::CutOff);
     let failed = || Ending::Interrupted { signal: "SIGINT".to_owned() };
-    runs.run("20260102T000000Z-a", &of(Kind::Upgrade), Some(failed()));
-    runs.run("20260103T000000Z-a", &of(Kind::Backup), Some(Ending::Succeeded));
+    runs.run("20260102T000000Z-a", &plan_of_kind(Kind::Upgrade), Some(failed()));
+    runs.run("20260103T000000Z-a", &plan_of_kind(Kind::Backup), Some(Ending::Succeeded));
     assert_eq!(creation(), Creation::CutOff);
-    runs.run("20260104T000000Z-a", &of(Kind::Upgrade), Some(Ending::Succeeded));
-    runs.run("20260105T000000Z-a", &of(Kind::Upgrade), Some(failed()));
+    runs.run("20260104T000000Z-a", &plan_of_kind(Kind::Upgrade), Some(Ending::Succeeded));
+    runs.run("20260105T000000Z-a", &plan_of_kind(Kind::Upgrade), Some(failed()));
     assert_eq!(creation(), Creation::Done);
 }
 
 #[test]
-fn what_cannot_be_read_may_tell_that_the_cluster_has_served() {
+fn an_unreadable_run_may_mean_that_the_cluster_has_served() {
     let runs = Runs::new();
     let create = Plan { kind: Kind::Create, ..runs.plan.clone() };
     runs.run("20260101T000000Z-a", &create, Some(Ending::Succeeded));
@@ -107,20 +107,20 @@ fn what_cannot_be_read_may_tell_that_the_cluster_has_served() {
 }
 
 #[test]
-fn thousands_of_backups_hide_nothing() {
+fn many_backup_runs_do_not_hide_earlier_runs() {
     let runs = Runs::new();
-    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.held()));
+    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.paused()));
     let backup = Plan { kind: Kind::Backup, ..runs.plan.clone() };
     for number in 0..300 {
         runs.run(&format!("20260102T000000Z-{number}"), &backup, Some(Ending::Succeeded));
     }
-    assert!(runs.session().held().is_some());
+    assert!(runs.session().paused_at().is_some());
     runs.run("20260101T000000Z-0", &Plan { kind: Kind::Create, ..runs.plan.clone() }, Some(Ending::Succeeded));
     assert_eq!(runs.session().creation(), Creation::Done);
 }
 
 #[test]
-fn a_creation_is_cut_off_no_longer_once_the_cluster_was_seen_to_serve() {
+fn a_creation_is_done_once_the_cluster_is_seen_serving() {
     let runs = Runs::new();
     let create = Plan { kind: Kind::Create, ..runs.plan.clone() };
     runs.run("20260101T000000Z-a", &create, None);
@@ -128,23 +128,23 @@ fn a_creation_is_cut_off_no_longer_once_the_cluster_was_seen_to_serve() {
     let serving = healthy("3.1.20").inventory;
     let mut down = serving.clone();
     for member in &mut down.members {
-        member.etcd = crate::observe::inventory::Seen::Unknown { why: "it does not run".to_owned() };
+        member.etcd = crate::observe::inventory::Observed::Unknown { why: "it does not run".to_owned() };
     }
-    runs.session().remember_that_it_serves(&down);
+    runs.session().record_if_serving(&down);
     let mut others = serving.clone();
     for member in &mut others.members {
-        if let crate::observe::inventory::Seen::Known(host) = &mut member.host {
+        if let crate::observe::inventory::Observed::Known(host) = &mut member.host {
             host.member = None;
         }
     }
-    runs.session().remember_that_it_serves(&others);
+    runs.session().record_if_serving(&others);
     assert_eq!(runs.session().creation(), Creation::CutOff);
-    runs.session().remember_that_it_serves(&serving);
+    runs.session().record_if_serving(&serving);
     assert_eq!(runs.session().creation(), Creation::Done);
 }
 
 #[test]
-fn a_creation_whose_members_have_served_together_is_not_cut_off() {
+fn a_creation_is_done_once_its_members_served_together() {
     let runs = Runs::new();
     let create = Plan { cluster: runs.plan.cluster.clone(), ..creation() };
     let starts = create.steps().find(|step| matches!(step.action, Action::StartTogether { .. })).unwrap().id;
@@ -171,15 +171,15 @@ fn a_creation_whose_members_have_served_together_is_not_cut_off() {
 }
 
 #[test]
-fn runs_of_other_clusters_and_backups_lie_between_and_do_not_count() {
+fn backups_and_runs_of_other_clusters_are_skipped() {
     let runs = Runs::new();
-    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.held()));
+    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.paused()));
     let other = Plan { cluster: "other".parse().unwrap(), ..runs.plan.clone() };
     let backup = Plan { kind: Kind::Backup, ..runs.plan.clone() };
     runs.run("20260102T000000Z-a", &other, Some(Ending::Succeeded));
     runs.run("20260103T000000Z-a", &backup, Some(Ending::Succeeded));
-    assert!(runs.session().held().is_some());
+    assert!(runs.session().paused_at().is_some());
     // The newer run is unreadable, so the older one no longer counts.
     std::fs::write(runs.dir.path().join("runs/20260103T000000Z-a/plan.json"), "{").unwrap();
-    assert!(runs.session().held().is_none());
+    assert!(runs.session().paused_at().is_none());
 }

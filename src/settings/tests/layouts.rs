@@ -22,16 +22,16 @@ fn started_by(path: &str, start: &str, args: &[&str], environment: &str) -> Memb
 /// Rewrites, and checks that nothing is refused, that a second rewrite changes nothing, and that every edit can be rolled back.
 fn rewritten(member: &MemberFacts, (runs, to): (&str, &str), declared: &[(&str, &str)]) -> MemberFacts {
     let declared = declared.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-    let wanted = Wanted { declared, ..Wanted::default() };
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let run = |member| rewrite(member, (Some(&version(runs)), &version(to)), &wanted, &KNOWLEDGE);
-    let done = run(member);
-    assert_eq!(done.unfit, []);
-    assert_eq!(run(&done.after).change, None);
-    for edit in done.change.as_ref().unwrap().reversed().files {
-        assert_eq!(edit.apply(text_of(&done.after, &edit.path)).as_deref(), Some(text_of(member, &edit.path)));
+    let result = run(member);
+    assert_eq!(result.unfit, []);
+    assert_eq!(run(&result.after).change, None);
+    for edit in result.change.as_ref().unwrap().reversed().files {
+        assert_eq!(edit.apply(text_of(&result.after, &edit.path)).as_deref(), Some(text_of(member, &edit.path)));
         assert_eq!(edit.kind == SettingsKind::DropIn, text_of(member, &edit.path).is_empty());
     }
-    done.after.clone()
+    result.after.clone()
 }
 
 /// Returns the file's text, which is empty if the file does not exist.
@@ -68,9 +68,9 @@ fn arguments_behind_a_shell_are_edited_in_place() {
                  --log-outputs=\"${OUT}\" \\\n  --max-wals=9'";
     for (path, edited) in [(OWN, OWN), (PACKAGED, COMMAND_DROP_IN)] {
         let member = facts(&args, &[], vec![file(path, SettingsKind::Unit, &service(start))]);
-        let done = rewritten(&member, ("3.4.23", "3.5.33"), &[("snapshot-count", "7"), ("max-wals", "9")]);
-        assert!(text_of(&done, edited).contains(&format!("ExecStart={after}\n")), "{}", text_of(&done, edited));
-        assert_eq!(done.args, ["--snapshot-count=7", "--log-level=debug", "--log-outputs=stderr", "--max-wals=9"]);
+        let result = rewritten(&member, ("3.4.23", "3.5.33"), &[("snapshot-count", "7"), ("max-wals", "9")]);
+        assert!(text_of(&result, edited).contains(&format!("ExecStart={after}\n")), "{}", text_of(&result, edited));
+        assert_eq!(result.args, ["--snapshot-count=7", "--log-level=debug", "--log-outputs=stderr", "--max-wals=9"]);
     }
 }
 
@@ -90,25 +90,28 @@ fn quoted_values_are_removed_and_changed() {
     let start =
         "/usr/bin/etcd \\\n  --enable-v2=\"true\" \\\n  \"--max-wals=5\" \\\n  --proxy 'off' \\\n  --wal-dir=\"\" ";
     let member = unit(&["--enable-v2=true", "--max-wals=5", "--proxy", "off", "--wal-dir="], &service(start));
-    let done = rewritten(&member, ("3.5.33", "3.6.14"), &[("max-wals", "9")]);
-    assert_eq!(text_of(&done, OWN), service("/usr/bin/etcd \\\n  --max-wals=9 \\\n  --wal-dir=\"\" "));
+    let result = rewritten(&member, ("3.5.33", "3.6.14"), &[("max-wals", "9")]);
+    assert_eq!(text_of(&result, OWN), service("/usr/bin/etcd \\\n  --max-wals=9 \\\n  --wal-dir=\"\" "));
 }
 
 #[test]
 fn a_value_that_a_shell_would_interpret_is_refused() {
     let member = started_by(OWN, r#"/bin/bash -c "/usr/bin/etcd --cors=a""#, &["--cors=a"], "");
     for option in ["cors", "initial-cluster-token"] {
-        let wanted = Wanted { declared: [(option.to_owned(), "$(id); b".to_owned())].into(), ..Wanted::default() };
-        let done = rewrite(&member, (Some(&version("3.5.33")), &version("3.5.33")), &wanted, &KNOWLEDGE);
-        assert_eq!(why(&done), ["the new value has characters that would need quotes"]);
-        assert_eq!(done.change, None);
+        let wanted = RequiredOptions {
+            declared: [(option.to_owned(), "$(id); b".to_owned())].into(),
+            ..RequiredOptions::default()
+        };
+        let result = rewrite(&member, (Some(&version("3.5.33")), &version("3.5.33")), &wanted, &KNOWLEDGE);
+        assert_eq!(reasons(&result), ["the new value has characters that would need quotes"]);
+        assert_eq!(result.change, None);
     }
 }
 
 #[test]
 fn an_empty_variable_gets_the_declared_value() {
-    let done = rewritten(&by_environment(&[], "ETCD_MAX_WALS=\"\"\n"), ("3.5.33", "3.5.33"), &[("max-wals", "9")]);
-    assert_eq!((text_of(&done, ENVIRONMENT), done.args.len()), ("ETCD_MAX_WALS=9\n", 0));
+    let result = rewritten(&by_environment(&[], "ETCD_MAX_WALS=\"\"\n"), ("3.5.33", "3.5.33"), &[("max-wals", "9")]);
+    assert_eq!((text_of(&result, ENVIRONMENT), result.args.len()), ("ETCD_MAX_WALS=9\n", 0));
 }
 
 #[test]
@@ -118,17 +121,18 @@ fn variables_of_a_packaged_unit_move_to_a_drop_in_before_the_administrators() {
     let own = ("/etc/systemd/system/etcd.service.d/override.conf", "[Service]\nEnvironment=ETCD_MAX_WALS=5\n");
     let files = vec![file(PACKAGED, SettingsKind::Unit, packaged), file(own.0, SettingsKind::Unit, own.1)];
     let set = [("ETCD_NAME", "h1"), ("ETCD_DEBUG", "true"), ("ETCD_MAX_WALS", "5")];
-    let done = rewritten(&facts(&["--log-output", "stderr"], &set, files), ("3.4.23", "3.5.33"), &[("max-wals", "9")]);
-    assert_eq!(text_of(&done, PACKAGED), packaged);
-    assert_eq!(text_of(&done, own.0), own.1.replace('5', "9"));
+    let result =
+        rewritten(&facts(&["--log-output", "stderr"], &set, files), ("3.4.23", "3.5.33"), &[("max-wals", "9")]);
+    assert_eq!(text_of(&result, PACKAGED), packaged);
+    assert_eq!(text_of(&result, own.0), own.1.replace('5', "9"));
     assert_eq!(
-        text_of(&done, VARIABLES_DROP_IN).split_once('\n').unwrap().1,
+        text_of(&result, VARIABLES_DROP_IN).split_once('\n').unwrap().1,
         "[Service]\nEnvironment=\nEnvironment=ETCD_NAME=%H\nEnvironment=ETCD_LOG_LEVEL=debug\n\
          Environment=\"OPTS=--log-outputs stderr\"\n"
     );
     // A later change edits the same drop-in.
-    let later = rewritten(&done, ("3.5.33", "3.5.33"), &[("log-level", "warn")]);
-    assert_eq!(text_of(&later, VARIABLES_DROP_IN), text_of(&done, VARIABLES_DROP_IN).replace("debug", "warn"));
+    let later = rewritten(&result, ("3.5.33", "3.5.33"), &[("log-level", "warn")]);
+    assert_eq!(text_of(&later, VARIABLES_DROP_IN), text_of(&result, VARIABLES_DROP_IN).replace("debug", "warn"));
 }
 
 #[test]
@@ -138,8 +142,8 @@ fn variables_of_a_packaged_drop_in_move_to_one_right_after_it() {
         ("/usr/lib/systemd/system/etcd.service.d/10-v2.conf", "[Service]\nEnvironment=ETCD_ENABLE_V2=true\n"),
     ];
     let files = files.map(|(path, text)| file(path, SettingsKind::Unit, text)).into();
-    let done = rewritten(&facts(&[], &[("ETCD_ENABLE_V2", "true")], files), ("3.5.33", "3.6.14"), &[]);
-    let drop_in = text_of(&done, "/etc/systemd/system/etcd.service.d/10-v2.conf-quorate.conf");
+    let result = rewritten(&facts(&[], &[("ETCD_ENABLE_V2", "true")], files), ("3.5.33", "3.6.14"), &[]);
+    let drop_in = text_of(&result, "/etc/systemd/system/etcd.service.d/10-v2.conf-quorate.conf");
     assert!(drop_in.ends_with("\nEnvironment=\nEnvironment=GOGC=50\n"), "{drop_in}");
 }
 
@@ -158,7 +162,7 @@ fn two_new_drop_ins_are_kept_under_different_names() {
 fn removing_a_variable_removes_the_assignments_that_it_overrides() {
     let mut member = by_environment(&[], "ETCD_ENABLE_V2=true\nETCD_NAME=m1\nETCD_ENABLE_V2=false\n");
     member.files[0].text.push_str("Environment=ETCD_ENABLE_V2=true\n");
-    let done = rewritten(&member, ("3.5.33", "3.6.14"), &[]);
-    assert_eq!(text_of(&done, ENVIRONMENT), "ETCD_NAME=m1\n");
-    assert!(text_of(&done, VARIABLES_DROP_IN).ends_with("[Service]\nEnvironment=\n"));
+    let result = rewritten(&member, ("3.5.33", "3.6.14"), &[]);
+    assert_eq!(text_of(&result, ENVIRONMENT), "ETCD_NAME=m1\n");
+    assert!(text_of(&result, VARIABLES_DROP_IN).ends_with("[Service]\nEnvironment=\n"));
 }

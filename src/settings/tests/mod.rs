@@ -15,7 +15,7 @@ use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::observe::options::Sources;
 use crate::observe::settings::{SettingsFile, SettingsKind};
 use crate::plan::testing::member_facts;
-use crate::settings::{Rewrite, Wanted, live, rewrite};
+use crate::settings::{RequiredOptions, Rewrite, live, rewrite};
 use crate::units::{Sha256, Version};
 
 static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| Knowledge::embedded().unwrap());
@@ -61,7 +61,7 @@ fn unit(args: &[&str], text: &str) -> MemberFacts {
 }
 
 fn from_to(facts: &MemberFacts, runs: &str, to: &str) -> Rewrite {
-    rewrite(facts, (Some(&version(runs)), &version(to)), &Wanted::default(), &KNOWLEDGE)
+    rewrite(facts, (Some(&version(runs)), &version(to)), &RequiredOptions::default(), &KNOWLEDGE)
 }
 
 /// Returns the rewritten text of the only file of this kind.
@@ -69,21 +69,21 @@ fn text(rewrite: &Rewrite, kind: SettingsKind) -> &str {
     &rewrite.after.files.iter().find(|file| file.kind == kind).unwrap().text
 }
 
-fn why(rewrite: &Rewrite) -> Vec<&str> {
+fn reasons(rewrite: &Rewrite) -> Vec<&str> {
     rewrite.unfit.iter().map(|unfit| unfit.why.as_str()).collect()
 }
 
 #[test]
 fn a_renamed_option_keeps_its_value_and_its_form() {
     let before = "--name=m1\n--experimental-corrupt-check-time=5m\n-experimental-memory-mlock\n--experimental-downgrade-check-time\n7s\n";
-    let done = from_to(&process(before), "3.6.14", "3.7.1");
+    let result = from_to(&process(before), "3.6.14", "3.7.1");
     assert_eq!(
-        text(&done, SettingsKind::Arguments),
+        text(&result, SettingsKind::Arguments),
         "--name=m1\n--corrupt-check-time=5m\n-memory-mlock\n--downgrade-check-time\n7s\n"
     );
-    assert_eq!(done.unfit, []);
+    assert_eq!(result.unfit, []);
     assert_eq!(
-        done.change.unwrap().args,
+        result.change.unwrap().args,
         ["--name=m1", "--corrupt-check-time=5m", "-memory-mlock", "--downgrade-check-time", "7s"]
     );
 }
@@ -91,61 +91,62 @@ fn a_renamed_option_keeps_its_value_and_its_form() {
 #[test]
 fn options_that_became_gates_become_one_option() {
     let before = "--experimental-initial-corrupt-check\n--name=m1\n--experimental-enable-lease-checkpoint=false\n";
-    let done = from_to(&process(before), "3.6.14", "3.7.1");
+    let result = from_to(&process(before), "3.6.14", "3.7.1");
     assert_eq!(
-        text(&done, SettingsKind::Arguments),
+        text(&result, SettingsKind::Arguments),
         "--feature-gates=InitialCorruptCheck=true,LeaseCheckpoint=false\n--name=m1\n"
     );
     let beside = "--experimental-initial-corrupt-check=true\n--feature-gates=CompactHashCheck=true\n";
-    let done = from_to(&process(beside), "3.6.14", "3.7.1");
+    let result = from_to(&process(beside), "3.6.14", "3.7.1");
     assert_eq!(
-        text(&done, SettingsKind::Arguments),
+        text(&result, SettingsKind::Arguments),
         "--feature-gates=CompactHashCheck=true,InitialCorruptCheck=true\n"
     );
 }
 
 #[test]
-fn what_simply_goes_takes_its_value_with_it() {
-    let done = from_to(&process("--enable-v2\n--proxy\noff\n--proxy-read-timeout=0\n--name=m1\n"), "3.5.33", "3.6.14");
-    assert_eq!(text(&done, SettingsKind::Arguments), "--name=m1\n");
+fn removed_option_takes_its_value_with_it() {
+    let result =
+        from_to(&process("--enable-v2\n--proxy\noff\n--proxy-read-timeout=0\n--name=m1\n"), "3.5.33", "3.6.14");
+    assert_eq!(text(&result, SettingsKind::Arguments), "--name=m1\n");
 }
 
 #[test]
-fn a_value_decides_what_stands_instead() {
-    let done =
+fn replacement_depends_on_the_value() {
+    let result =
         from_to(&process("--debug\n--log-package-levels=etcdserver=DEBUG\n--log-output=stdout\n"), "3.4.23", "3.5.33");
-    assert_eq!(text(&done, SettingsKind::Arguments), "--log-level=debug\n--log-outputs=stdout\n");
-    let done = from_to(&process("--debug=false\n--name=m1\n"), "3.4.23", "3.5.33");
-    assert_eq!(text(&done, SettingsKind::Arguments), "--name=m1\n");
+    assert_eq!(text(&result, SettingsKind::Arguments), "--log-level=debug\n--log-outputs=stdout\n");
+    let result = from_to(&process("--debug=false\n--name=m1\n"), "3.4.23", "3.5.33");
+    assert_eq!(text(&result, SettingsKind::Arguments), "--name=m1\n");
 }
 
 #[test]
-fn an_option_that_guards_keeps_guarding() {
-    let done = from_to(&process("--ca-file=/ca.crt\n--peer-ca-file\n/p.crt\n"), "3.3.27", "3.4.23");
+fn ca_file_replacement_still_requires_client_certificates() {
+    let result = from_to(&process("--ca-file=/ca.crt\n--peer-ca-file\n/p.crt\n"), "3.3.27", "3.4.23");
     assert_eq!(
-        text(&done, SettingsKind::Arguments),
+        text(&result, SettingsKind::Arguments),
         "--trusted-ca-file=/ca.crt\n--client-cert-auth=true\n--peer-trusted-ca-file=/p.crt\n--peer-client-cert-auth=true\n"
     );
 }
 
 #[test]
-fn two_that_do_not_agree_are_left_to_a_person() {
-    let done = from_to(&process("--debug\n--log-level=warn\n"), "3.4.23", "3.5.33");
-    assert_eq!(why(&done), ["log-level is also set, to \"warn\""]);
-    assert_eq!(done.change, None);
-    let done = from_to(
+fn conflicting_options_are_left_to_the_user() {
+    let result = from_to(&process("--debug\n--log-level=warn\n"), "3.4.23", "3.5.33");
+    assert_eq!(reasons(&result), ["log-level is also set, to \"warn\""]);
+    assert_eq!(result.change, None);
+    let result = from_to(
         &process("--experimental-initial-corrupt-check\n--feature-gates=InitialCorruptCheck=false\n"),
         "3.6.14",
         "3.7.1",
     );
-    assert_eq!(why(&done), ["feature-gates already sets InitialCorruptCheck=false"]);
+    assert_eq!(reasons(&result), ["feature-gates already sets InitialCorruptCheck=false"]);
     let in_both = facts(
         &["--debug"],
         &[("ETCD_LOG_LEVEL", "info")],
         vec![file("/srv/m1/args", SettingsKind::Arguments, "--debug\n")],
     );
     assert_eq!(
-        why(&from_to(&in_both, "3.4.23", "3.5.33")),
+        reasons(&from_to(&in_both, "3.4.23", "3.5.33")),
         ["its replacement log-level is already set in the environment"]
     );
 }
@@ -164,29 +165,29 @@ fn by_environment(args: &[&str], text: &str) -> MemberFacts {
 }
 
 #[test]
-fn declared_gates_stand_beside_those_that_took_the_place_of_options() {
+fn declared_gates_are_merged_with_replacement_gates() {
     let declared: std::collections::BTreeMap<String, String> =
         [("feature-gates".to_owned(), "LeaseCheckpoint=true".to_owned())].into();
-    let wanted = Wanted { declared, ..Wanted::default() };
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let to = |text: &str, from: &str| {
         rewrite(&process(text), (Some(&version(from)), &version("3.7.1")), &wanted, &KNOWLEDGE)
     };
-    let done = to("--name=m1\n--experimental-initial-corrupt-check=true\n", "3.6.14");
+    let result = to("--name=m1\n--experimental-initial-corrupt-check=true\n", "3.6.14");
     let after = "--name=m1\n--feature-gates=LeaseCheckpoint=true,InitialCorruptCheck=true\n";
-    assert_eq!(text(&done, SettingsKind::Arguments), after);
+    assert_eq!(text(&result, SettingsKind::Arguments), after);
     // A second rewrite changes nothing.
     assert_eq!(to(after, "3.7.1").change, None);
-    let done = to("--name=m1\n--feature-gates=InitialCorruptCheck=true\n", "3.7.1");
+    let result = to("--name=m1\n--feature-gates=InitialCorruptCheck=true\n", "3.7.1");
     assert_eq!(
-        text(&done, SettingsKind::Arguments),
+        text(&result, SettingsKind::Arguments),
         "--name=m1\n--feature-gates=InitialCorruptCheck=true,LeaseCheckpoint=true\n"
     );
 }
 
 #[test]
-fn declared_by_its_older_name_an_option_is_what_has_taken_its_place() {
+fn option_declared_by_its_old_name_matches_its_replacement() {
     let declared = [("experimental-initial-corrupt-check".to_owned(), "true".to_owned())].into();
-    let wanted = Wanted { declared, ..Wanted::default() };
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let to = |text: &str, from: &str, to: &str| {
         rewrite(&process(text), (Some(&version(from)), &version(to)), &wanted, &KNOWLEDGE)
     };
@@ -202,10 +203,10 @@ fn declared_by_its_older_name_an_option_is_what_has_taken_its_place() {
 
 /// 3.4 knows both names, and exits if both are set.
 #[test]
-fn where_log_goes_is_declared_by_either_name() {
+fn log_output_can_be_declared_by_either_name() {
     let to = |text: &str, declared: &str, to: &str| {
         let declared = [(declared.to_owned(), "stdout".to_owned())].into();
-        let wanted = Wanted { declared, ..Wanted::default() };
+        let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
         rewrite(&process(text), (Some(&version("3.4.23")), &version(to)), &wanted, &KNOWLEDGE)
     };
     let newer = "--name=m1\n--log-outputs=stdout\n";
@@ -215,23 +216,24 @@ fn where_log_goes_is_declared_by_either_name() {
 }
 
 #[test]
-fn an_option_that_has_to_be_there_is_set_where_it_counts() {
-    let wanted = Wanted { set: [("enable-v2".to_owned(), "true".to_owned())].into(), ..Wanted::default() };
+fn required_option_is_set_in_the_effective_source() {
+    let wanted =
+        RequiredOptions { set: [("enable-v2".to_owned(), "true".to_owned())].into(), ..RequiredOptions::default() };
     let with =
         |facts: &MemberFacts| rewrite(facts, (Some(&version("3.3.27")), &version("3.4.23")), &wanted, &KNOWLEDGE);
-    let done = with(&process("--name=m1\n--ca-file=/ca.crt\n"));
+    let result = with(&process("--name=m1\n--ca-file=/ca.crt\n"));
     let arguments = "--name=m1\n--trusted-ca-file=/ca.crt\n--client-cert-auth=true\n--enable-v2=true\n";
-    assert_eq!(text(&done, SettingsKind::Arguments), arguments);
-    let done = with(&config("name: m1\nlog-output: stderr"));
-    assert_eq!(text(&done, SettingsKind::ConfigFile), "name: m1\nlog-output: [\"stderr\"]\nenable-v2: true\n");
-    assert_eq!(done.after.option("enable-v2").unwrap().value, "true");
+    assert_eq!(text(&result, SettingsKind::Arguments), arguments);
+    let result = with(&config("name: m1\nlog-output: stderr"));
+    assert_eq!(text(&result, SettingsKind::ConfigFile), "name: m1\nlog-output: [\"stderr\"]\nenable-v2: true\n");
+    assert_eq!(result.after.option("enable-v2").unwrap().value, "true");
     let unit_text = "[Service]\nExecStart=/usr/bin/etcd \\\n  --name=m1 $MORE\n";
-    let done = with(&unit(&["--name=m1"], unit_text));
-    assert_eq!(text(&done, SettingsKind::Unit), unit_text.replace("etcd \\", "etcd --enable-v2=true \\"));
-    assert_eq!(done.after.args, ["--enable-v2=true", "--name=m1"]);
+    let result = with(&unit(&["--name=m1"], unit_text));
+    assert_eq!(text(&result, SettingsKind::Unit), unit_text.replace("etcd \\", "etcd --enable-v2=true \\"));
+    assert_eq!(result.after.args, ["--enable-v2=true", "--name=m1"]);
     let packages = file("/lib/systemd/system/etcd.service", SettingsKind::Unit, "[Service]\nExecStart=/usr/bin/etcd\n");
-    let done = with(&facts(&[], &[("ETCD_NAME", "m1")], vec![packages]));
-    assert!(done.after.files[1].text.ends_with("\nExecStart=/usr/bin/etcd --enable-v2=true\n"), "{:?}", done.after);
+    let result = with(&facts(&[], &[("ETCD_NAME", "m1")], vec![packages]));
+    assert!(result.after.files[1].text.ends_with("\nExecStart=/usr/bin/etcd --enable-v2=true\n"), "{:?}", result.after);
     // An explicit value is kept.
     assert_eq!(with(&process("--enable-v2=false\n")).change, None);
 }
@@ -240,16 +242,16 @@ fn an_option_that_has_to_be_there_is_set_where_it_counts() {
 fn a_declared_option_gets_its_value_where_it_is_set() {
     let declared = [("snapshot-count", "5000"), ("log-level", "warn")];
     let declared = declared.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let wanted = Wanted { declared, ..Wanted::default() };
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let with =
         |facts: &MemberFacts| rewrite(facts, (Some(&version("3.5.33")), &version("3.5.33")), &wanted, &KNOWLEDGE);
-    let done = with(&process("--snapshot-count\n100\n--name=m1\n"));
-    assert_eq!(text(&done, SettingsKind::Arguments), "--snapshot-count=5000\n--name=m1\n--log-level=warn\n");
-    let done = with(&config("name: m1\nsnapshot-count: 100 # few\nlog-level: warn\n"));
-    assert_eq!(text(&done, SettingsKind::ConfigFile), "name: m1\nsnapshot-count: 5000 # few\nlog-level: warn\n");
-    let done = with(&config("snapshot-count: \"100\"   # \"few\"\nlog-level: 'debug' # it's loud\n"));
+    let result = with(&process("--snapshot-count\n100\n--name=m1\n"));
+    assert_eq!(text(&result, SettingsKind::Arguments), "--snapshot-count=5000\n--name=m1\n--log-level=warn\n");
+    let result = with(&config("name: m1\nsnapshot-count: 100 # few\nlog-level: warn\n"));
+    assert_eq!(text(&result, SettingsKind::ConfigFile), "name: m1\nsnapshot-count: 5000 # few\nlog-level: warn\n");
+    let result = with(&config("snapshot-count: \"100\"   # \"few\"\nlog-level: 'debug' # it's loud\n"));
     let after = "snapshot-count: 5000   # \"few\"\nlog-level: \"warn\" # it's loud\n";
-    assert_eq!(text(&done, SettingsKind::ConfigFile), after);
+    assert_eq!(text(&result, SettingsKind::ConfigFile), after);
     let before = "# ours\nETCD_SNAPSHOT_COUNT=\"100\"\nETCD_LOG_LEVEL=warn\n";
     let by_variable = |text: &str| {
         let set = [("ETCD_SNAPSHOT_COUNT", "100"), ("ETCD_LOG_LEVEL", "warn")];
@@ -257,27 +259,27 @@ fn a_declared_option_gets_its_value_where_it_is_set() {
         let unit = file("/lib/systemd/system/etcd.service", SettingsKind::Unit, unit);
         facts(&[], &set, vec![unit, file("/etc/default/etcd", SettingsKind::Environment, text)])
     };
-    let done = with(&by_variable(before));
-    assert_eq!(text(&done, SettingsKind::Environment), before.replace("\"100\"", "5000"));
-    assert_eq!(done.after.option("snapshot-count").unwrap().value, "5000");
+    let result = with(&by_variable(before));
+    assert_eq!(text(&result, SettingsKind::Environment), before.replace("\"100\"", "5000"));
+    assert_eq!(result.after.option("snapshot-count").unwrap().value, "5000");
     // A second rewrite changes nothing.
-    assert_eq!(with(&done.after).change, None);
+    assert_eq!(with(&result.after).change, None);
     // The replacement of another option counts as that option.
     let newer =
         |facts: &MemberFacts| rewrite(facts, (Some(&version("3.4.45")), &version("3.5.33")), &wanted, &KNOWLEDGE);
-    let done = newer(&process("--debug\n--snapshot-count=5000\n"));
-    assert_eq!(text(&done, SettingsKind::Arguments), "--log-level=debug\n--snapshot-count=5000\n");
+    let result = newer(&process("--debug\n--snapshot-count=5000\n"));
+    assert_eq!(text(&result, SettingsKind::Arguments), "--log-level=debug\n--snapshot-count=5000\n");
 }
 
 /// 3.4 exits if an option is set twice, even to the same value. In earlier versions, the argument overrides the
 /// variable.
 #[test]
-fn an_option_that_is_set_twice_stays_where_it_counts() {
+fn option_set_twice_keeps_its_effective_source() {
     let text = "# ours\nETCD_NAME=m1\nETCD_SNAPSHOT_COUNT=\"5000\"\n";
     let member = by_environment(&["--snapshot-count=10000"], text);
     let rewrite = from_to(&member, "3.3.27", "3.4.23");
     assert_eq!(self::text(&rewrite, SettingsKind::Environment), "# ours\nETCD_NAME=m1\n");
-    assert_eq!(why(&rewrite), [""; 0]);
+    assert_eq!(reasons(&rewrite), [""; 0]);
     assert!(rewrite.after.options.iter().all(|option| option.value != "5000"));
     assert!(from_to(&member, "3.2.32", "3.3.27").change.is_none());
 }
@@ -291,7 +293,7 @@ const UNIT: &str = "[Unit]\nDescription=etcd\n\n[Service]\nType=notify\nExecStar
                     \"--listen-client-urls=http://0.0.0.0:2379\" --proxy off \\\n\t--experimental-corrupt-check-time=${EVERY} $MORE\n\n[Install]\nWantedBy=multi-user.target\n";
 
 /// Returns each option that some version removes and that has a known replacement, with the versions before and after.
-fn removed_somewhere() -> Vec<(&'static str, Version, Version)> {
+fn removed_options() -> Vec<(&'static str, Version, Version)> {
     let minors = KNOWLEDGE.minors();
     let pairs = minors.windows(2).filter_map(|pair| Some((KNOWLEDGE.latest(pair[0])?, KNOWLEDGE.latest(pair[1])?)));
     pairs
@@ -310,20 +312,20 @@ fn removed_somewhere() -> Vec<(&'static str, Version, Version)> {
 }
 
 fn absent(options: &[OptionFact], to: &Version) -> Vec<String> {
-    let gone = |option: &&OptionFact| matches!(KNOWLEDGE.flag_state(&option.name, to), FlagState::Absent { .. });
-    options.iter().filter(gone).map(|option| option.name.clone()).collect()
+    let is_removed = |option: &&OptionFact| matches!(KNOWLEDGE.flag_state(&option.name, to), FlagState::Absent { .. });
+    options.iter().filter(is_removed).map(|option| option.name.clone()).collect()
 }
 
 #[test]
-fn every_option_that_some_version_takes_away_is_rewritten() {
-    let removed = removed_somewhere();
+fn every_removed_option_is_rewritten() {
+    let removed = removed_options();
     assert!(removed.len() > 30, "{}", removed.len());
     for (name, from, to) in removed {
         for line in [format!("--name=m1\n--{name}=1\n"), format!("--{name}=true\n--name=m1\n")] {
-            let done = from_to(&process(&line), &from.to_string(), &to.to_string());
-            assert_eq!(done.unfit, [], "{name} {from} -> {to}");
-            assert_eq!(absent(&done.after.options, &to), Vec::<String>::new());
-            assert!(done.change.is_some());
+            let result = from_to(&process(&line), &from.to_string(), &to.to_string());
+            assert_eq!(result.unfit, [], "{name} {from} -> {to}");
+            assert_eq!(absent(&result.after.options, &to), Vec::<String>::new());
+            assert!(result.change.is_some());
         }
     }
 }
@@ -334,14 +336,14 @@ prop_compose! {
     fn some_options()(
         picked in proptest::collection::vec((0usize..64, "[a-z0-9]{1,4}", any::<bool>()), 1..7)
     ) -> (Version, Version, Vec<(String, String, bool)>) {
-        let removed = removed_somewhere();
+        let removed = removed_options();
         let (_, from, to) = removed[picked[0].0 % removed.len()].clone();
-        let of_rung: Vec<&str> =
+        let rung_options: Vec<&str> =
             removed.iter().filter(|(_, other, _)| *other == from).map(|(name, _, _)| *name).collect();
         let stay = ["name", "data-dir", "snapshot-count", "initial-cluster-token"];
         let mut options: Vec<(String, String, bool)> = Vec::new();
         for (number, value, form) in picked {
-            let all: Vec<&str> = of_rung.iter().chain(&stay).copied().collect();
+            let all: Vec<&str> = rung_options.iter().chain(&stay).copied().collect();
             let name = all[number % all.len()];
             if options.iter().all(|(other, _, _)| other != name) {
                 let kind = KNOWLEDGE.flag(name).unwrap().kind;
@@ -355,7 +357,7 @@ prop_compose! {
 
 proptest! {
     #[test]
-    fn what_is_edited_has_nothing_left_to_edit((from, to, options) in some_options()) {
+    fn rewriting_is_idempotent((from, to, options) in some_options()) {
         let line = |(name, value, two): &(String, String, bool)| {
             let bool = KNOWLEDGE.flag(name).unwrap().kind == crate::knowledge::FlagKind::Bool;
             if *two && !bool { format!("--{name}\n{value}\n") } else { format!("--{name}={value}\n") }
@@ -377,10 +379,10 @@ proptest! {
         let own = format!("[Service]\n{}ExecStart=/usr/bin/etcd\n", lines.collect::<String>());
         let all = [process(&args), config(&format!("# all\n{yaml}")), unit(&as_unit, &unit_text), by_unit(&variables, &own)];
         for before in all {
-            let done = from_to(&before, &from.to_string(), &to.to_string());
-            let left: Vec<String> = done.unfit.iter().map(|unfit| unfit.option.clone()).collect();
-            for name in absent(&done.after.options, &to) {
-                prop_assert!(left.contains(&name), "{} is still set: {:?}", name, done);
+            let result = from_to(&before, &from.to_string(), &to.to_string());
+            let left: Vec<String> = result.unfit.iter().map(|unfit| unfit.option.clone()).collect();
+            for name in absent(&result.after.options, &to) {
+                prop_assert!(left.contains(&name), "{} is still set: {:?}", name, result);
             }
             // The other options are preserved, in their order.
             let stays = |facts: &MemberFacts| -> Vec<(String, String)> {
@@ -388,12 +390,12 @@ proptest! {
                 let known = others.filter(|option| !matches!(KNOWLEDGE.flag_state(&option.name, &to), FlagState::Absent { .. }));
                 known.map(|option| (option.name.clone(), option.value.clone())).collect()
             };
-            prop_assert_eq!(stays(&done.after), stays(&before));
-            let again = from_to(&done.after, &from.to_string(), &to.to_string());
+            prop_assert_eq!(stays(&result.after), stays(&before));
+            let again = from_to(&result.after, &from.to_string(), &to.to_string());
             prop_assert_eq!(&again.change, &None);
-            if let Some(change) = &done.change {
+            if let Some(change) = &result.change {
                 for (edit, old) in change.files.iter().map(|edit| (edit, before.files.iter().find(|file| file.path == edit.path).unwrap())) {
-                    let new = &done.after.files.iter().find(|file| file.path == edit.path).unwrap().text;
+                    let new = &result.after.files.iter().find(|file| file.path == edit.path).unwrap().text;
                     let there = edit.apply(&old.text);
                     prop_assert_eq!(there.as_ref(), Some(new));
                     let back = edit.reversed().apply(new);
@@ -404,7 +406,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_that_is_read_makes_it_panic(
+    fn rewrite_never_panics(
         text in "(\\[Service\\]\n|ExecStart=|Environment=|ETCD_DEBUG=|/usr/bin/etcd|--debug|--enable-v2|=true|[ \t\n\\\\\"'$%;#@:-]|debug: |\\PC){0,40}"
     ) {
         for kind in [SettingsKind::Unit, SettingsKind::Arguments, SettingsKind::ConfigFile, SettingsKind::Environment] {
@@ -417,8 +419,8 @@ proptest! {
                 ..member_facts(1, "3.4.23")
             };
             for to in ["3.5.33", "3.6.14"] {
-                let done = from_to(&set, "3.4.23", to);
-                for edit in done.change.iter().flat_map(|change| &change.files) {
+                let result = from_to(&set, "3.4.23", to);
+                for edit in result.change.iter().flat_map(|change| &change.files) {
                     prop_assert!(edit.apply(&text).is_some());
                 }
             }
@@ -427,17 +429,17 @@ proptest! {
 }
 
 #[test]
-fn a_declared_option_takes_the_place_of_its_older_name() {
+fn declared_option_replaces_its_old_name() {
     let declared = [("feature-gates", "InitialCorruptCheck=true"), ("corrupt-check-time", "10m")];
     let declared = declared.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let wanted = Wanted { declared, ..Wanted::default() };
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let to =
         |facts: &MemberFacts, to: &str| rewrite(facts, (Some(&version("3.5.33")), &version(to)), &wanted, &KNOWLEDGE);
     let old = "--name=m1\n--experimental-enable-lease-checkpoint=true\n--experimental-corrupt-check-time=5m\n";
     for release in ["3.6.14", "3.7.1"] {
-        let done = to(&process(old), release);
-        assert_eq!(done.unfit, Vec::new());
-        let after = |name: &str| done.after.option(name).map(|option| option.value.clone());
+        let result = to(&process(old), release);
+        assert_eq!(result.unfit, Vec::new());
+        let after = |name: &str| result.after.option(name).map(|option| option.value.clone());
         assert_eq!(after("corrupt-check-time").as_deref(), Some("10m"), "{release}");
         assert_eq!(after("experimental-corrupt-check-time"), None, "{release}");
     }
@@ -456,10 +458,10 @@ fn a_declared_option_takes_the_place_of_its_older_name() {
 }
 
 #[test]
-fn declared_options_come_to_where_their_older_names_are() {
+fn declared_options_are_written_where_their_old_names_are() {
     let declared = [("feature-gates", "InitialCorruptCheck=true"), ("corrupt-check-time", "10m")];
     let declared = declared.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let wanted = Wanted { declared, ..Wanted::default() };
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let text =
         "ETCD_NAME=m3\nETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT=true\nETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=5m\n";
     let set = [
@@ -467,12 +469,12 @@ fn declared_options_come_to_where_their_older_names_are() {
         ("ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT", "true"),
         ("ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME", "5m"),
     ];
-    let there = facts(&[], &set, vec![file("/etc/default/etcd", SettingsKind::Environment, text)]);
-    let done = rewrite(&there, (Some(&version("3.6.14")), &version("3.7.1")), &wanted, &KNOWLEDGE);
-    assert_eq!(done.unfit, Vec::new());
-    let after = |name: &str| done.after.option(name).map(|option| option.value.as_str());
-    assert_eq!(after("corrupt-check-time"), Some("10m"), "{:?}", done.after);
+    let member = facts(&[], &set, vec![file("/etc/default/etcd", SettingsKind::Environment, text)]);
+    let result = rewrite(&member, (Some(&version("3.6.14")), &version("3.7.1")), &wanted, &KNOWLEDGE);
+    assert_eq!(result.unfit, Vec::new());
+    let after = |name: &str| result.after.option(name).map(|option| option.value.as_str());
+    assert_eq!(after("corrupt-check-time"), Some("10m"), "{:?}", result.after);
     let gates = after("feature-gates").unwrap();
     assert!(gates.contains("LeaseCheckpoint=true") && gates.contains("InitialCorruptCheck=true"), "{gates}");
-    assert!(!done.after.files[0].text.contains("EXPERIMENTAL"), "{}", done.after.files[0].text);
+    assert!(!result.after.files[0].text.contains("EXPERIMENTAL"), "{}", result.after.files[0].text);
 }

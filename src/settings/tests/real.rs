@@ -9,13 +9,13 @@ use serde_json::json;
 use crate::etcd::testing;
 use crate::knowledge::{ConfigRuleKind, Flag, FlagKind};
 use crate::plan::testing::{KNOWLEDGE, version};
-use crate::settings::config_file::with_another;
+use crate::settings::config_file::add_option;
 
 /// Makes etcd exit after it has read its config file and before it listens.
 const NO_DATA: &str = "data-dir: /dev/null/none\n";
 
 /// Returns etcd's output for a config file.
-fn said_to(etcd: &Path, text: &str) -> String {
+fn output_for(etcd: &Path, text: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, text).unwrap();
     let mut command = Command::new(etcd);
@@ -24,15 +24,15 @@ fn said_to(etcd: &Path, text: &str) -> String {
 }
 
 /// Returns etcd's output if a value in the file has the wrong type.
-fn complaint(etcd: &Path, text: &str) -> Option<String> {
-    Some(said_to(etcd, text)).filter(|said| said.contains("cannot unmarshal"))
+fn type_error(etcd: &Path, text: &str) -> Option<String> {
+    Some(output_for(etcd, text)).filter(|output| output.contains("cannot unmarshal"))
 }
 
 /// Whether etcd reads the key. No option takes a map, so if etcd accepts one, it ignores that key.
 fn reads(etcd: &Path, key: &str) -> bool {
     let (top, below) = key.split_once('.').unwrap_or((key, ""));
     let value = below.rsplit_terminator('.').fold(json!({"a": 1}), |inner, name| json!({name: inner}));
-    complaint(etcd, &format!("{NO_DATA}{top}: {value}\n")).is_some()
+    type_error(etcd, &format!("{NO_DATA}{top}: {value}\n")).is_some()
 }
 
 fn sample(flag: &Flag) -> &'static str {
@@ -45,7 +45,7 @@ fn sample(flag: &Flag) -> &'static str {
 
 #[test]
 #[ignore = "needs etcd"]
-fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
+fn each_version_reads_its_known_keys_as_written() {
     for text in ["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
         let release = testing::release(text);
         let (etcd, version) = (release.join("etcd"), version(text));
@@ -56,37 +56,37 @@ fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
             assert_eq!(reads(&etcd, flag.key()), is_read, "whether {text} reads {}", flag.key());
             // Keys that are nested more than one section deep are not written.
             if is_read && flag.key().matches('.').count() < 2 {
-                all = with_another(&all, (&flag.name, sample(flag)), &version, &KNOWLEDGE).expect(&flag.name);
+                all = add_option(&all, (&flag.name, sample(flag)), &version, &KNOWLEDGE).expect(&flag.name);
             }
         }
-        assert_eq!(complaint(&etcd, &all), None, "{text}: {all}");
+        assert_eq!(type_error(&etcd, &all), None, "{text}: {all}");
     }
 }
 
 /// Whether etcd accepts these keys without values. If it does, it reads the whole file and rejects the election
 /// timeout.
-fn bears_empty(etcd: &Path, keys: &[&str]) -> bool {
+fn accepts_empty_keys(etcd: &Path, keys: &[&str]) -> bool {
     let empty: String = keys.iter().map(|key| format!("{key}:\n")).collect();
-    said_to(etcd, &format!("{empty}{NO_DATA}election-timeout: 999999\n")).contains("too long")
+    output_for(etcd, &format!("{empty}{NO_DATA}election-timeout: 999999\n")).contains("too long")
 }
 
 #[test]
 #[ignore = "needs etcd"]
-fn each_version_ends_on_just_the_empty_keys_that_are_known_of_it() {
+fn each_version_rejects_exactly_the_known_empty_keys() {
     for text in ["3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
         let release = testing::release(text);
         let (etcd, version) = (release.join("etcd"), version(text));
-        let of_rules = KNOWLEDGE.config_rules(&version).filter_map(|rule| match &rule.rule {
+        let from_rules = KNOWLEDGE.config_rules(&version).filter_map(|rule| match &rule.rule {
             ConfigRuleKind::ConfigKeysHaveValues { keys } => Some(keys),
             _ => None,
         });
-        let fatal: Vec<&str> = of_rules.flatten().map(String::as_str).collect();
-        assert_eq!(fatal.iter().find(|key| bears_empty(&etcd, &[key])), None, "{text}");
+        let fatal: Vec<&str> = from_rules.flatten().map(String::as_str).collect();
+        assert_eq!(fatal.iter().find(|key| accepts_empty_keys(&etcd, &[key])), None, "{text}");
         let tops = KNOWLEDGE.flags().iter().filter_map(|flag| flag.key().split('.').next());
         let others: BTreeSet<&str> =
             tops.filter(|key| !fatal.contains(key) && !["data-dir", "election-timeout"].contains(key)).collect();
         // etcd rejects old and new names together, with or without a value.
         let (old, new): (Vec<&str>, Vec<&str>) = others.into_iter().partition(|key| key.starts_with("experimental-"));
-        assert!([old, new].iter().all(|keys| bears_empty(&etcd, keys)), "{text}");
+        assert!([old, new].iter().all(|keys| accepts_empty_keys(&etcd, keys)), "{text}");
     }
 }

@@ -4,8 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::super::text;
 
-const LONGEST_NAME: usize = 253;
-const LONGEST_LABEL: usize = 63;
+const MAX_NAME_LEN: usize = 253;
+const MAX_LABEL_LEN: usize = 63;
 
 /// Validates and normalizes an IP address or DNS name: IPv6 without brackets, and names in lowercase.
 pub fn host(given: &str) -> Result<String, String> {
@@ -18,7 +18,7 @@ pub fn host(given: &str) -> Result<String, String> {
         if bare.is_some() && address.is_ipv4() {
             return Err(format!("{shown} is an IPv4 address. Brackets are only for IPv6 addresses."));
         }
-        return usable(address).map(|()| address.to_string()).map_err(|why| format!("{shown} {why}"));
+        return check_unicast(address).map(|()| address.to_string()).map_err(|why| format!("{shown} {why}"));
     }
     if given.contains(['[', ']', '%']) || given.matches(':').count() > 1 {
         return Err(format!("{shown} is not a valid IP address. It must not include a zone (%eth0) or a port."));
@@ -34,7 +34,7 @@ pub fn host(given: &str) -> Result<String, String> {
     Ok(given.to_ascii_lowercase())
 }
 
-fn usable(address: IpAddr) -> Result<(), String> {
+fn check_unicast(address: IpAddr) -> Result<(), String> {
     match address {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) | IpAddr::V6(Ipv6Addr::UNSPECIFIED) => {
             Err("is the wildcard address. A member needs an address that other hosts can reach.".to_owned())
@@ -50,14 +50,14 @@ fn dns_name(name: &str) -> Result<(), String> {
     if name.is_empty() {
         return Err("is empty.".to_owned());
     }
-    if name.len() > LONGEST_NAME {
-        return Err(format!("is longer than {LONGEST_NAME} characters."));
+    if name.len() > MAX_NAME_LEN {
+        return Err(format!("is longer than {MAX_NAME_LEN} characters."));
     }
     // A trailing dot makes the name absolute. It is kept, because it changes how the name is resolved.
     let name = name.strip_suffix('.').unwrap_or(name);
     for label in name.split('.') {
         let plain = label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-        if label.is_empty() || label.len() > LONGEST_LABEL || !plain || label.starts_with('-') || label.ends_with('-') {
+        if label.is_empty() || label.len() > MAX_LABEL_LEN || !plain || label.starts_with('-') || label.ends_with('-') {
             return Err("is not a valid IP address or host name. A host name consists of letters, digits and \"-\", \
                  separated by dots."
                 .to_owned());
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_put_in_their_usual_form() {
+    fn addresses_are_normalized() {
         for (given, wanted) in [
             ("10.0.0.11", "10.0.0.11"),
             ("[FD00::1]", "fd00::1"),
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_address_is_refused() {
+    fn invalid_addresses_are_rejected() {
         let long = "x".repeat(10_000);
         for bad in [
             "",

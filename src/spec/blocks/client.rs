@@ -5,15 +5,15 @@ use hcl_edit::structure::Block;
 use super::super::eval::Cx;
 use super::super::model::{ClientAccess, Password, Pem, UserLogin};
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section, check_characters};
+use super::super::section::{Placed, Schema, Section, check_characters};
 use super::super::source::FileId;
 use super::super::text;
 use super::paths;
 
-pub const KNOWN: Known = Known { attributes: &["ca", "cert", "key", "user", "password"], blocks: &[] };
+pub const SCHEMA: Schema = Schema { attributes: &["ca", "cert", "key", "user", "password"], blocks: &[] };
 
 pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ClientAccess {
-    let section = Section::of_block(file, block, "client block", cx).expecting(&KNOWN, cx);
+    let section = Section::from_block(file, block, "client block", cx).checked_against(&SCHEMA, cx);
     for (one, other) in [("cert", "key"), ("key", "cert")] {
         if section.has(one) && !section.has(other) {
             let detail = format!("{one} is set, but {other} is not. A client certificate requires both.");
@@ -85,7 +85,7 @@ fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
 }
 
 /// Reads a path on the host, or inline PEM text.
-fn pem(section: &Section, name: &str, holds: &str, cx: &mut Cx) -> Option<Pem> {
+fn pem(section: &Section, name: &str, pem_type: &str, cx: &mut Cx) -> Option<Pem> {
     let Placed { value, site } = section.secret_text(name, cx)?;
     if value.starts_with('/') {
         check_characters(site, name, &value, cx).ok()?;
@@ -98,11 +98,11 @@ fn pem(section: &Section, name: &str, holds: &str, cx: &mut Cx) -> Option<Pem> {
         };
     }
     if value.contains("-----BEGIN ") {
-        let marker = format!("{holds}-----");
+        let marker = format!("{pem_type}-----");
         if value.contains(&marker) {
             return Some(Pem::Inline(value));
         }
-        let detail = format!("The PEM text contains no {holds}. Check that it is the right file.");
+        let detail = format!("The PEM text contains no {pem_type}. Check that it is the right file.");
         cx.reports.error(SpecRule::Value, site, "Wrong PEM type", detail);
         return None;
     }

@@ -9,36 +9,36 @@ use super::super::eval::Cx;
 use super::super::model::{Cluster, Connection, DriftPolicy, Member, Ownership, PreReleases, ReleaseSource, Runtime};
 use super::super::rule::SpecRule;
 use super::super::schemes::{self, Misfit};
-use super::super::section::{Known, Placed, Section, sentence, wrong_type};
+use super::super::section::{Placed, Schema, Section, sentence, wrong_type};
 use super::super::source::{FileId, Site};
 use super::super::text;
-use super::connection::{self, Declared};
-use super::shared::Taken;
+use super::connection::{self, ConnectionConfig};
+use super::shared::UsedEndpoint;
 use super::{client, drift, member, policies, release, runtime, settings};
 use crate::units::{ClusterName, MemberName, Minor, NameError, Version, VersionError};
 
-pub const KNOWN: Known = Known {
+pub const SCHEMA: Schema = Schema {
     attributes: &["version", "via", "settings"],
     blocks: &["connection", "runtime", "release", "client", "member", "rollout", "backup", "rollback_points", "drift"],
 };
 
 /// A decoded cluster and the location of its name.
-pub struct Read {
+pub struct DecodedCluster {
     pub cluster: Option<Cluster>,
     /// The resources that its members use, for finding conflicts with other clusters.
-    pub taken: Vec<Taken>,
+    pub taken: Vec<UsedEndpoint>,
     pub drift: DriftPolicy,
     pub name: Option<ClusterName>,
     pub site: Site,
 }
 
-pub fn read(file: FileId, block: &Block, state_dir: &Path, cx: &mut Cx) -> Read {
-    let section = Section::of_block(file, block, "cluster block", cx).expecting(&KNOWN, cx);
+pub fn read(file: FileId, block: &Block, state_dir: &Path, cx: &mut Cx) -> DecodedCluster {
+    let section = Section::from_block(file, block, "cluster block", cx).checked_against(&SCHEMA, cx);
     let name = name(&section, block, cx);
     let mut taken = Vec::new();
-    let cluster = parts(&section, name.clone(), state_dir, &mut taken, cx);
+    let cluster = read_body(&section, name.clone(), state_dir, &mut taken, cx);
     let drift = section.block("drift", cx).map(|block| drift::read(file, block, cx)).unwrap_or_default();
-    Read { cluster, taken, drift, name, site: section.site }
+    DecodedCluster { cluster, taken, drift, name, site: section.site }
 }
 
 fn name(section: &Section, block: &Block, cx: &mut Cx) -> Option<ClusterName> {
@@ -53,11 +53,11 @@ fn name(section: &Section, block: &Block, cx: &mut Cx) -> Option<ClusterName> {
     }
 }
 
-fn parts(
+fn read_body(
     section: &Section,
     name: Option<ClusterName>,
     state_dir: &Path,
-    taken: &mut Vec<Taken>,
+    taken: &mut Vec<UsedEndpoint>,
     cx: &mut Cx,
 ) -> Option<Cluster> {
     let file = section.file;
@@ -68,7 +68,7 @@ fn parts(
     let errors = cx.reports.count();
     let base = match section.block("connection", cx) {
         Some(block) => connection::read(file, block, cx),
-        None => Declared::default(),
+        None => ConnectionConfig::default(),
     };
     let members = members(section, &base, cx);
     // If the members have errors, it is unknown whether they are local, so do not reject a path because of that.
@@ -78,14 +78,14 @@ fn parts(
         Some(block) => runtime::read(file, block, all_local, cx),
         None => runtime::default(),
     };
-    compare(&members, &runtime, cx);
-    taken.extend(members.iter().map(|read| Taken::by(read, &runtime)));
+    check_conflicts(&members, &runtime, cx);
+    taken.extend(members.iter().map(|read| UsedEndpoint::new(read, &runtime)));
     let releases = releases(section, version.as_ref(), cx);
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
     let settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     if runtime.is_managed() {
-        let are_unknown = section.has("settings") && settings.is_empty();
-        schemes_fit(&members, &runtime, (&settings, are_unknown), cx);
+        let settings_unknown = section.has("settings") && settings.is_empty();
+        check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }
     let backup = section.block("backup", cx).map(|block| policies::backup(file, block, state_dir, cx));
     let points = section.block("rollback_points", cx).map(|block| policies::rollback_points(file, block, cx));
@@ -107,7 +107,7 @@ fn parts(
 fn version(section: &Section, allowed: PreReleases, cx: &mut Cx) -> Option<Version> {
     section.require("version", "version = \"3.5.33\"", cx);
     let Placed { value, site } = section.text("version", cx)?;
-    parse_version(&value, site, cx).filter(|version| may_be_named(version, allowed, site, cx))
+    parse_version(&value, site, cx).filter(|version| is_allowed_version(version, allowed, site, cx))
 }
 
 /// Parses a version, with or without the `v` prefix of upstream's tags.
@@ -130,12 +130,12 @@ fn latest_patch(minor: &str, cx: &Cx) -> Option<Version> {
 
 const ARCHITECTURES: [&str; 5] = ["amd64", "arm64", "ppc64le", "s390x", "x86_64"];
 
-fn may_be_named(version: &Version, allowed: PreReleases, site: Site, cx: &mut Cx) -> bool {
+fn is_allowed_version(version: &Version, allowed: PreReleases, site: Site, cx: &mut Cx) -> bool {
     let Some(pre) = version.pre_release().filter(|_| allowed == PreReleases::Refuse) else { return true };
     // Debian, Alpine and container images add suffixes such as -1, -r0 and -amd64.
-    let of_alpine =
+    let is_alpine_suffix =
         |pre: &str| pre.strip_prefix('r').is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()));
-    if pre.starts_with(|c: char| c.is_ascii_digit()) || of_alpine(pre) || ARCHITECTURES.contains(&pre) {
+    if pre.starts_with(|c: char| c.is_ascii_digit()) || is_alpine_suffix(pre) || ARCHITECTURES.contains(&pre) {
         let minor = version.minor();
         let detail = format!(
             "{version} is a package or image version. The corresponding etcd release is {minor}.{}.",
@@ -162,7 +162,8 @@ fn via(section: &Section, allowed: PreReleases, cx: &mut Cx) -> BTreeMap<Minor, 
             wrong_type(site, "A via entry", "a string, such as \"3.4.45\"", &value, cx);
             continue;
         };
-        let Some(version) = parse_version(&text, site, cx).filter(|version| may_be_named(version, allowed, site, cx))
+        let Some(version) =
+            parse_version(&text, site, cx).filter(|version| is_allowed_version(version, allowed, site, cx))
         else {
             continue;
         };
@@ -178,7 +179,7 @@ fn via(section: &Section, allowed: PreReleases, cx: &mut Cx) -> BTreeMap<Minor, 
     via
 }
 
-fn members(section: &Section, base: &Declared, cx: &mut Cx) -> Vec<member::Read> {
+fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<member::DecodedMember> {
     let blocks = section.blocks("member");
     if blocks.is_empty() {
         let detail = "A cluster requires at least one member block: member \"m1\" { address = \"10.0.0.11\" }.";
@@ -191,7 +192,7 @@ fn members(section: &Section, base: &Declared, cx: &mut Cx) -> Vec<member::Read>
         names.extend(group.names);
         is_broken |= group.is_broken;
     }
-    compare_names(&names, cx);
+    check_unique_names(&names, cx);
     if members.len() > 1
         && let Some(site) = base.host_site()
     {
@@ -213,11 +214,11 @@ fn releases(section: &Section, version: Option<&Version>, cx: &mut Cx) -> Vec<Re
     blocks.iter().filter_map(|block| release::read(section.file, block, version, cx)).collect()
 }
 
-fn compare_names(names: &[Placed<MemberName>], cx: &mut Cx) {
+fn check_unique_names(names: &[Placed<MemberName>], cx: &mut Cx) {
     let mut seen: BTreeMap<&MemberName, Site> = BTreeMap::new();
     for Placed { value: name, site } in names {
         if let Some(first) = seen.insert(name, *site) {
-            let line = cx.sources.line_seen_from(site.file, first);
+            let line = cx.sources.describe_line(site.file, first);
             let detail = format!(
                 "A member named \"{name}\" was already declared on {line}. Member names must be unique within a \
                  cluster."
@@ -228,55 +229,56 @@ fn compare_names(names: &[Placed<MemberName>], cx: &mut Cx) {
 }
 
 /// Checks that no two members share an endpoint or a systemd host.
-fn compare(members: &[member::Read], runtime: &Runtime, cx: &mut Cx) {
-    let mut endpoints: BTreeMap<&str, &member::Read> = BTreeMap::new();
-    for read in members {
-        let mut said = None;
-        for (name, endpoint, site) in
-            [("client_url", &read.client_endpoint, read.client_site), ("peer_url", &read.peer_endpoint, read.peer_site)]
-        {
+fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mut Cx) {
+    let mut endpoints: BTreeMap<&str, &member::DecodedMember> = BTreeMap::new();
+    for decoded in members {
+        let mut reported = None;
+        for (name, endpoint, site) in [
+            ("client_url", &decoded.client_endpoint, decoded.client_site),
+            ("peer_url", &decoded.peer_endpoint, decoded.peer_site),
+        ] {
             // A single member has no peers to reach, so it may use loopback.
-            if members.len() > 1 && leads_to_itself(read, endpoint) {
-                only_from_its_host((name, endpoint, site), runtime, cx);
-            } else if let Some(other) = endpoints.insert(endpoint, read)
-                && said != Some(site)
+            if members.len() > 1 && is_remote_loopback(decoded, endpoint) {
+                report_loopback((name, endpoint, site), runtime, cx);
+            } else if let Some(other) = endpoints.insert(endpoint, decoded)
+                && reported != Some(site)
             {
-                shared_endpoint(read, other, (endpoint.as_str(), site), runtime, cx);
-                said = Some(site);
+                report_shared_endpoint(decoded, other, (endpoint.as_str(), site), runtime, cx);
+                reported = Some(site);
             }
         }
     }
     match runtime {
-        Runtime::Systemd(systemd) => one_unit_a_host(members, &systemd.unit, cx),
+        Runtime::Systemd(systemd) => check_one_member_per_host(members, &systemd.unit, cx),
         // An empty directory means that the runtime block is invalid, which was already reported.
         Runtime::Process(process) if process.dir.is_empty() => {}
-        Runtime::Process(_) => no_units(members, cx),
+        Runtime::Process(_) => reject_units(members, cx),
     }
 }
 
 /// Reports TLS settings that contradict the URL schemes. Members of the process runtime may already exist with their
 /// own certificates, so the plan checks the new ones.
-fn schemes_fit(
-    members: &[member::Read],
+fn check_schemes(
+    members: &[member::DecodedMember],
     runtime: &Runtime,
-    (settings, are_unknown): (&BTreeMap<String, String>, bool),
+    (settings, settings_unknown): (&BTreeMap<String, String>, bool),
     cx: &mut Cx,
 ) {
-    let may_be_there = matches!(runtime, Runtime::Process(_));
-    for read in members {
-        let (client, peer) = (read.member.client_url.as_deref(), read.member.peer_url.as_deref());
-        for (name, url, site) in [("client_url", client, read.client_site), ("peer_url", peer, read.peer_site)] {
+    let may_exist = matches!(runtime, Runtime::Process(_));
+    for decoded in members {
+        let (client, peer) = (decoded.member.client_url.as_deref(), decoded.member.peer_url.as_deref());
+        for (name, url, site) in [("client_url", client, decoded.client_site), ("peer_url", peer, decoded.peer_site)] {
             match url.and_then(|url| schemes::misfit(url, name == "peer_url", settings)) {
                 Some(Misfit::InClear { why, fix }) => {
                     let (summary, detail) =
                         (format!("{name} without TLS"), format!("{} {}", sentence(&why), sentence(&fix)));
-                    if may_be_there {
+                    if may_exist {
                         cx.reports.warning(SpecRule::NoEffect, Some(site), summary, detail);
                     } else {
                         cx.reports.error(SpecRule::NoEffect, site, summary, detail);
                     }
                 }
-                Some(Misfit::WithoutCertificate { why, fix }) if !may_be_there && !are_unknown => {
+                Some(Misfit::WithoutCertificate { why, fix }) if !may_exist && !settings_unknown => {
                     let adopted = "To adopt existing members, use runtime \"systemd\" { adopt = true }.";
                     let detail = format!("{} {} {adopted}", sentence(&why), sentence(&fix));
                     cx.reports.error(SpecRule::Missing, site, format!("{name} without a certificate"), detail);
@@ -288,44 +290,44 @@ fn schemes_fit(
 }
 
 /// Returns whether a remote member with a non-loopback address has a loopback endpoint, which other hosts cannot reach.
-fn leads_to_itself(read: &member::Read, endpoint: &str) -> bool {
+fn is_remote_loopback(decoded: &member::DecodedMember, endpoint: &str) -> bool {
     let is_loopback = |host: &str| host == "localhost" || host.starts_with("127.") || host == "::1" || host == "[::1]";
     let host = endpoint.rsplit_once(':').map_or(endpoint, |(host, _)| host);
-    is_loopback(host) && !read.is_local && !is_loopback(&read.member.address)
+    is_loopback(host) && !decoded.is_local && !is_loopback(&decoded.member.address)
 }
 
 /// Rejects a loopback URL. An adopted member may have a loopback client URL, because its clients may all be on the same
 /// host.
-fn only_from_its_host((name, endpoint, site): (&str, &str, Site), runtime: &Runtime, cx: &mut Cx) {
+fn report_loopback((name, endpoint, site): (&str, &str, Site), runtime: &Runtime, cx: &mut Cx) {
     if name == "peer_url" || matches!(runtime, Runtime::Systemd(systemd) if systemd.ownership == Ownership::Managed) {
         let detail = format!("{endpoint} is a loopback address. A member needs an address that other hosts can reach.");
         cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), detail);
     }
 }
 
-fn shared_endpoint(
-    read: &member::Read,
-    other: &member::Read,
+fn report_shared_endpoint(
+    decoded: &member::DecodedMember,
+    other: &member::DecodedMember,
     (endpoint, site): (&str, Site),
     runtime: &Runtime,
     cx: &mut Cx,
 ) {
-    let (name, other_name) = (&read.member.name, &other.member.name);
-    if name == other_name && !std::ptr::eq(read, other) {
+    let (name, other_name) = (&decoded.member.name, &other.member.name);
+    if name == other_name && !std::ptr::eq(decoded, other) {
         // The duplicate name was already reported.
         return;
     }
-    if std::ptr::eq(read, other) {
+    if std::ptr::eq(decoded, other) {
         let detail = format!("Member {name} uses {endpoint} for both clients and peers. Use two different ports.");
         cx.reports.error(SpecRule::Hosts, site, "Duplicate address", detail);
         return;
     }
-    let same_address = read.member.address == other.member.address;
+    let same_address = decoded.member.address == other.member.address;
     let hint = match runtime {
-        Runtime::Process(_) if same_address && site == read.address_site => {
+        Runtime::Process(_) if same_address && site == decoded.address_site => {
             "If both run on one host, give each its own client_url and peer_url."
         }
-        Runtime::Systemd(_) if same_address && site == read.address_site => {
+        Runtime::Systemd(_) if same_address && site == decoded.address_site => {
             "The systemd runtime supports one member per host, so each member needs its own address."
         }
         Runtime::Process(_) | Runtime::Systemd(_) => "Give each member its own address or port.",
@@ -335,8 +337,8 @@ fn shared_endpoint(
 }
 
 /// Rejects `unit` under the process runtime.
-fn no_units(members: &[member::Read], cx: &mut Cx) {
-    let mut sites: Vec<Site> = members.iter().filter_map(|read| read.unit_site).collect();
+fn reject_units(members: &[member::DecodedMember], cx: &mut Cx) {
+    let mut sites: Vec<Site> = members.iter().filter_map(|decoded| decoded.unit_site).collect();
     // All members of one `for_each` share a location.
     sites.dedup();
     for site in sites {
@@ -347,33 +349,33 @@ fn no_units(members: &[member::Read], cx: &mut Cx) {
 
 /// Checks that each systemd host has only one member, regardless of unit names. Locks, the release store and the search
 /// for other etcd instances rely on this.
-fn one_unit_a_host(members: &[member::Read], unit: &str, cx: &mut Cx) {
-    let mut hosts: BTreeMap<String, &member::Read> = BTreeMap::new();
-    for read in members {
-        let host = match &read.member.connection {
+fn check_one_member_per_host(members: &[member::DecodedMember], unit: &str, cx: &mut Cx) {
+    let mut hosts: BTreeMap<String, &member::DecodedMember> = BTreeMap::new();
+    for decoded in members {
+        let host = match &decoded.member.connection {
             Connection::Local { .. } => "this machine".to_owned(),
             Connection::Ssh(ssh) => match ssh.port {
                 Some(port) => format!("{} port {port}", ssh.destination),
                 None => ssh.destination.clone(),
             },
         };
-        let Some(other) = hosts.insert(host.clone(), read) else { continue };
-        let (Member { name, .. }, other_name) = (&read.member, &other.member.name);
-        let is_shared = read.client_endpoint == other.client_endpoint && read.client_site == read.address_site;
-        let said_already = is_shared || name == other_name;
-        if !said_already {
+        let Some(other) = hosts.insert(host.clone(), decoded) else { continue };
+        let (Member { name, .. }, other_name) = (&decoded.member, &other.member.name);
+        let is_shared = decoded.client_endpoint == other.client_endpoint && decoded.client_site == decoded.address_site;
+        let already_reported = is_shared || name == other_name;
+        if !already_reported {
             let unit_of = |member: &Member| member.unit.as_deref().unwrap_or(unit).to_owned();
-            let (own, others) = (unit_of(&read.member), unit_of(&other.member));
-            let be_units = if own == others {
+            let (own, others) = (unit_of(&decoded.member), unit_of(&other.member));
+            let units_phrase = if own == others {
                 format!("both run as unit {own}")
             } else {
                 format!("run as units {others} and {own}")
             };
             let detail = format!(
-                "Members {other_name} and {name} would {be_units} on {host}. The systemd runtime supports only \
+                "Members {other_name} and {name} would {units_phrase} on {host}. The systemd runtime supports only \
                      one member per host."
             );
-            cx.reports.error(SpecRule::Hosts, read.address_site, "Two members on one host", detail);
+            cx.reports.error(SpecRule::Hosts, decoded.address_site, "Two members on one host", detail);
         }
     }
 }

@@ -8,13 +8,13 @@ use hcl_edit::structure::Block;
 use super::super::eval::Cx;
 use super::super::model::{Become, Connection, Ssh};
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section};
+use super::super::section::{Placed, Schema, Section};
 use super::super::source::{FileId, Site};
 use super::super::text;
 use super::{address, paths};
 use crate::units::Span;
 
-pub const SSH: Known = Known {
+pub const SSH: Schema = Schema {
     attributes: &[
         "user",
         "port",
@@ -28,15 +28,15 @@ pub const SSH: Known = Known {
     ],
     blocks: &[],
 };
-const LOCAL: Known = Known { attributes: &["become"], blocks: &[] };
+const LOCAL: Schema = Schema { attributes: &["become"], blocks: &[] };
 const CONNECT_TIMEOUT: Span = Span::from_secs(10);
 /// Long enough for an sshd restart or a network switchover, but short compared with the time that a member may be down.
 const RECONNECT_FOR: Span = Span::from_secs(30);
-const LONGEST_USER: usize = 64;
+const MAX_USER_LEN: usize = 64;
 
 /// The settings of one block. Unset attributes are `None`.
 #[derive(Debug, Clone)]
-pub struct Declared {
+pub struct ConnectionConfig {
     kind: Kind,
     host: Option<Placed<String>>,
     user: Option<String>,
@@ -55,7 +55,7 @@ enum Kind {
     Local,
 }
 
-impl Default for Declared {
+impl Default for ConnectionConfig {
     fn default() -> Self {
         Self {
             kind: Kind::Ssh,
@@ -72,7 +72,7 @@ impl Default for Declared {
     }
 }
 
-impl Declared {
+impl ConnectionConfig {
     /// Returns the location of `host`, which names a single host and so can apply to only one member.
     pub fn host_site(&self) -> Option<Site> {
         self.host.as_ref().map(|host| host.site)
@@ -83,7 +83,7 @@ impl Declared {
     }
 
     /// Fills the unset attributes from the cluster's block, `base`.
-    pub fn over(self, base: &Self) -> Self {
+    pub fn merged_over(self, base: &Self) -> Self {
         if self.kind != base.kind {
             return self;
         }
@@ -120,8 +120,8 @@ impl Declared {
     }
 }
 
-pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Declared {
-    let section = Section::of_block(file, block, "connection block", cx);
+pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ConnectionConfig {
+    let section = Section::from_block(file, block, "connection block", cx);
     let kind = match block.labels.as_slice() {
         [kind] if kind.as_str() == "local" => Kind::Local,
         [kind] if kind.as_str() == "ssh" => Kind::Ssh,
@@ -140,21 +140,21 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Declared {
             Kind::Ssh
         }
     };
-    let section = section.expecting(if kind == Kind::Ssh { &SSH } else { &LOCAL }, cx);
+    let section = section.checked_against(if kind == Kind::Ssh { &SSH } else { &LOCAL }, cx);
     let become_ = section.choice("become", &[("sudo", Become::Sudo), ("no", Become::No)], cx);
     if kind == Kind::Local {
-        return Declared { kind, become_, ..Declared::default() };
+        return ConnectionConfig { kind, become_, ..ConnectionConfig::default() };
     }
-    Declared {
+    ConnectionConfig {
         kind,
         host: section.text("host", cx).and_then(|host| check_host(host, cx)),
         user: section.text("user", cx).and_then(|user| check_user(user, cx)),
-        port: section.whole("port", 1..=u64::from(u16::MAX), cx).and_then(|port| u16::try_from(port.value).ok()),
+        port: section.whole_number("port", 1..=u64::from(u16::MAX), cx).and_then(|port| u16::try_from(port.value).ok()),
         identity_file: paths::on_controller(&section, "identity_file", cx),
         config_file: paths::on_controller(&section, "config_file", cx),
         known_hosts_file: paths::on_controller(&section, "known_hosts_file", cx),
-        connect_timeout: super::policies::wait(&section, "connect_timeout", cx),
-        reconnect_for: super::policies::wait(&section, "reconnect_for", cx),
+        connect_timeout: super::policies::timeout(&section, "connect_timeout", cx),
+        reconnect_for: super::policies::timeout(&section, "reconnect_for", cx),
         become_,
     }
 }
@@ -168,22 +168,22 @@ fn check_host(host: Placed<String>, cx: &mut Cx) -> Option<Placed<String>> {
     if is_alias {
         return Some(Placed { value, site });
     }
-    if let Some(parts) = elsewhere(&value) {
+    if let Some(parts) = split_destination(&value) {
         let detail = format!("{} includes a user or port. Set them separately: {parts}.", text::quoted(&value));
         cx.reports.error(SpecRule::Value, site, "Invalid host", detail);
         return None;
     }
     match address::host(&value) {
         Ok(value) => Some(Placed { value, site }),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Invalid host", why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, site, "Invalid host", reason);
             None
         }
     }
 }
 
 /// Rewrites `user@host:port`, which other tools accept, as separate connection arguments.
-fn elsewhere(given: &str) -> Option<String> {
+fn split_destination(given: &str) -> Option<String> {
     let (user, rest) = given.rsplit_once('@').map_or((None, given), |(user, rest)| (Some(user), rest));
     let (host, port) = match rest.rsplit_once(':') {
         Some((host, port)) if !host.contains(':') || host.ends_with(']') => (host, Some(port.parse::<u16>().ok()?)),
@@ -202,7 +202,7 @@ fn elsewhere(given: &str) -> Option<String> {
 fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
     let Placed { value, site } = user;
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_.@\\+$".contains(c);
-    if value.len() <= LONGEST_USER && !value.starts_with('-') && !value.is_empty() && value.chars().all(plain) {
+    if value.len() <= MAX_USER_LEN && !value.starts_with('-') && !value.is_empty() && value.chars().all(plain) {
         return Some(value);
     }
     let detail =

@@ -7,25 +7,25 @@ use hcl_edit::structure::Block;
 use super::super::eval::Cx;
 use super::super::model::{DriftPolicy, NoticeUrl};
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section, wrong_type};
+use super::super::section::{Placed, Schema, Section, wrong_type};
 use super::super::source::FileId;
 use super::super::text;
 use super::super::value::Value;
 use super::policies::toggle;
 use crate::units::Age;
 
-pub const KNOWN: Known = Known {
+pub const SCHEMA: Schema = Schema {
     attributes: &["certificates", "backup", "compare_hashes", "ignore", "webhook", "alertmanager"],
     blocks: &[],
 };
 
 pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
-    let section = Section::of_block(file, block, "drift block", cx).expecting(&KNOWN, cx);
-    let usual = DriftPolicy::default();
+    let section = Section::from_block(file, block, "drift block", cx).checked_against(&SCHEMA, cx);
+    let default = DriftPolicy::default();
     DriftPolicy {
-        certificates: age(&section, "certificates", cx).unwrap_or(usual.certificates),
+        certificates: age(&section, "certificates", cx).unwrap_or(default.certificates),
         backup: age(&section, "backup", cx),
-        compare_hashes: toggle(&section, "compare_hashes", cx).unwrap_or(usual.compare_hashes),
+        compare_hashes: toggle(&section, "compare_hashes", cx).unwrap_or(default.compare_hashes),
         ignore: ignored(&section, cx),
         webhook: url(&section, "webhook", cx),
         alertmanager: url(&section, "alertmanager", cx),

@@ -6,26 +6,26 @@ use hcl_edit::structure::Block;
 use super::super::eval::{Cx, Each};
 use super::super::model::Member;
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section, sentence, wrong_type};
+use super::super::section::{Placed, Schema, Section, sentence, wrong_type};
 use super::super::source::{FileId, Site};
 use super::super::text;
 use super::super::value::Value;
 use super::address::{self, EndpointUrl};
-use super::connection::{self, Declared};
+use super::connection::{self, ConnectionConfig};
 use super::{paths, runtime};
 use crate::units::MemberName;
 
-pub const KNOWN: Known = Known {
+pub const SCHEMA: Schema = Schema {
     attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit"],
     blocks: &["connection"],
 };
 /// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
-const MOST_MEMBERS: usize = 100;
+const MAX_MEMBERS: usize = 100;
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
 
 /// A decoded member and the locations of its attributes, for checks across members.
-pub struct Read {
+pub struct DecodedMember {
     pub member: Member,
     pub address_site: Site,
     pub client_site: Site,
@@ -40,7 +40,7 @@ pub struct Read {
 
 /// The members that one block declares.
 pub struct Group {
-    pub members: Vec<Read>,
+    pub members: Vec<DecodedMember>,
     /// The names of all members, including those with errors.
     pub names: Vec<Placed<MemberName>>,
     /// Whether some members had errors, which were already reported.
@@ -48,10 +48,10 @@ pub struct Group {
 }
 
 /// Decodes one block into a single member, or one member per `for_each` element.
-pub fn read(file: FileId, block: &Block, base: &Declared, cx: &mut Cx) -> Group {
-    let broken = |names| Group { members: Vec::new(), names, is_broken: true };
+pub fn read(file: FileId, block: &Block, base: &ConnectionConfig, cx: &mut Cx) -> Group {
+    let failed_group = |names| Group { members: Vec::new(), names, is_broken: true };
     let mut names = Vec::new();
-    let section = Section::of_block(file, block, "member block", cx).knowing(&KNOWN);
+    let section = Section::from_block(file, block, "member block", cx).with_schema(&SCHEMA);
     let example = "member \"m1\" { address = \"10.0.0.11\" }";
     let Some(label) = section.name_label(block, "Member", example, cx) else {
         // Check the body too, because it may have more errors.
@@ -59,13 +59,13 @@ pub fn read(file: FileId, block: &Block, base: &Declared, cx: &mut Cx) -> Group 
         section.expect(cx);
         let _ = member(&section, "member", base, &mut Vec::new(), cx);
         cx.scope.each = None;
-        return broken(names);
+        return failed_group(names);
     };
     if !section.has("for_each") {
         section.expect(cx);
         return match member(&section, label, base, &mut names, cx) {
             Some(one) => Group { members: vec![one], names, is_broken: false },
-            None => broken(names),
+            None => failed_group(names),
         };
     }
     let Some(elements) = elements(&section, cx) else {
@@ -74,23 +74,23 @@ pub fn read(file: FileId, block: &Block, base: &Declared, cx: &mut Cx) -> Group 
         section.expect(cx);
         let _ = member(&section, label, base, &mut Vec::new(), cx);
         cx.scope.each = None;
-        return broken(names);
+        return failed_group(names);
     };
     let wanted = elements.len();
     let element = |(key, value): &(String, Value)| Some(Each::Element { key: key.clone(), value: value.clone() });
     cx.scope.each = elements.first().and_then(element);
     section.expect(cx);
-    let (mut members, mut said) = (Vec::new(), Vec::new());
+    let (mut members, mut reports_by_key) = (Vec::new(), Vec::new());
     for each in &elements {
         let before = cx.reports.count();
         cx.scope.each = element(each);
         members.extend(member(&section, &each.0, base, &mut names, cx));
-        said.push((each.0.as_str(), cx.reports.take_after(before)));
+        reports_by_key.push((each.0.as_str(), cx.reports.take_after(before)));
     }
     cx.scope.each = None;
-    cx.reports.add_of_each(said);
-    let is_broken = members.len() < wanted;
-    Group { members, names, is_broken }
+    cx.reports.add_per_element(reports_by_key);
+    let has_errors = members.len() < wanted;
+    Group { members, names, is_broken: has_errors }
 }
 
 /// Evaluates `for_each`, which must be a map or a set of strings.
@@ -117,7 +117,7 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
         Value::List(items, _) | Value::Set(items) if items.iter().any(|item| matches!(item, Value::Map(..))) => {
             let detail = format!(
                 "for_each needs keys to name the members. Use {{ for m in {} : m.name => m }}.",
-                of_names(site, cx)
+                reference_text(site, cx)
             );
             cx.reports.error(SpecRule::Type, site, "Invalid for_each argument", detail);
             return None;
@@ -134,8 +134,8 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
         _ => None,
     };
     match elements {
-        Some(elements) if elements.len() > MOST_MEMBERS => {
-            let detail = format!("for_each has {} elements, but the limit is {MOST_MEMBERS}.", elements.len());
+        Some(elements) if elements.len() > MAX_MEMBERS => {
+            let detail = format!("for_each has {} elements, but the limit is {MAX_MEMBERS}.", elements.len());
             cx.reports.error(SpecRule::Limits, site, "Too many members", detail);
             None
         }
@@ -148,8 +148,8 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
 }
 
 /// Returns the source text at `site` if it is a simple reference, and otherwise "…".
-fn of_names(site: Site, cx: &Cx) -> String {
-    let written = cx.sources.written(site);
+fn reference_text(site: Site, cx: &Cx) -> String {
+    let written = cx.sources.text_at(site);
     let inner = written.strip_prefix("toset(").and_then(|rest| rest.strip_suffix(')')).unwrap_or(written);
     let is_name = !inner.is_empty() && inner.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c));
     if is_name { inner.to_owned() } else { "…".to_owned() }
@@ -158,18 +158,18 @@ fn of_names(site: Site, cx: &Cx) -> String {
 /// Decodes one member. Its name is added to `names` even if it has other errors.
 fn member(
     section: &Section,
-    usual_name: &str,
-    base: &Declared,
+    default_name: &str,
+    base: &ConnectionConfig,
     names: &mut Vec<Placed<MemberName>>,
     cx: &mut Cx,
-) -> Option<Read> {
+) -> Option<DecodedMember> {
     section.require("address", "address = \"10.0.0.11\"", cx);
-    let name = name(section, usual_name, cx);
+    let name = name(section, default_name, cx);
     names.extend(name.clone());
     let address = section.text("address", cx).and_then(|given| match address::host(&given.value) {
         Ok(value) => Some(Placed { value, site: given.site }),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, given.site, "Invalid address", why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, given.site, "Invalid address", reason);
             None
         }
     });
@@ -178,7 +178,7 @@ fn member(
     let data_dir = paths::on_host(section, "data_dir", cx);
     let unit = runtime::unit(section, cx);
     let connection = match section.block("connection", cx) {
-        Some(block) => connection::read(section.file, block, cx).over(base),
+        Some(block) => connection::read(section.file, block, cx).merged_over(base),
         None => base.clone(),
     };
     let (name, address) = (name?, address?);
@@ -190,7 +190,7 @@ fn member(
     };
     let (client_endpoint, client_site) = endpoint("client_url", &client, CLIENT_PORT);
     let (peer_endpoint, peer_site) = endpoint("peer_url", &peer, PEER_PORT);
-    Some(Read {
+    Some(DecodedMember {
         is_local: connection.is_local(),
         unit_site: unit.as_ref().map(|unit| unit.site),
         member: Member {
@@ -210,16 +210,17 @@ fn member(
     })
 }
 
-fn name(section: &Section, usual: &str, cx: &mut Cx) -> Option<Placed<MemberName>> {
+fn name(section: &Section, default: &str, cx: &mut Cx) -> Option<Placed<MemberName>> {
     let errors = cx.reports.count();
     let declared = section.parsed("name", SpecRule::Name, "Invalid member name", cx);
     if declared.is_some() || cx.reports.count() > errors {
         return declared;
     }
-    match usual.parse() {
+    match default.parse() {
         Ok(value) => Some(Placed { value, site: section.site }),
         Err(error) => {
-            let detail = format!("{}: {}", text::quoted(usual), sentence(&crate::units::NameError::to_string(&error)));
+            let detail =
+                format!("{}: {}", text::quoted(default), sentence(&crate::units::NameError::to_string(&error)));
             cx.reports.error(SpecRule::Name, section.site, "Invalid member name", detail);
             None
         }
@@ -235,8 +236,8 @@ fn url(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<EndpointUrl>
     let Placed { value, site } = section.text(name, cx)?;
     match address::endpoint_url(&value, if name == "peer_url" { 2380 } else { 2379 }) {
         Ok(value) => Some(Placed { value, site }),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), reason);
             None
         }
     }

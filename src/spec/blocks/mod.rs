@@ -14,36 +14,36 @@ mod settings;
 mod shared;
 mod tool;
 
-use super::section::Known;
+use super::section::Schema;
 
 /// The header and schema of each block in a cluster.
-const HOLDERS: [(&str, &Known); 10] = [
-    ("member \"NAME\"", &member::KNOWN),
+const CLUSTER_BLOCKS: [(&str, &Schema); 10] = [
+    ("member \"NAME\"", &member::SCHEMA),
     ("rollout", &policies::ROLLOUT),
     ("connection \"ssh\"", &connection::SSH),
     ("runtime \"systemd\"", &runtime::SYSTEMD),
-    ("client", &client::KNOWN),
-    ("release", &release::KNOWN),
+    ("client", &client::SCHEMA),
+    ("release", &release::SCHEMA),
     ("backup", &policies::BACKUP),
     ("rollback_points", &policies::ROLLBACK_POINTS),
-    ("drift", &drift::KNOWN),
-    ("cluster \"NAME\"", &cluster::KNOWN),
+    ("drift", &drift::SCHEMA),
+    ("cluster \"NAME\"", &cluster::SCHEMA),
 ];
 
 /// Attributes whose meaning differs from block to block.
-const OF_EACH: [&str; 16] = [
+const AMBIGUOUS_ATTRIBUTES: [&str; 16] = [
     "address", "ca", "cert", "dir", "enabled", "host", "keep", "key", "name", "password", "port", "settings", "sha256",
     "to", "url", "verify",
 ];
 
 /// Returns the headers of the blocks that accept this attribute.
-pub fn holders(attribute: &str) -> impl Iterator<Item = &'static str> {
-    let has = move |known: &Known| known.attributes.contains(&attribute) && !OF_EACH.contains(&attribute);
-    HOLDERS.iter().filter(move |(_, known)| has(known)).map(|(opening, _)| *opening)
+pub fn blocks_accepting(attribute: &str) -> impl Iterator<Item = &'static str> {
+    let has = move |known: &Schema| known.attributes.contains(&attribute) && !AMBIGUOUS_ATTRIBUTES.contains(&attribute);
+    CLUSTER_BLOCKS.iter().filter(move |(_, known)| has(known)).map(|(header, _)| *header)
 }
 
-pub use cluster::{KNOWN as IN_CLUSTER, read as read_cluster};
+pub use cluster::{SCHEMA as IN_CLUSTER, read as read_cluster};
 pub use policies::default_backup_dir;
-pub use settings::{is_said_elsewhere, said_elsewhere};
+pub use settings::{is_reserved_option, reserved_option_hint};
 pub use shared::compare as compare_clusters;
 pub use tool::{default_state_dir, read as read_tool_settings};

@@ -8,15 +8,15 @@ use super::super::section::{Placed, Section};
 use super::super::text;
 
 /// The maximum path length, which is Linux's limit.
-const LONGEST_PATH: usize = 4096;
+const MAX_PATH_LEN: usize = 4096;
 
 /// Checks that `path` is a valid path on a host.
 pub fn check_host_path(path: &str) -> Result<(), String> {
     if !path.starts_with('/') {
         return Err(format!("{} is not an absolute path. A path on a host must start with \"/\".", text::quoted(path)));
     }
-    if path.len() > LONGEST_PATH {
-        return Err(format!("A path can be at most {LONGEST_PATH} bytes long."));
+    if path.len() > MAX_PATH_LEN {
+        return Err(format!("A path can be at most {MAX_PATH_LEN} bytes long."));
     }
     if path.split('/').any(|part| part == "..") {
         return Err(format!("{} contains \"..\". Use the resolved path instead.", text::quoted(path)));
@@ -32,8 +32,8 @@ pub fn on_host(section: &Section, name: &str, cx: &mut Cx) -> Option<String> {
     let Placed { value, site } = section.text(name, cx)?;
     match check_host_path(&value) {
         Ok(()) => Some(value.trim_end_matches('/').to_owned()),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Invalid host path", why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, site, "Invalid host path", reason);
             None
         }
     }
@@ -44,8 +44,8 @@ pub fn on_controller(section: &Section, name: &str, cx: &mut Cx) -> Option<PathB
     let Placed { value, site } = section.text(name, cx)?;
     match resolve(&value, cx.dir, cx.home.as_deref()) {
         Ok(path) => Some(path),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Invalid path", why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, site, "Invalid path", reason);
             None
         }
     }
@@ -56,8 +56,8 @@ pub fn resolve(path: &str, dir: &Path, home: Option<&str>) -> Result<PathBuf, St
     if path.is_empty() {
         return Err("The path is empty.".to_owned());
     }
-    if path.len() > LONGEST_PATH {
-        return Err(format!("A path can be at most {LONGEST_PATH} bytes long."));
+    if path.len() > MAX_PATH_LEN {
+        return Err(format!("A path can be at most {MAX_PATH_LEN} bytes long."));
     }
     if let (Some(rest), Some(home)) = (path.strip_prefix("~/"), home.filter(|home| home.starts_with('/'))) {
         return Ok(Path::new(home).join(rest).components().collect());

@@ -10,14 +10,14 @@ use super::super::model::{
     Toggle, Users, V2Content, Verify,
 };
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section, wrong_type};
+use super::super::section::{Placed, Schema, Section, wrong_type};
 use super::super::source::FileId;
 use super::super::text;
 use super::super::value::Value;
 use super::paths;
 use crate::units::{Bytes, Span};
 
-pub const ROLLOUT: Known = Known {
+pub const ROLLOUT: Schema = Schema {
     attributes: &[
         "soak",
         "rung_soak",
@@ -39,13 +39,13 @@ pub const ROLLOUT: Known = Known {
     ],
     blocks: &["slo"],
 };
-const SLO: Known = Known { attributes: &["max_stall"], blocks: &[] };
-pub const BACKUP: Known = Known { attributes: &["to", "keep", "verify"], blocks: &[] };
-pub const ROLLBACK_POINTS: Known = Known { attributes: &["enabled", "max_size"], blocks: &[] };
+const SLO: Schema = Schema { attributes: &["max_stall"], blocks: &[] };
+pub const BACKUP: Schema = Schema { attributes: &["to", "keep", "verify"], blocks: &[] };
+pub const ROLLBACK_POINTS: Schema = Schema { attributes: &["enabled", "max_size"], blocks: &[] };
 /// The maximum probes per second per member: enough to detect a short stall without adding noticeable load.
-const MOST_RATE: u64 = 20;
-const KEEP: u32 = 7;
-const MOST_KEPT: u64 = 10_000;
+const MAX_PROBE_RATE: u64 = 20;
+const DEFAULT_KEEP: u32 = 7;
+const MAX_KEEP: u64 = 10_000;
 const BACKUP_DIR: &str = "backups";
 const MAX_SIZE: Bytes = Bytes::mebi(20 * 1024);
 
@@ -71,63 +71,63 @@ pub fn default_rollout() -> Rollout {
 }
 
 pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
-    let section = Section::of_block(file, block, "rollout block", cx).expecting(&ROLLOUT, cx);
-    let usual = default_rollout();
+    let section = Section::from_block(file, block, "rollout block", cx).checked_against(&ROLLOUT, cx);
+    let defaults = default_rollout();
     let settings = [("keep", SettingsPolicy::Keep), ("rewrite", SettingsPolicy::Rewrite)];
     let v2_content = [("keep", V2Content::Keep), ("delete", V2Content::Delete)];
     let pre_releases = [("refuse", PreReleases::Refuse), ("allow", PreReleases::Allow)];
     let users = [("may-change", Users::MayChange), ("frozen", Users::Frozen)];
     let failures = [("rollback-member", OnFailure::RollbackMember), ("halt", OnFailure::Halt)];
     Rollout {
-        soak: span(&section, "soak", cx).unwrap_or(usual.soak),
-        rung_soak: span(&section, "rung_soak", cx).unwrap_or(usual.rung_soak),
+        soak: duration(&section, "soak", cx).unwrap_or(defaults.soak),
+        rung_soak: duration(&section, "rung_soak", cx).unwrap_or(defaults.rung_soak),
         hold_before: section.choice("hold_before", &[("no-return", HoldPoint::NoReturn)], cx),
-        on_failure: section.choice("on_failure", &failures, cx).unwrap_or(usual.on_failure),
-        ready_timeout: wait(&section, "ready_timeout", cx).unwrap_or(usual.ready_timeout),
-        stop_timeout: wait(&section, "stop_timeout", cx).unwrap_or(usual.stop_timeout),
-        version_timeout: wait(&section, "version_timeout", cx).unwrap_or(usual.version_timeout),
-        catch_up_timeout: wait(&section, "catch_up_timeout", cx).unwrap_or(usual.catch_up_timeout),
-        gate_timeout: wait(&section, "gate_timeout", cx).unwrap_or(usual.gate_timeout),
-        v2_settle: span(&section, "v2_settle", cx).unwrap_or(usual.v2_settle),
-        compare_hashes: toggle(&section, "compare_hashes", cx).unwrap_or(usual.compare_hashes),
-        settings: section.choice("settings", &settings, cx).unwrap_or(usual.settings),
-        v2_content: section.choice("v2_content", &v2_content, cx).unwrap_or(usual.v2_content),
-        users: section.choice("users", &users, cx).unwrap_or(usual.users),
-        pre_releases: section.choice("pre_releases", &pre_releases, cx).unwrap_or(usual.pre_releases),
+        on_failure: section.choice("on_failure", &failures, cx).unwrap_or(defaults.on_failure),
+        ready_timeout: timeout(&section, "ready_timeout", cx).unwrap_or(defaults.ready_timeout),
+        stop_timeout: timeout(&section, "stop_timeout", cx).unwrap_or(defaults.stop_timeout),
+        version_timeout: timeout(&section, "version_timeout", cx).unwrap_or(defaults.version_timeout),
+        catch_up_timeout: timeout(&section, "catch_up_timeout", cx).unwrap_or(defaults.catch_up_timeout),
+        gate_timeout: timeout(&section, "gate_timeout", cx).unwrap_or(defaults.gate_timeout),
+        v2_settle: duration(&section, "v2_settle", cx).unwrap_or(defaults.v2_settle),
+        compare_hashes: toggle(&section, "compare_hashes", cx).unwrap_or(defaults.compare_hashes),
+        settings: section.choice("settings", &settings, cx).unwrap_or(defaults.settings),
+        v2_content: section.choice("v2_content", &v2_content, cx).unwrap_or(defaults.v2_content),
+        users: section.choice("users", &users, cx).unwrap_or(defaults.users),
+        pre_releases: section.choice("pre_releases", &pre_releases, cx).unwrap_or(defaults.pre_releases),
         availability: availability(file, &section, cx),
     }
 }
 
 fn availability(file: FileId, section: &Section, cx: &mut Cx) -> Availability {
-    let usual = Availability::default();
+    let defaults = Availability::default();
     let probes = [("read", Probe::Read), ("write", Probe::Write), ("off", Probe::Off)];
-    let rate = section.whole("availability_rate", 1..=MOST_RATE, cx);
-    let mut read = Availability {
-        probe: section.choice("availability", &probes, cx).unwrap_or(usual.probe),
-        rate: rate.and_then(|rate| u32::try_from(rate.value).ok()).unwrap_or(usual.rate),
+    let rate = section.whole_number("availability_rate", 1..=MAX_PROBE_RATE, cx);
+    let mut config = Availability {
+        probe: section.choice("availability", &probes, cx).unwrap_or(defaults.probe),
+        rate: rate.and_then(|rate| u32::try_from(rate.value).ok()).unwrap_or(defaults.rate),
         max_stall: None,
     };
-    let Some(block) = section.block("slo", cx) else { return read };
-    let slo = Section::of_block(file, block, "slo block", cx).expecting(&SLO, cx);
+    let Some(block) = section.block("slo", cx) else { return config };
+    let slo = Section::from_block(file, block, "slo block", cx).checked_against(&SLO, cx);
     slo.require("max_stall", "max_stall = \"2s\"", cx);
-    read.max_stall = wait(&slo, "max_stall", cx);
-    let Some(bound) = read.max_stall else { return read };
+    config.max_stall = timeout(&slo, "max_stall", cx);
+    let Some(max_stall) = config.max_stall else { return config };
     let site = slo.site_of_attribute("max_stall");
-    let least = read.pause() * 2;
-    if read.probe == Probe::Off {
+    let min_stall = config.pause() * 2;
+    if config.probe == Probe::Off {
         let detail = "With availability = \"off\", members are not probed, so no stall can be detected. Remove one of the two \
              settings.";
         cx.reports.error(SpecRule::NoEffect, site, "max_stall requires availability probes", detail.to_owned());
-    } else if bound.duration() < least {
+    } else if max_stall.duration() < min_stall {
         let detail = format!(
             "Each member is probed {} times per second, so a stall shorter than two probe intervals ({}) cannot be \
-             detected. Increase max_stall or availability_rate (at most {MOST_RATE}).",
-            read.rate,
-            Span::from(least)
+             detected. Increase max_stall or availability_rate (at most {MAX_PROBE_RATE}).",
+            config.rate,
+            Span::from(min_stall)
         );
         cx.reports.error(SpecRule::NoEffect, site, "max_stall is too short", detail);
     }
-    read
+    config
 }
 
 /// Returns the default backup directory.
@@ -137,25 +137,25 @@ pub fn default_backup_dir(state_dir: &Path) -> PathBuf {
 }
 
 pub fn default_backup(state_dir: &Path) -> BackupPolicy {
-    BackupPolicy { dir: default_backup_dir(state_dir), keep: KEEP, verify: Verify::Restore }
+    BackupPolicy { dir: default_backup_dir(state_dir), keep: DEFAULT_KEEP, verify: Verify::Restore }
 }
 
 pub fn backup(file: FileId, block: &Block, state_dir: &Path, cx: &mut Cx) -> BackupPolicy {
-    let section = Section::of_block(file, block, "backup block", cx).expecting(&BACKUP, cx);
-    let usual = default_backup(state_dir);
-    let keep = section.whole("keep", 1..=MOST_KEPT, cx).and_then(|keep| u32::try_from(keep.value).ok());
+    let section = Section::from_block(file, block, "backup block", cx).checked_against(&BACKUP, cx);
+    let defaults = default_backup(state_dir);
+    let keep = section.whole_number("keep", 1..=MAX_KEEP, cx).and_then(|keep| u32::try_from(keep.value).ok());
     let verify = section.choice("verify", &[("restore", Verify::Restore), ("hash", Verify::Hash)], cx);
     BackupPolicy {
-        dir: backup_dir(&section, cx).unwrap_or(usual.dir),
-        keep: keep.unwrap_or(usual.keep),
-        verify: verify.unwrap_or(usual.verify),
+        dir: backup_dir(&section, cx).unwrap_or(defaults.dir),
+        keep: keep.unwrap_or(defaults.keep),
+        verify: verify.unwrap_or(defaults.verify),
     }
 }
 
 fn backup_dir(section: &Section, cx: &mut Cx) -> Option<PathBuf> {
     let Placed { value, site } = section.text("to", cx)?;
     let shown = text::quoted(&value);
-    let folder = match value.strip_prefix("file://") {
+    let directory = match value.strip_prefix("file://") {
         Some(path) if path.starts_with('/') => Ok(path),
         Some(_) => Err(format!("{shown} is not absolute. file:// must be followed by an absolute path.")),
         None if value.contains("://") => Err(format!(
@@ -164,10 +164,10 @@ fn backup_dir(section: &Section, cx: &mut Cx) -> Option<PathBuf> {
         )),
         None => Ok(value.as_str()),
     };
-    match folder.and_then(|folder| paths::resolve(folder, cx.dir, cx.home.as_deref())) {
+    match directory.and_then(|directory| paths::resolve(directory, cx.dir, cx.home.as_deref())) {
         Ok(path) => Some(path),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Invalid backup location", why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, site, "Invalid backup location", reason);
             None
         }
     }
@@ -178,11 +178,11 @@ pub fn default_rollback_points() -> RollbackPoints {
 }
 
 pub fn rollback_points(file: FileId, block: &Block, cx: &mut Cx) -> RollbackPoints {
-    let section = Section::of_block(file, block, "rollback_points block", cx).expecting(&ROLLBACK_POINTS, cx);
-    let usual = default_rollback_points();
+    let section = Section::from_block(file, block, "rollback_points block", cx).checked_against(&ROLLBACK_POINTS, cx);
+    let defaults = default_rollback_points();
     RollbackPoints {
-        enabled: toggle(&section, "enabled", cx).unwrap_or(usual.enabled),
-        max_size: size(&section, "max_size", cx).unwrap_or(usual.max_size),
+        enabled: toggle(&section, "enabled", cx).unwrap_or(defaults.enabled),
+        max_size: size(&section, "max_size", cx).unwrap_or(defaults.max_size),
     }
 }
 
@@ -190,12 +190,12 @@ pub fn toggle(section: &Section, name: &str, cx: &mut Cx) -> Option<Toggle> {
     section.flag(name, cx).map(|flag| if flag.value { Toggle::On } else { Toggle::Off })
 }
 
-fn span(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
-    section.parsed(name, SpecRule::Value, "Invalid duration", cx).map(|span| span.value)
+fn duration(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
+    section.parsed(name, SpecRule::Value, "Invalid duration", cx).map(|duration| duration.value)
 }
 
 /// Reads a timeout. Zero is rejected, because nothing could ever succeed within it.
-pub fn wait(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
+pub fn timeout(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
     let Placed { value, site } = section.parsed::<Span>(name, SpecRule::Value, "Invalid duration", cx)?;
     if value.is_zero() {
         cx.reports.error(SpecRule::Value, site, "Zero timeout", format!("{name} must be greater than 0."));
@@ -206,12 +206,12 @@ pub fn wait(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
 
 fn size(section: &Section, name: &str, cx: &mut Cx) -> Option<Bytes> {
     let Placed { value, site } = section.plain_value(name, cx)?;
-    let read = match &value {
+    let bytes = match &value {
         Value::String(text) => Bytes::parse(text),
         other => other.to_number().and_then(|number| number.to_integer()).map(Bytes),
     };
-    if read.is_none() {
+    if bytes.is_none() {
         wrong_type(site, name, "a size such as \"20GB\" or \"512 MB\", or a number of bytes", &value, cx);
     }
-    read
+    bytes
 }

@@ -7,18 +7,18 @@ use hcl_edit::structure::Block;
 use super::super::eval::Cx;
 use super::super::model::{ReleaseSource, UrlSource};
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section, check_characters, wrong_type};
+use super::super::section::{Placed, Schema, Section, check_characters, wrong_type};
 use super::super::source::{FileId, Site};
 use super::super::text;
 use super::super::value::Value;
 use crate::units::{Sha256, Version};
 
-pub const KNOWN: Known = Known { attributes: &["url", "sha256", "sha256sums"], blocks: &[] };
+pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums"], blocks: &[] };
 /// The template names that are filled in when a release is fetched.
-const NAMES: [&str; 3] = ["version", "arch", "os"];
+const TEMPLATE_NAMES: [&str; 3] = ["version", "arch", "os"];
 
 pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx) -> Option<ReleaseSource> {
-    let section = Section::of_block(file, block, "release block", cx).knowing(&KNOWN);
+    let section = Section::from_block(file, block, "release block", cx).with_schema(&SCHEMA);
     if !block.labels.is_empty() {
         cx.reports.error(
             SpecRule::Label,
@@ -28,12 +28,13 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
         );
     }
     let mark = cx.scope.mark();
-    for name in NAMES {
+    for name in TEMPLATE_NAMES {
         cx.scope.bind(name, Value::String(UrlSource::placeholder(name)));
     }
     section.expect(cx);
-    let looked_at = ["url", "sha256sums"].map(|attribute| looks_at_a_name(&section, attribute, version, cx));
-    if looked_at.contains(&true) {
+    let inspected =
+        ["url", "sha256sums"].map(|attribute| report_inspected_placeholder(&section, attribute, version, cx));
+    if inspected.contains(&true) {
         cx.scope.unbind_to(mark);
         return None;
     }
@@ -54,7 +55,7 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
         let detail = "A download over plain http can be modified in transit. Use https, or pin sha256.";
         cx.reports.error(SpecRule::Release, site, "Missing release checksum", detail);
     }
-    if !NAMES.iter().any(|name| url.contains(&UrlSource::placeholder(name))) {
+    if !TEMPLATE_NAMES.iter().any(|name| url.contains(&UrlSource::placeholder(name))) {
         let detail = "The URL contains neither ${version} nor ${arch}, so it can serve only one release.";
         cx.reports.warning(SpecRule::Release, Some(site), "The URL is the same for every version", detail);
     }
@@ -63,13 +64,13 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
 
 /// Reports a URL that uses `version`, `arch` or `os` other than by plain interpolation, and returns whether it did.
 /// These names are filled in only when a release is fetched, so conditions and functions cannot inspect them.
-fn looks_at_a_name(section: &Section, attribute: &str, version: Option<&Version>, cx: &mut Cx) -> bool {
+fn report_inspected_placeholder(section: &Section, attribute: &str, version: Option<&Version>, cx: &mut Cx) -> bool {
     // Any two versions and architectures work, because only the text is compared. Include the declared version, because
     // a condition would most likely test for it.
     let (any, other) = (Version::new(1, 2, 3), Version::new(4, 5, 6));
     let declared = version.unwrap_or(&any);
     let releases = [(declared, "amd64"), (declared, "arm64"), (&other, "amd64")];
-    let said = cx.reports.count();
+    let report_count = cx.reports.count();
     let text = |cx: &mut Cx| {
         section.plain_value(attribute, cx).and_then(|placed| Some((placed.value.to_text()?, placed.site)))
     };
@@ -77,19 +78,20 @@ fn looks_at_a_name(section: &Section, attribute: &str, version: Option<&Version>
     let mut differs = None;
     for (version, arch) in releases {
         let mark = cx.scope.mark();
-        for (name, value) in NAMES.into_iter().zip([version.to_string(), arch.to_owned(), "linux".to_owned()]) {
+        for (name, value) in TEMPLATE_NAMES.into_iter().zip([version.to_string(), arch.to_owned(), "linux".to_owned()])
+        {
             cx.scope.bind(name, Value::String(value));
         }
-        let of_release = text(cx);
+        let evaluated = text(cx);
         cx.scope.unbind_to(mark);
         // An error that also occurs with real values is reported later in the normal way.
-        let Some((of_release, site)) = of_release else { break };
+        let Some((evaluated, site)) = evaluated else { break };
         let expanded = template.as_ref().map(|(template, _)| UrlSource::expand(template, version, arch, "linux"));
-        if expanded.as_ref() != Some(&of_release) {
+        if expanded.as_ref() != Some(&evaluated) {
             differs = Some(site);
         }
     }
-    cx.reports.forget_after(said);
+    cx.reports.forget_after(report_count);
     if let Some(site) = differs {
         let detail = "version, arch and os are filled in only when a release is fetched. They can be interpolated, as in \
              etcd-v${version}-linux-${arch}.tar.gz, but cannot be used in a condition, index or function call. If \
@@ -106,14 +108,14 @@ fn template(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<String>
         wrong_type(site, name, "a string", &value, cx);
         return None;
     };
-    let without_names = NAMES
+    let without_names = TEMPLATE_NAMES
         .iter()
         .fold(url.clone(), |url, known| url.replace(&UrlSource::placeholder(known), &format!("${{{known}}}")));
     check_characters(site, name, &without_names, cx).ok()?;
     match check_url(&without_names) {
         Ok(()) => Some(Placed { value: url, site }),
-        Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Invalid URL", why);
+        Err(reason) => {
+            cx.reports.error(SpecRule::Value, site, "Invalid URL", reason);
             None
         }
     }
@@ -168,12 +170,12 @@ fn digests(section: &Section, version: Option<&Version>, cx: &mut Cx) -> BTreeMa
         let (release, arch) = key.split_once('-').map_or((key.as_str(), None), |(release, arch)| (release, Some(arch)));
         let arch_is_plain =
             arch.is_none_or(|arch| !arch.is_empty() && arch.bytes().all(|byte| byte.is_ascii_alphanumeric()));
-        if let Err(why) = release.parse::<Version>() {
+        if let Err(reason) = release.parse::<Version>() {
             cx.reports.error(
                 SpecRule::Value,
                 site,
                 "Invalid version",
-                format!("In the key {}: {why}.", text::quoted(&key)),
+                format!("In the key {}: {reason}.", text::quoted(&key)),
             );
         } else if !arch_is_plain {
             let detail =

@@ -5,18 +5,18 @@ use hcl_edit::structure::Block;
 use super::super::eval::Cx;
 use super::super::model::{Ownership, Process, Runtime, Systemd, store_dir};
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section};
+use super::super::section::{Placed, Schema, Section};
 use super::super::source::FileId;
 use super::super::text;
 use super::paths;
 
-pub const SYSTEMD: Known = Known { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
-const PROCESS: Known = Known { attributes: &["dir"], blocks: &[] };
+pub const SYSTEMD: Schema = Schema { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
+const PROCESS: Schema = Schema { attributes: &["dir"], blocks: &[] };
 const UNIT: &str = "etcd.service";
 const BIN_DIR: &str = "/usr/local/bin";
 const USER: &str = "etcd";
-const LONGEST_UNIT: usize = 255;
-const LONGEST_USER: usize = 32;
+const MAX_UNIT_LEN: usize = 255;
+const MAX_USER_LEN: usize = 32;
 
 pub fn default() -> Runtime {
     Runtime::Systemd(Systemd {
@@ -37,7 +37,7 @@ fn unknown() -> Runtime {
 /// Decodes a `runtime` block. `all_local` is whether every member is on this machine, in which case paths may be
 /// relative to the spec.
 pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtime {
-    let section = Section::of_block(file, block, "runtime block", cx);
+    let section = Section::from_block(file, block, "runtime block", cx);
     match block.labels.as_slice() {
         [kind] if kind.as_str() == "systemd" => systemd(&section, cx),
         [kind] if kind.as_str() == "process" => process(&section, all_local, cx),
@@ -58,7 +58,7 @@ pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtim
             let detail = "Write runtime \"systemd\" { … } or runtime \"process\" { … }.";
             cx.reports.error(SpecRule::Label, section.site, "Missing runtime type", detail);
             // Check the body too, because it may have more errors.
-            let _ = match section.knowing(&PROCESS).has("dir") {
+            let _ = match section.with_schema(&PROCESS).has("dir") {
                 true => process(&section, all_local, cx),
                 false => systemd(&section, cx),
             };
@@ -68,7 +68,7 @@ pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtim
 }
 
 fn systemd(section: &Section, cx: &mut Cx) -> Runtime {
-    let section = &section.expecting(&SYSTEMD, cx);
+    let section = &section.checked_against(&SYSTEMD, cx);
     let unit = unit(section, cx).map_or_else(|| UNIT.to_owned(), |unit| unit.value);
     let adopted = section.flag("adopt", cx).is_some_and(|flag| flag.value);
     let bin_dir = paths::on_host(section, "bin_dir", cx).unwrap_or_else(|| BIN_DIR.to_owned());
@@ -97,10 +97,10 @@ pub fn unit(section: &Section, cx: &mut Cx) -> Option<Placed<String>> {
     let Placed { value, site } = section.text("unit", cx)?;
     let plain = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
     let shown = text::quoted(&value);
-    let why = if value.is_empty() || !value.chars().all(plain) || value.starts_with(['-', '.']) {
+    let reason = if value.is_empty() || !value.chars().all(plain) || value.starts_with(['-', '.']) {
         Some(format!("{shown} is not a valid unit name. Use letters, digits, \"-\", \"_\", \".\", \"@\" and \":\"."))
-    } else if value.len() > LONGEST_UNIT {
-        Some(format!("A unit name can be at most {LONGEST_UNIT} characters long."))
+    } else if value.len() > MAX_UNIT_LEN {
+        Some(format!("A unit name can be at most {MAX_UNIT_LEN} characters long."))
     } else if value.contains("@.") || value.ends_with('@') {
         Some(format!("{shown} is a template unit. Specify an instance, such as \"etcd@main.service\"."))
     } else {
@@ -108,9 +108,9 @@ pub fn unit(section: &Section, cx: &mut Cx) -> Option<Placed<String>> {
         let suffix = value.rsplit_once('.').map(|(_, suffix)| suffix).filter(|suffix| other.contains(suffix));
         suffix.map(|suffix| format!("{shown} is a {suffix} unit. Specify the service unit that runs etcd."))
     };
-    match why {
-        Some(why) => {
-            cx.reports.error(SpecRule::Name, site, "Invalid unit name", why);
+    match reason {
+        Some(reason) => {
+            cx.reports.error(SpecRule::Name, site, "Invalid unit name", reason);
             None
         }
         None if value.ends_with(".service") => Some(Placed { value, site }),
@@ -121,13 +121,13 @@ pub fn unit(section: &Section, cx: &mut Cx) -> Option<Placed<String>> {
 /// Validates a user name by the rules of `useradd`.
 fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
     let Placed { value, site } = user;
-    let starts_well = value.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
+    let has_valid_start = value.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
     let plain = value.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-    if starts_well && plain && value.len() <= LONGEST_USER {
+    if has_valid_start && plain && value.len() <= MAX_USER_LEN {
         return Some(value);
     }
     let detail = format!(
-        "{} is not a valid user name. Use at most {LONGEST_USER} letters, digits, \"-\" and \"_\", starting with a \
+        "{} is not a valid user name. Use at most {MAX_USER_LEN} letters, digits, \"-\" and \"_\", starting with a \
          letter.",
         text::quoted(&value)
     );
@@ -136,7 +136,7 @@ fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
 }
 
 fn process(section: &Section, all_local: bool, cx: &mut Cx) -> Runtime {
-    let section = &section.expecting(&PROCESS, cx);
+    let section = &section.checked_against(&PROCESS, cx);
     section.require("dir", "dir = \"/var/lib/quorate\"", cx);
     let dir = if all_local {
         paths::on_controller(section, "dir", cx).and_then(|path| path.to_str().map(str::to_owned))
@@ -144,10 +144,10 @@ fn process(section: &Section, all_local: bool, cx: &mut Cx) -> Runtime {
         paths::on_host(section, "dir", cx)
     };
     if let Some(dir) = &dir
-        && let Err(why) = paths::check_host_path(dir)
+        && let Err(reason) = paths::check_host_path(dir)
     {
         // A relative path to a parent directory is made absolute but keeps its "..".
-        cx.reports.error(SpecRule::Value, section.site_of_attribute("dir"), "Invalid host path", why);
+        cx.reports.error(SpecRule::Value, section.site_of_attribute("dir"), "Invalid host path", reason);
     }
     Runtime::Process(Process { dir: dir.unwrap_or_default() })
 }

@@ -15,7 +15,7 @@ use crate::units::Version;
 
 /// The options that are not allowed in `settings`, because the spec sets them elsewhere or must never set them, each
 /// with a hint.
-const ELSEWHERE: &[(&str, &str)] = &[
+const RESERVED_OPTIONS: &[(&str, &str)] = &[
     ("name", "The label of a member block sets the member's name."),
     ("data-dir", "Set data_dir in the member block."),
     ("listen-client-urls", "Set client_url in the member block."),
@@ -32,18 +32,18 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("proxy", "Quorate manages members, not proxies."),
     ("version", "Set version in the cluster block."),
 ];
-const LONGEST_VALUE: usize = 4096;
+const MAX_VALUE_LEN: usize = 4096;
 
 /// Returns whether an etcd option is not allowed in `settings`, because the spec sets it elsewhere or must never set
 /// it.
 #[must_use]
-pub fn is_said_elsewhere(option: &str) -> bool {
-    said_elsewhere(option).is_some()
+pub fn is_reserved_option(option: &str) -> bool {
+    reserved_option_hint(option).is_some()
 }
 
 /// Returns the hint for an option that is not allowed in `settings`.
-pub fn said_elsewhere(option: &str) -> Option<&'static str> {
-    ELSEWHERE.iter().find(|(name, _)| *name == option).map(|(_, instead)| *instead)
+pub fn reserved_option_hint(option: &str) -> Option<&'static str> {
+    RESERVED_OPTIONS.iter().find(|(name, _)| *name == option).map(|(_, hint)| *hint)
 }
 
 /// Reads and validates `settings`. `version` is the declared version, and `is_managed` is whether quorate creates the
@@ -56,25 +56,25 @@ pub fn read(
 ) -> BTreeMap<String, String> {
     let (mut settings, mut sites) = (BTreeMap::new(), BTreeMap::new());
     for (key, Placed { value, site }) in section.map("settings", cx).unwrap_or_default() {
-        if let Err((summary, why)) = check_key(&key) {
-            cx.reports.error(SpecRule::Value, site, summary, why);
+        if let Err((summary, reason)) = check_key(&key) {
+            cx.reports.error(SpecRule::Value, site, summary, reason);
             continue;
         }
         let known = cx.names.options.iter().find(|option| option.name == key).map(|option| option.takes);
-        if known.is_none() && !cx.names.options.is_empty() && !may_be_unknown(&key, site, is_managed, cx) {
+        if known.is_none() && !cx.names.options.is_empty() && !allow_unknown_option(&key, site, is_managed, cx) {
             continue;
         }
         match flag_text(&value) {
             Ok(None) => {}
-            Ok(Some(text)) if text.len() > LONGEST_VALUE => {
-                let detail = format!("{key} is {} bytes long, but the limit is {LONGEST_VALUE}.", text.len());
+            Ok(Some(text)) if text.len() > MAX_VALUE_LEN => {
+                let detail = format!("{key} is {} bytes long, but the limit is {MAX_VALUE_LEN}.", text.len());
                 cx.reports.error(SpecRule::Limits, site, "Value too long", detail);
             }
             Ok(Some(text)) => {
                 let text = known.unwrap_or(Takes::Text).normalize(&key, text);
-                if let Some(needed) = known.and_then(|takes| takes.refuses(&text)) {
+                if let Some(expected) = known.and_then(|takes| takes.refuses(&text)) {
                     let detail = format!(
-                        "{key} must be {needed}, but got {}. etcd would not start with this value.",
+                        "{key} must be {expected}, but got {}. etcd would not start with this value.",
                         text::quoted(&text)
                     );
                     cx.reports.error(SpecRule::Type, site, "Incorrect value type", detail);
@@ -85,8 +85,8 @@ pub fn read(
                     settings.insert(key, text);
                 }
             }
-            Err(why) => {
-                cx.reports.error(SpecRule::Type, site, "Incorrect value type", format!("{key}: {why}"));
+            Err(reason) => {
+                cx.reports.error(SpecRule::Type, site, "Incorrect value type", format!("{key}: {reason}"));
             }
         }
     }
@@ -109,17 +109,17 @@ pub fn read(
 
 /// Reports an option that no etcd version has, and returns whether to keep it. Adopted members may run a custom build,
 /// so the plan checks whether they have it.
-fn may_be_unknown(key: &str, site: Site, is_managed: bool, cx: &mut Cx) -> bool {
-    let said = format!("No version of etcd has an option named {}.", text::quoted(key));
+fn allow_unknown_option(key: &str, site: Site, is_managed: bool, cx: &mut Cx) -> bool {
+    let message = format!("No version of etcd has an option named {}.", text::quoted(key));
     let near = text::did_you_mean(key, cx.names.options.iter().map(|option| option.name.as_str()));
     let summary = "Unknown etcd option";
     if let Some(near) = near {
-        cx.reports.error(SpecRule::UnknownSetting, site, summary, format!("{said} Did you mean {near}?"));
+        cx.reports.error(SpecRule::UnknownSetting, site, summary, format!("{message} Did you mean {near}?"));
     } else if is_managed {
-        let detail = format!("{said} A member created with it would not start. Correct the name or remove it.");
+        let detail = format!("{message} A member created with it would not start. Correct the name or remove it.");
         cx.reports.error(SpecRule::UnknownSetting, site, summary, detail);
     } else if cx.names.unfit.is_some() {
-        let detail = format!("{said} A plan accepts it only if the members already run with it.");
+        let detail = format!("{message} A plan accepts it only if the members already run with it.");
         cx.reports.warning(SpecRule::UnknownSetting, Some(site), summary, detail);
         return true;
     } else {
@@ -129,8 +129,8 @@ fn may_be_unknown(key: &str, site: Site, is_managed: bool, cx: &mut Cx) -> bool 
 }
 
 fn check_key(key: &str) -> Result<(), (&'static str, String)> {
-    if let Some(instead) = said_elsewhere(key) {
-        return Err(("Unsupported setting", format!("{key} is not allowed in settings. {instead}")));
+    if let Some(advice) = reserved_option_hint(key) {
+        return Err(("Unsupported setting", format!("{key} is not allowed in settings. {advice}")));
     }
     let plain = |key: &str| {
         key.starts_with(|c: char| c.is_ascii_lowercase())
@@ -147,11 +147,11 @@ fn check_key(key: &str) -> Result<(), (&'static str, String)> {
             format!("{shown} is an environment variable of etcdctl, not an etcd option. Remove it."),
         ));
     }
-    let lower = in_dashes(key);
-    let without = lower.trim_start_matches('-').strip_prefix("etcd-").unwrap_or(lower.trim_start_matches('-'));
-    let hint = match said_elsewhere(without) {
-        Some(instead) => format!(" {instead}"),
-        None if plain(without) => format!(" Write {}.", text::quoted(without)),
+    let lower = to_kebab_case(key);
+    let stripped = lower.trim_start_matches('-').strip_prefix("etcd-").unwrap_or(lower.trim_start_matches('-'));
+    let hint = match reserved_option_hint(stripped) {
+        Some(advice) => format!(" {advice}"),
+        None if plain(stripped) => format!(" Write {}.", text::quoted(stripped)),
         None => String::new(),
     };
     Err((
@@ -163,14 +163,14 @@ fn check_key(key: &str) -> Result<(), (&'static str, String)> {
 }
 
 /// Converts names such as `quotaBackendBytes` and `QUOTA_BACKEND_BYTES` to etcd's kebab case.
-fn in_dashes(key: &str) -> String {
+fn to_kebab_case(key: &str) -> String {
     let mut name = String::new();
-    let mut is_behind_small = false;
+    let mut after_lowercase = false;
     for c in key.chars() {
-        if is_behind_small && c.is_ascii_uppercase() {
+        if after_lowercase && c.is_ascii_uppercase() {
             name.push('-');
         }
-        is_behind_small = c.is_ascii_lowercase() || c.is_ascii_digit();
+        after_lowercase = c.is_ascii_lowercase() || c.is_ascii_digit();
         name.push(if c == '_' { '-' } else { c.to_ascii_lowercase() });
     }
     name
@@ -185,7 +185,7 @@ fn flag_text(value: &Value) -> Result<Option<String>, String> {
             for item in items {
                 let text = item
                     .to_text()
-                    .ok_or_else(|| format!("every element must be a string, but got {}.", item.show()))?;
+                    .ok_or_else(|| format!("every element must be a string, but got {}.", item.describe()))?;
                 if text.contains(',') {
                     return Err(format!("{} contains a comma, which is the list separator.", text::quoted(&text)));
                 }
@@ -196,6 +196,6 @@ fn flag_text(value: &Value) -> Result<Option<String>, String> {
         other => other
             .to_text()
             .map(Some)
-            .ok_or_else(|| format!("expected a string, number, bool or list, but got {}.", other.show())),
+            .ok_or_else(|| format!("expected a string, number, bool or list, but got {}.", other.describe())),
     }
 }

@@ -10,11 +10,11 @@ use super::member;
 use crate::units::{ClusterName, MemberName};
 
 /// The client endpoint that a member uses.
-pub struct Taken {
+pub struct UsedEndpoint {
     member: MemberName,
     endpoint: String,
     /// Whether the port is known, because the spec sets it or quorate creates the member.
-    is_certain: bool,
+    port_is_known: bool,
     /// The member's systemd unit. Empty for the process runtime.
     unit: String,
     /// The connection to its host. The same address can refer to different hosts behind different gateways.
@@ -22,8 +22,8 @@ pub struct Taken {
     site: Site,
 }
 
-impl Taken {
-    pub fn by(read: &member::Read, runtime: &Runtime) -> Self {
+impl UsedEndpoint {
+    pub fn new(read: &member::DecodedMember, runtime: &Runtime) -> Self {
         let (unit, is_adopted) = match runtime {
             Runtime::Systemd(systemd) => {
                 let unit = read.member.unit.as_ref().unwrap_or(&systemd.unit).clone();
@@ -34,7 +34,7 @@ impl Taken {
         Self {
             member: read.member.name.clone(),
             endpoint: read.client_endpoint.clone(),
-            is_certain: read.member.client_url.is_some() || !is_adopted,
+            port_is_known: read.member.client_url.is_some() || !is_adopted,
             unit,
             connection: read.member.connection.clone(),
             site: read.client_site,
@@ -43,36 +43,37 @@ impl Taken {
 
     /// Returns whether both use the same port on the same host. Adopted units with different names may listen on
     /// different ports that the spec does not set.
-    fn is_same(&self, other: &Self) -> bool {
+    fn conflicts_with(&self, other: &Self) -> bool {
         let host = |connection: &Connection| match connection {
             Connection::Local { .. } => None,
             Connection::Ssh(ssh) => Some((ssh.destination.clone(), ssh.port, ssh.config_file.clone())),
         };
-        let is_one_port = self.unit == other.unit || (self.is_certain && other.is_certain);
-        is_one_port && host(&self.connection) == host(&other.connection)
+        let same_port = self.unit == other.unit || (self.port_is_known && other.port_is_known);
+        same_port && host(&self.connection) == host(&other.connection)
     }
 }
 
 /// Reports endpoints that two clusters share. This happens when a cluster block is copied with its addresses, and the
 /// copy's plan would then change the original.
-pub fn compare(clusters: &[(ClusterName, Vec<Taken>)], cx: &mut Cx) {
-    let mut seen: BTreeMap<&str, Vec<(&ClusterName, &Taken)>> = BTreeMap::new();
+pub fn compare(clusters: &[(ClusterName, Vec<UsedEndpoint>)], cx: &mut Cx) {
+    let mut seen: BTreeMap<&str, Vec<(&ClusterName, &UsedEndpoint)>> = BTreeMap::new();
     for (cluster, members) in clusters {
-        for taken in members {
-            let others = seen.entry(&taken.endpoint).or_default();
-            if let Some((other, first)) = others.iter().find(|(other, first)| *other != cluster && first.is_same(taken))
+        for endpoint_use in members {
+            let others = seen.entry(&endpoint_use.endpoint).or_default();
+            if let Some((other, first)) =
+                others.iter().find(|(other, first)| *other != cluster && first.conflicts_with(endpoint_use))
             {
                 let detail = format!(
                     "Member {} of cluster {other} ({}) and member {} of cluster {cluster} would both use {}. Each \
                      cluster needs its own addresses.",
                     first.member,
-                    cx.sources.line_seen_from(taken.site.file, first.site),
-                    taken.member,
-                    taken.endpoint
+                    cx.sources.describe_line(endpoint_use.site.file, first.site),
+                    endpoint_use.member,
+                    endpoint_use.endpoint
                 );
-                cx.reports.error(SpecRule::Hosts, taken.site, "Address used by another cluster", detail);
+                cx.reports.error(SpecRule::Hosts, endpoint_use.site, "Address used by another cluster", detail);
             }
-            others.push((cluster, taken));
+            others.push((cluster, endpoint_use));
         }
     }
 }

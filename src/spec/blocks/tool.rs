@@ -7,13 +7,13 @@ use hcl_edit::structure::Block;
 use super::super::eval::Cx;
 use super::super::model::ToolSettings;
 use super::super::rule::SpecRule;
-use super::super::section::{Known, Placed, Section};
+use super::super::section::{Placed, Schema, Section};
 use super::super::source::{FileId, Site};
 use super::super::text;
 use super::paths;
 
-const KNOWN: Known = Known { attributes: &["required_version", "modules"], blocks: &["state"] };
-const STATE: Known = Known { attributes: &["path"], blocks: &[] };
+const SCHEMA: Schema = Schema { attributes: &["required_version", "modules"], blocks: &["state"] };
+const STATE: Schema = Schema { attributes: &["path"], blocks: &[] };
 /// The default state directory.
 const STATE_DIR: &str = ".quorate";
 
@@ -26,7 +26,7 @@ pub fn default_state_dir(dir: &Path) -> PathBuf {
 pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
     let mut settings = ToolSettings { state_dir: default_state_dir(cx.dir), modules_dir: None };
     for (index, (file, block)) in blocks.iter().enumerate() {
-        let section = Section::of_block(*file, block, "quorate block", cx).knowing(&KNOWN);
+        let section = Section::from_block(*file, block, "quorate block", cx).with_schema(&SCHEMA);
         if index > 0 {
             cx.reports.error(
                 SpecRule::Duplicate,
@@ -51,10 +51,12 @@ pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
             // Otherwise a misspelled path would silently skip the custom modules.
             if !dir.join("etcd").exists() && !dir.join("runtime").exists() {
                 let site = section.site_of_attribute("modules");
-                let why =
+                let reason =
                     if dir.is_dir() { "has no \"etcd\" or \"runtime\" subdirectory" } else { "is not a directory" };
-                let detail =
-                    format!("{} {why}. Set modules to the directory that contains your custom modules.", dir.display());
+                let detail = format!(
+                    "{} {reason}. Set modules to the directory that contains your custom modules.",
+                    dir.display()
+                );
                 cx.reports.error(SpecRule::Value, site, "Invalid modules directory", detail);
             }
             settings.modules_dir = Some(dir);
@@ -67,7 +69,7 @@ pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
 }
 
 fn read_state(file: FileId, block: &Block, settings: &mut ToolSettings, cx: &mut Cx) {
-    let section = Section::of_block(file, block, "state block", cx).knowing(&STATE);
+    let section = Section::from_block(file, block, "state block", cx).with_schema(&STATE);
     match block.labels.as_slice() {
         [kind] if kind.as_str() == "local" => {}
         [kind] => {
@@ -157,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn conditions_are_terraforms() {
+    fn constraints_follow_terraform() {
         for (condition, expected) in [
             (">= 0.1", Some(true)),
             ("0.1.3", Some(true)),

@@ -31,11 +31,11 @@ impl Evaluator<'_, '_> {
         let (then, otherwise) = (&conditional.true_expr, &conditional.false_expr);
         let chosen = self.eval(&conditional.cond_expr).and_then(|condition| {
             let chosen = self.expect_bool(site, &condition, "The condition")?;
-            Ok((chosen, condition.holds_secret()))
+            Ok((chosen, condition.contains_secret()))
         });
         let (taken, other) = if matches!(chosen, Ok((false, _))) { (otherwise, then) } else { (then, otherwise) };
-        let names = self.pass_over(other);
-        let Ok((_, secret)) = chosen else { return self.pass_over(taken).and(Err(Failed)) };
+        let names = self.check_names(other);
+        let Ok((_, secret)) = chosen else { return self.check_names(taken).and(Err(Failed)) };
         let value = self.eval(taken)?;
         names?;
         let value = match self.attempt(other)? {
@@ -81,18 +81,18 @@ impl Evaluator<'_, '_> {
         let mut checked = Ok(());
         for (operand, value) in operands.into_iter().zip(&values) {
             checked = checked.and(match value {
-                None if decider.is_some() => self.pass_over(operand),
+                None if decider.is_some() => self.check_names(operand),
                 None => Err(Failed),
                 Some(Value::Null) if decider.is_some() => Ok(()),
                 Some(value) => self.expect_bool(self.site(operand), value, what).map(drop),
             });
         }
-        let secret = values[..=decider.unwrap_or(1)].iter().flatten().any(Value::holds_secret);
+        let secret = values[..=decider.unwrap_or(1)].iter().flatten().any(Value::contains_secret);
         checked.map(|()| Value::Bool(decider.is_some() != is_and).marked(secret))
     }
 
     fn check_argument_names(&mut self, call: &FuncCall) -> Result<(), Failed> {
-        let results: Vec<_> = call.args.iter().map(|argument| self.pass_over(argument)).collect();
+        let results: Vec<_> = call.args.iter().map(|argument| self.check_names(argument)).collect();
         results.into_iter().collect()
     }
 
@@ -104,7 +104,7 @@ impl Evaluator<'_, '_> {
             if !call.args.expand_final() || index + 1 < call.args.len() {
                 return Ok(value);
             }
-            if let (Value::List(items, _) | Value::Set(items), secret) = value.open()
+            if let (Value::List(items, _) | Value::Set(items), secret) = value.unmark()
                 && let Some(first) = items.into_iter().next()
             {
                 return Ok(first.marked(secret));

@@ -24,7 +24,7 @@ pub type Literals = BTreeMap<usize, String>;
 
 /// One part of a template that has been flattened in source order.
 enum Part {
-    Text {
+    Rendered {
         offset: usize,
         text: String,
     },
@@ -42,7 +42,7 @@ impl Evaluator<'_, '_> {
         }
         let mut literals = Literals::new();
         for part in parts {
-            if let Part::Text { offset, text } = part {
+            if let Part::Rendered { offset, text } = part {
                 literals.entry(offset).or_default().push_str(&text);
             }
         }
@@ -55,17 +55,19 @@ impl Evaluator<'_, '_> {
                 Element::Literal(literal) => {
                     let site = self.site(literal);
                     let offset = site.start;
-                    let source = self.cx.sources.written(site);
+                    let source = self.cx.sources.text_at(site);
                     self.spend(site, source.len() as u64)?;
                     if quoting == Quoting::Quoted {
                         let Some(text) = unescape(literal.value(), source) else {
                             let detail = r#"To include a backslash in a string, escape it as "\\"."#;
                             return Err(self.error(SpecRule::Syntax, site, "Invalid escape sequence", detail));
                         };
-                        parts.push(Part::Text { offset, text });
+                        parts.push(Part::Rendered { offset, text });
                     } else {
                         let text = source.replace("$${", "${").replace("%%{", "%{");
-                        parts.extend(text.split_inclusive('\n').map(|line| Part::Text { offset, text: line.into() }));
+                        parts.extend(
+                            text.split_inclusive('\n').map(|line| Part::Rendered { offset, text: line.into() }),
+                        );
                     }
                 }
                 Element::Interpolation(interpolation) => parts.push(Part::Marker(interpolation.strip)),
@@ -102,8 +104,12 @@ fn unescape(parsed: &str, source: &str) -> Option<String> {
 fn strip(parts: &mut [Part]) {
     for index in 1..parts.len() {
         match &mut parts[index - 1..=index] {
-            [Part::Marker(marker), Part::Text { text, .. }] if marker.strip_end() => *text = text.trim_start().into(),
-            [Part::Text { text, .. }, Part::Marker(marker)] if marker.strip_start() => *text = text.trim_end().into(),
+            [Part::Marker(marker), Part::Rendered { text, .. }] if marker.strip_end() => {
+                *text = text.trim_start().into()
+            }
+            [Part::Rendered { text, .. }, Part::Marker(marker)] if marker.strip_start() => {
+                *text = text.trim_end().into()
+            }
             _ => {}
         }
     }
@@ -117,7 +123,7 @@ fn dedent(parts: &mut [Part]) {
         match part {
             Part::Marker(_) if starts_line => return,
             Part::Marker(_) => {}
-            Part::Text { text, .. } => {
+            Part::Rendered { text, .. } => {
                 let ends_line = text.ends_with('\n');
                 if starts_line && !(ends_line && text.trim().is_empty()) {
                     lines.push(text);

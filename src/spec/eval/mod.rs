@@ -77,8 +77,8 @@ impl<'a> Cx<'a> {
 }
 
 /// Returns the location of `node`, or `fallback` if it has none.
-pub fn site_of(file: FileId, node: &impl Span, otherwise: Site) -> Site {
-    node.span().map_or(otherwise, |span| Site { file, start: span.start, end: span.end })
+pub fn site_of(file: FileId, node: &impl Span, fallback: Site) -> Site {
+    node.span().map_or(fallback, |span| Site { file, start: span.start, end: span.end })
 }
 
 struct Evaluator<'e, 'a> {
@@ -102,7 +102,7 @@ impl Evaluator<'_, '_> {
     fn eval(&mut self, expression: &Expression) -> Outcome {
         let site = self.site(expression);
         let outer = std::mem::replace(&mut self.outer, site);
-        let result = self.eval_inner(expression).and_then(|value| self.afford(site, value));
+        let result = self.eval_inner(expression).and_then(|value| self.charge(site, value));
         self.outer = outer;
         result
     }
@@ -129,7 +129,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Charges the cost of a value to the budget, and rejects values that are nested too deeply.
-    fn afford(&mut self, site: Site, value: Value) -> Outcome {
+    fn charge(&mut self, site: Site, value: Value) -> Outcome {
         let (weight, depth) = value.measure();
         if depth > MAX_DEPTH {
             return Err(self.error(
@@ -219,7 +219,7 @@ impl Evaluator<'_, '_> {
 
     /// Converts a map key to a string. Keys are sorted and shown in messages, so they must not be sensitive.
     fn key_text(&mut self, site: Site, value: &Value) -> Result<String, Failed> {
-        if value.holds_secret() {
+        if value.contains_secret() {
             return Err(self.error(
                 SpecRule::Secret,
                 site,
@@ -227,7 +227,7 @@ impl Evaluator<'_, '_> {
                 "A map key cannot be a sensitive value, because keys are shown in messages.",
             ));
         }
-        let detail = || format!("A map key must be a string, but got {}.", value.show());
+        let detail = || format!("A map key must be a string, but got {}.", value.describe());
         value.to_text().ok_or_else(|| self.error(SpecRule::Type, site, "Incorrect key type", detail()))
     }
 
@@ -237,7 +237,7 @@ impl Evaluator<'_, '_> {
                 SpecRule::Type,
                 site,
                 "Iteration over non-iterable value",
-                format!("{what} must be true or false, but got {}.", value.show()),
+                format!("{what} must be true or false, but got {}.", value.describe()),
             )
         })
     }
@@ -288,7 +288,7 @@ impl Evaluator<'_, '_> {
                 failed = true;
                 continue;
             };
-            let (value, secret) = value.open();
+            let (value, secret) = value.unmark();
             any_secret |= secret;
             match value {
                 Value::List(items, _) | Value::Set(items) if index == last && call.args.expand_final() => {
@@ -296,8 +296,10 @@ impl Evaluator<'_, '_> {
                     values.extend(items);
                 }
                 other if index == last && call.args.expand_final() => {
-                    let detail =
-                        format!("Only a list can be expanded with \"...\", but got {}.", other.marked(secret).show());
+                    let detail = format!(
+                        "Only a list can be expanded with \"...\", but got {}.",
+                        other.marked(secret).describe()
+                    );
                     self.error(SpecRule::Type, site, "Iteration over non-iterable value", detail);
                     failed = true;
                 }
@@ -314,12 +316,12 @@ impl Evaluator<'_, '_> {
         let intro = &expression.intro;
         let collection_site = self.site(&intro.collection_expr);
         let collection = self.eval(&intro.collection_expr)?;
-        let secret = collection.holds_secret();
+        let secret = collection.contains_secret();
         let pairs = self.pairs_of(collection_site, collection)?;
         let key_name = intro.key_var.as_ref().map(|name| name.as_str().to_owned());
         let value_name = intro.value_var.as_str().to_owned();
         if pairs.is_empty() {
-            self.pass_over_turns(expression)?;
+            self.check_for_body_names(expression)?;
         }
         let mut rows = Vec::new();
         for (key, value) in pairs {
@@ -382,10 +384,10 @@ impl Evaluator<'_, '_> {
 
     /// Returns the keys and values that `for` iterates over.
     fn pairs_of(&mut self, site: Site, collection: Value) -> Result<Vec<(Value, Value)>, Failed> {
-        let shown = collection.show();
-        match collection.open().0 {
+        let shown = collection.describe();
+        match collection.unmark().0 {
             Value::List(items, _) => {
-                Ok(items.into_iter().enumerate().map(|(at, item)| (Value::whole(at), item)).collect())
+                Ok(items.into_iter().enumerate().map(|(at, item)| (Value::from_usize(at), item)).collect())
             }
             Value::Set(items) => Ok(items.into_iter().map(|item| (item.clone(), item)).collect()),
             Value::Map(items, _) => Ok(items.into_iter().map(|(key, item)| (Value::String(key), item)).collect()),

@@ -13,7 +13,7 @@ impl Evaluator<'_, '_> {
     pub(super) fn unary(&mut self, operation: &UnaryOp) -> Outcome {
         let site = self.site(&operation.expr);
         let operand = self.eval(&operation.expr)?;
-        let secret = operand.holds_secret();
+        let secret = operand.contains_secret();
         let result = match operation.operator.value() {
             UnaryOperator::Not => Value::Bool(!self.expect_bool(site, &operand, "The operand of !")?),
             UnaryOperator::Neg => Value::Number(self.expect_number(site, &operand)?.negated()),
@@ -31,10 +31,10 @@ impl Evaluator<'_, '_> {
         // Evaluate both operands even if the first fails, to report the errors of each.
         let (left, right) = (self.eval(&operation.lhs_expr), self.eval(&operation.rhs_expr));
         let (left, right) = (left?, right?);
-        let secret = left.holds_secret() || right.holds_secret();
+        let secret = left.contains_secret() || right.contains_secret();
         let result = match operator {
-            BinaryOperator::Eq => Value::Bool(left.open().0 == right.open().0),
-            BinaryOperator::NotEq => Value::Bool(left.open().0 != right.open().0),
+            BinaryOperator::Eq => Value::Bool(left.unmark().0 == right.unmark().0),
+            BinaryOperator::NotEq => Value::Bool(left.unmark().0 != right.unmark().0),
             _ => {
                 let left = self.expect_number(left_site, &left);
                 let right = self.expect_number(right_site, &right);
@@ -46,7 +46,12 @@ impl Evaluator<'_, '_> {
 
     fn expect_number(&mut self, site: Site, value: &Value) -> Result<Number, Failed> {
         value.to_number().ok_or_else(|| {
-            self.error(SpecRule::Type, site, "Invalid operand", format!("Expected a number, but got {}.", value.show()))
+            self.error(
+                SpecRule::Type,
+                site,
+                "Invalid operand",
+                format!("Expected a number, but got {}.", value.describe()),
+            )
         })
     }
 

@@ -10,7 +10,7 @@ use super::literals::{Literals, Quoting};
 use super::{Evaluator, Outcome};
 
 /// The text rendered so far, and whether any part of it is sensitive.
-struct Text {
+struct Rendered {
     literals: Literals,
     text: String,
     secret: bool,
@@ -27,18 +27,18 @@ impl Evaluator<'_, '_> {
     }
 
     pub(super) fn heredoc(&mut self, heredoc: &HeredocTemplate) -> Outcome {
-        let is_indented = self.cx.sources.written(self.site(heredoc)).starts_with("<<-");
+        let is_indented = self.cx.sources.text_at(self.site(heredoc)).starts_with("<<-");
         let elements: Vec<&Element> = heredoc.template.iter().collect();
         self.render(&elements, if is_indented { Quoting::IndentedHeredoc } else { Quoting::Heredoc })
     }
 
     fn render(&mut self, elements: &[&Element], quoting: Quoting) -> Outcome {
-        let mut text = Text { literals: self.literals(elements, quoting)?, text: String::new(), secret: false };
+        let mut text = Rendered { literals: self.literals(elements, quoting)?, text: String::new(), secret: false };
         self.elements(elements, &mut text)?;
         Ok(Value::String(text.text).marked(text.secret))
     }
 
-    fn elements(&mut self, elements: &[&Element], out: &mut Text) -> Result<(), Failed> {
+    fn elements(&mut self, elements: &[&Element], out: &mut Rendered) -> Result<(), Failed> {
         let mut result = Ok(());
         for element in elements {
             let done = match element {
@@ -57,10 +57,10 @@ impl Evaluator<'_, '_> {
         result
     }
 
-    fn interpolation(&mut self, expression: &Expression, out: &mut Text) -> Result<(), Failed> {
+    fn interpolation(&mut self, expression: &Expression, out: &mut Rendered) -> Result<(), Failed> {
         let site = self.site(expression);
         let value = self.eval(expression)?;
-        out.secret |= value.holds_secret();
+        out.secret |= value.contains_secret();
         match value.to_text() {
             Some(text) => {
                 self.spend(site, text.len() as u64)?;
@@ -68,37 +68,38 @@ impl Evaluator<'_, '_> {
                 Ok(())
             }
             None => {
-                let detail = format!("Only strings, numbers and bools can be interpolated, but got {}.", value.show());
+                let detail =
+                    format!("Only strings, numbers and bools can be interpolated, but got {}.", value.describe());
                 Err(self.error(SpecRule::Type, site, "Invalid template interpolation value", detail))
             }
         }
     }
 
-    fn if_directive(&mut self, directive: &IfDirective, out: &mut Text) -> Result<(), Failed> {
+    fn if_directive(&mut self, directive: &IfDirective, out: &mut Rendered) -> Result<(), Failed> {
         let opening = &directive.if_expr;
         let site = self.site(&opening.cond_expr);
         let condition = self.eval(&opening.cond_expr)?;
-        out.secret |= condition.holds_secret();
+        out.secret |= condition.contains_secret();
         let (then, otherwise) = (Some(&opening.template), directive.else_expr.as_ref().map(|branch| &branch.template));
         let is_true = self.expect_bool(site, &condition, "The if condition")?;
         let (taken, other) = if is_true { (then, otherwise) } else { (otherwise, then) };
         if let Some(other) = other {
-            self.pass_over_template(other)?;
+            self.check_template_names(other)?;
         }
         let elements: Vec<&Element> = taken.into_iter().flat_map(|template| template.iter()).collect();
         self.elements(&elements, out)
     }
 
-    fn for_directive(&mut self, directive: &ForDirective, out: &mut Text) -> Result<(), Failed> {
+    fn for_directive(&mut self, directive: &ForDirective, out: &mut Rendered) -> Result<(), Failed> {
         let opening = &directive.for_expr;
         let site = self.site(&opening.collection_expr);
         let collection = self.eval(&opening.collection_expr)?;
-        let secret = collection.holds_secret();
+        let secret = collection.contains_secret();
         out.secret |= secret;
         let elements: Vec<&Element> = opening.template.iter().collect();
         let pairs = self.pairs_of(site, collection)?;
         if pairs.is_empty() {
-            return self.pass_over_directive(directive);
+            return self.check_directive_names(directive);
         }
         for (key, value) in pairs {
             self.spend(site, super::STEP)?;

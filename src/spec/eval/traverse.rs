@@ -13,18 +13,18 @@ use super::{Each, Evaluator, Outcome};
 /// The root names, which must be followed by `.name`.
 const ROOTS: [&str; 4] = ["var", "local", "each", "path"];
 /// Common mistakes for the root names.
-const OTHER_WORDS: [(&str, &str); 5] =
+const ROOT_ALIASES: [(&str, &str); 5] =
     [("vars", "var"), ("variable", "var"), ("variables", "var"), ("locals", "local"), ("local", "local")];
 /// The literal keywords.
-const WORDS: [&str; 3] = ["true", "false", "null"];
+const KEYWORDS: [&str; 3] = ["true", "false", "null"];
 
 /// YAML's boolean keywords and their HCL equivalents.
-const OF_YAML: [(&str, &str); 4] = [("yes", "true"), ("no", "false"), ("on", "true"), ("off", "false")];
+const YAML_BOOLS: [(&str, &str); 4] = [("yes", "true"), ("no", "false"), ("on", "true"), ("off", "false")];
 /// The names that are available only in a release URL.
-const OF_RELEASES: [&str; 3] = ["version", "os", "arch"];
+const RELEASE_NAMES: [&str; 3] = ["version", "os", "arch"];
 
 /// Root names that Terraform users may try, with hints.
-const OF_TERRAFORM: [(&str, &str); 7] = [
+const TERRAFORM_ROOTS: [(&str, &str); 7] = [
     ("count", "To declare several members, use for_each with each.key and each.value."),
     ("self", "To reuse a value, use a local value, or each.value with for_each."),
     ("member", "To reuse a value, use a local value, or each.value with for_each."),
@@ -51,31 +51,31 @@ impl Evaluator<'_, '_> {
     fn unknown_name(&mut self, site: Site, name: &str) -> Failed {
         let known: Vec<String> = self.cx.scope.bound_names().map(str::to_owned).collect();
         let mut detail = format!("The name {} is not defined here.", text::quoted(name));
-        let whole = self.cx.sources.written(self.outer);
+        let whole = self.cx.sources.text_at(self.outer);
         let lower = name.to_ascii_lowercase();
-        if WORDS.contains(&lower.as_str()) {
+        if KEYWORDS.contains(&lower.as_str()) {
             detail.push_str(&format!(" Use {lower}."));
-        } else if let Some((_, ours)) = OF_YAML.iter().find(|(word, _)| *word == lower && whole == name) {
-            detail.push_str(&format!(" Use {ours}."));
-        } else if OF_RELEASES.contains(&name) {
+        } else if let Some((_, keyword)) = YAML_BOOLS.iter().find(|(word, _)| *word == lower && whole == name) {
+            detail.push_str(&format!(" Use {keyword}."));
+        } else if RELEASE_NAMES.contains(&name) {
             detail.push_str(&format!(" ${{{name}}} is available only in the url of a release block."));
         } else if name.len() > 2 && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') {
-            let own = name.to_ascii_lowercase();
+            let variable = name.to_ascii_lowercase();
             detail.push_str(&format!(
-                " Expressions cannot read environment variables. Declare variable \"{own}\" {{ }}, refer to it as \
-                 var.{own}, and set QUORATE_VAR_{own}."
+                " Expressions cannot read environment variables. Declare variable \"{variable}\" {{ }}, refer to it as \
+                 var.{variable}, and set QUORATE_VAR_{variable}."
             ));
-        } else if let Some(root) = self.meant_root(&lower, whole) {
+        } else if let Some(root) = self.intended_root(&lower, whole) {
             detail.push_str(&format!(" Did you mean {root}{}?", whole.strip_prefix(name).unwrap_or_default()));
-        } else if let Some((_, instead)) = OF_TERRAFORM.iter().find(|(root, _)| *root == name && whole != name) {
-            detail.push_str(&format!(" {instead}"));
+        } else if let Some((_, hint)) = TERRAFORM_ROOTS.iter().find(|(root, _)| *root == name && whole != name) {
+            detail.push_str(&format!(" {hint}"));
         } else if text::is_unquoted(whole) && whole.starts_with(name) && !self.is_in_template() {
             detail.push_str(&format!(" Strings must be quoted: \"{whole}\"."));
         } else if self.cx.scope.variables.contains_key(name) {
             detail.push_str(&format!(" To refer to the variable, use var.{name}."));
         } else if self.cx.scope.locals.contains_key(name) {
             detail.push_str(&format!(" To refer to the local value, use local.{name}."));
-        } else if let Some(near) = text::did_you_mean(name, known.iter().map(String::as_str).chain(WORDS)) {
+        } else if let Some(near) = text::did_you_mean(name, known.iter().map(String::as_str).chain(KEYWORDS)) {
             detail.push_str(&format!(" Did you mean {near}?"));
         } else if self.is_in_template() {
             detail.push_str(" If it is literal text, move it out of the ${…} or the index.");
@@ -87,7 +87,7 @@ impl Evaluator<'_, '_> {
 
     /// Returns whether the current expression is inside `${…}` or an index, where suggesting quotes would be wrong.
     fn is_in_template(&self) -> bool {
-        let before = self.cx.sources.written(Site { start: 0, end: self.outer.start, ..self.outer }).trim_end();
+        let before = self.cx.sources.text_at(Site { start: 0, end: self.outer.start, ..self.outer }).trim_end();
         let is_index = || {
             let name = before.strip_suffix('[');
             name.is_some_and(|name| name.ends_with(|c: char| c.is_alphanumeric() || "_])".contains(c)))
@@ -97,8 +97,8 @@ impl Evaluator<'_, '_> {
 
     /// Returns the intended root name for a mistake such as `locals.ip`. A merely similar name counts only if the name
     /// after it is declared, because it could otherwise be a host name.
-    fn meant_root(&self, name: &str, whole: &str) -> Option<&'static str> {
-        if let Some((_, root)) = OTHER_WORDS.iter().find(|(word, _)| *word == name) {
+    fn intended_root(&self, name: &str, whole: &str) -> Option<&'static str> {
+        if let Some((_, root)) = ROOT_ALIASES.iter().find(|(word, _)| *word == name) {
             return Some(root);
         }
         let next = whole.split(['.', '[']).nth(1)?;
@@ -117,7 +117,7 @@ impl Evaluator<'_, '_> {
         let (value, rest) = match &traversal.expr {
             Expression::Variable(name) if self.cx.scope.lookup(name.as_str()).is_none() => {
                 let root_site = self.site(name);
-                self.rooted(name.as_str(), root_site, &operators)?
+                self.resolve_root(name.as_str(), root_site, &operators)?
             }
             other => (self.eval(other)?, operators.as_slice()),
         };
@@ -125,7 +125,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Resolves a reference such as `var.x`, and returns its value and the remaining operators.
-    pub(super) fn rooted<'o>(
+    pub(super) fn resolve_root<'o>(
         &mut self,
         root: &str,
         root_site: Site,
@@ -168,9 +168,9 @@ impl Evaluator<'_, '_> {
                 let what = if root == "var" { "variable" } else { "local" };
                 let other = if root == "var" { "local" } else { "var" };
                 let others = if root == "var" { &self.cx.scope.locals } else { &self.cx.scope.variables };
-                let ends_so =
+                let has_affix =
                     |known: &&str| known.ends_with(&format!("_{name}")) || known.starts_with(&format!("{name}_"));
-                let longer = || table.keys().map(String::as_str).find(ends_so);
+                let longer = || table.keys().map(String::as_str).find(has_affix);
                 let hint = match text::did_you_mean(name, table.keys().map(String::as_str)).or_else(longer) {
                     _ if self.cx.scope.lookup(name).is_some() => format!("Use ${{{name}}} here."),
                     _ if others.contains_key(name) => format!("Did you mean {other}.{name}?"),
@@ -179,8 +179,8 @@ impl Evaluator<'_, '_> {
                     None => format!("Declare it: locals {{ {name} = … }}."),
                 };
                 let detail = format!("No {what} named {} is declared. {hint}", text::quoted(name));
-                let said = (format!("Reference to undeclared {what}"), detail);
-                Err(self.cx.reports.missing(SpecRule::UnknownName, site, &[name], said))
+                let message = (format!("Reference to undeclared {what}"), detail);
+                Err(self.cx.reports.missing(SpecRule::UnknownName, site, &[name], message))
             }
         }
     }
@@ -223,7 +223,7 @@ impl Evaluator<'_, '_> {
                 }
                 TraversalOperator::Index(expression) => {
                     let key = self.eval(expression)?;
-                    let secret = key.holds_secret();
+                    let secret = key.contains_secret();
                     let key_site = self.site(expression);
                     self.element(key_site, value, &key)?.marked(secret)
                 }
@@ -236,7 +236,7 @@ impl Evaluator<'_, '_> {
                     let each;
                     (each, rest) = rest.split_at(rest.iter().take_while(is_dotted).count());
                     let values = self.splat(site, value, each)?;
-                    self.afford(site, values)?
+                    self.charge(site, values)?
                 }
             };
         }
@@ -248,7 +248,7 @@ impl Evaluator<'_, '_> {
             let detail = format!("An expression can chain at most {MAX_DEPTH} splats ([*] or .*).");
             return Err(self.error(SpecRule::Limits, site, "Nesting too deep", detail));
         }
-        let (value, secret) = value.open();
+        let (value, secret) = value.unmark();
         let typing = value.typing();
         let items = match value {
             Value::List(items, _) | Value::Set(items) => items,
@@ -263,14 +263,14 @@ impl Evaluator<'_, '_> {
     }
 
     fn attribute(&mut self, site: Site, value: Value, name: &str) -> Outcome {
-        let (value, secret) = value.open();
+        let (value, secret) = value.unmark();
         match value {
             Value::Map(mut items, _) => match items.remove(name) {
                 Some(item) => Ok(item.marked(secret)),
                 None => Err(self.no_such_key(site, name, items.keys().map(String::as_str), secret)),
             },
             other => {
-                let shown = other.marked(secret).show();
+                let shown = other.marked(secret).describe();
                 let detail = format!("Accessing .{name} requires a map, but got {shown}.");
                 Err(self.error(SpecRule::Type, site, "Invalid index", detail))
             }
@@ -286,12 +286,12 @@ impl Evaluator<'_, '_> {
             None => format!(" It contains {}.", text::listed(keys)),
         };
         // The key may be in source that could not be parsed.
-        let said = ("Unknown key", format!("The map has no key {}.{hint}", text::quoted(name)));
-        self.cx.reports.missing(SpecRule::UnknownName, site, &[name], said)
+        let message = ("Unknown key", format!("The map has no key {}.{hint}", text::quoted(name)));
+        self.cx.reports.missing(SpecRule::UnknownName, site, &[name], message)
     }
 
     fn element(&mut self, site: Site, value: Value, key: &Value) -> Outcome {
-        let (value, secret) = value.open();
+        let (value, secret) = value.unmark();
         match value {
             Value::List(mut items, _) => {
                 let index = key.to_number().and_then(|number| number.to_integer::<usize>());
@@ -302,7 +302,7 @@ impl Evaluator<'_, '_> {
                         let detail = format!(
                             "The list has length {} and indexes start at 0, so {} is not a valid index.",
                             items.len(),
-                            key.show()
+                            key.describe()
                         );
                         Err(self.error(SpecRule::UnknownName, site, "Invalid index", detail))
                     }
@@ -317,7 +317,7 @@ impl Evaluator<'_, '_> {
             }
             // An unquoted version, such as `version = 3.4.23`.
             Value::Number(_) if !secret && key.to_number().is_some() => {
-                let whole = self.cx.sources.written(self.outer);
+                let whole = self.cx.sources.text_at(self.outer);
                 let detail = format!(
                     "A number cannot have two decimal points. Strings must be quoted: \"{}\".",
                     text::plain(whole)
@@ -325,7 +325,7 @@ impl Evaluator<'_, '_> {
                 Err(self.error(SpecRule::Type, site, "Invalid index", detail))
             }
             other => {
-                let detail = format!("Only a list or map can be indexed, but got {}.", other.marked(secret).show());
+                let detail = format!("Only a list or map can be indexed, but got {}.", other.marked(secret).describe());
                 Err(self.error(SpecRule::Type, site, "Invalid index", detail))
             }
         }

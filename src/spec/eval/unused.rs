@@ -12,26 +12,26 @@ use super::{Each, Evaluator, STEP};
 
 impl Evaluator<'_, '_> {
     /// Reports the unknown names in an expression that is not evaluated.
-    pub(super) fn pass_over(&mut self, expression: &Expression) -> Result<(), Failed> {
-        self.look(|names| names.visit_expr(expression))
+    pub(super) fn check_names(&mut self, expression: &Expression) -> Result<(), Failed> {
+        self.run_name_check(|names| names.visit_expr(expression))
     }
 
-    pub(super) fn pass_over_template(&mut self, template: &Template) -> Result<(), Failed> {
-        self.look(|names| visit_template(names, template))
+    pub(super) fn check_template_names(&mut self, template: &Template) -> Result<(), Failed> {
+        self.run_name_check(|names| visit_template(names, template))
     }
 
     /// Reports the unknown names in the body of a `for` that has no iterations.
-    pub(super) fn pass_over_turns(&mut self, expression: &ForExpr) -> Result<(), Failed> {
-        self.look(|names| names.turns(expression))
+    pub(super) fn check_for_body_names(&mut self, expression: &ForExpr) -> Result<(), Failed> {
+        self.run_name_check(|names| names.visit_for_body(expression))
     }
 
-    pub(super) fn pass_over_directive(&mut self, directive: &ForDirective) -> Result<(), Failed> {
-        self.look(|names| names.visit_for_directive(directive))
+    pub(super) fn check_directive_names(&mut self, directive: &ForDirective) -> Result<(), Failed> {
+        self.run_name_check(|names| names.visit_for_directive(directive))
     }
 
-    fn look(&mut self, visit: impl FnOnce(&mut Names<'_, '_, '_>)) -> Result<(), Failed> {
+    fn run_name_check(&mut self, visit: impl FnOnce(&mut NameChecker<'_, '_, '_>)) -> Result<(), Failed> {
         let outer = self.outer;
-        let mut names = Names { evaluator: self, result: Ok(()) };
+        let mut names = NameChecker { evaluator: self, result: Ok(()) };
         visit(&mut names);
         let result = names.result;
         self.outer = outer;
@@ -53,18 +53,18 @@ impl Evaluator<'_, '_> {
     }
 }
 
-struct Names<'n, 'e, 'a> {
+struct NameChecker<'n, 'e, 'a> {
     evaluator: &'n mut Evaluator<'e, 'a>,
     result: Result<(), Failed>,
 }
 
-impl Names<'_, '_, '_> {
-    fn note<T>(&mut self, found: Result<T, Failed>) {
+impl NameChecker<'_, '_, '_> {
+    fn record<T>(&mut self, found: Result<T, Failed>) {
         self.result = self.result.and(found.map(drop));
     }
 
     /// Runs `visit` with the variables of a `for` bound to null.
-    fn with(&mut self, key: Option<&Ident>, value: &Ident, visit: impl FnOnce(&mut Self)) {
+    fn with_loop_variables(&mut self, key: Option<&Ident>, value: &Ident, visit: impl FnOnce(&mut Self)) {
         let scope = &mut self.evaluator.cx.scope;
         let mark = scope.mark();
         for name in key.into_iter().chain([value]) {
@@ -74,26 +74,26 @@ impl Names<'_, '_, '_> {
         self.evaluator.cx.scope.unbind_to(mark);
     }
 
-    fn turns(&mut self, node: &ForExpr) {
+    fn visit_for_body(&mut self, node: &ForExpr) {
         let key = node.intro.key_var.as_ref().map(Decorated::value);
-        self.with(key, node.intro.value_var.value(), |names| {
+        self.with_loop_variables(key, node.intro.value_var.value(), |names| {
             node.key_expr.iter().chain([&node.value_expr]).for_each(|part| names.visit_expr(part));
             node.cond.iter().for_each(|condition| visit_for_cond(names, condition));
         });
     }
 }
 
-impl Visit for Names<'_, '_, '_> {
+impl Visit for NameChecker<'_, '_, '_> {
     fn visit_expr(&mut self, node: &Expression) {
         let site = self.evaluator.site(node);
         let outer = std::mem::replace(&mut self.evaluator.outer, site);
-        let paid = self.evaluator.spend(site, STEP);
-        self.note(paid);
+        let charged = self.evaluator.spend(site, STEP);
+        self.record(charged);
         match node {
-            _ if paid.is_err() => {}
+            _ if charged.is_err() => {}
             Expression::Variable(name) if self.evaluator.cx.scope.lookup(name.as_str()).is_none() => {
                 let unknown = self.evaluator.bare_name(name.as_str());
-                self.note(unknown);
+                self.record(unknown);
             }
             Expression::Variable(_) => {}
             _ => visit_expr(self, node),
@@ -107,8 +107,8 @@ impl Visit for Names<'_, '_, '_> {
                 if !self.evaluator.is_declared(root.as_str(), &node.operators) {
                     let operators: Vec<&Decorated<TraversalOperator>> = node.operators.iter().collect();
                     let site = self.evaluator.site(root);
-                    let unknown = self.evaluator.rooted(root.as_str(), site, &operators).map(drop);
-                    self.note(unknown);
+                    let unknown = self.evaluator.resolve_root(root.as_str(), site, &operators).map(drop);
+                    self.record(unknown);
                 }
             }
             other => self.visit_expr(other),
@@ -119,20 +119,20 @@ impl Visit for Names<'_, '_, '_> {
     fn visit_func_call(&mut self, node: &FuncCall) {
         if node.name.is_namespaced() || !matches!(node.name.name.as_str(), "try" | "can") {
             let known = self.evaluator.function(node).map(drop);
-            self.note(known);
+            self.record(known);
         }
         visit_func_args(self, &node.args);
     }
 
     fn visit_for_expr(&mut self, node: &ForExpr) {
         self.visit_expr(&node.intro.collection_expr);
-        self.turns(node);
+        self.visit_for_body(node);
     }
 
     fn visit_for_directive(&mut self, node: &ForDirective) {
         let opening = &node.for_expr;
         self.visit_expr(&opening.collection_expr);
         let key = opening.key_var.as_ref().map(Decorated::value);
-        self.with(key, opening.value_var.value(), |names| visit_template(names, &opening.template));
+        self.with_loop_variables(key, opening.value_var.value(), |names| visit_template(names, &opening.template));
     }
 }

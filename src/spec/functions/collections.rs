@@ -9,7 +9,7 @@ use super::super::unify::{common_type, type_of};
 use super::super::value::{MAX_DEPTH, Typing, Value};
 use super::convert::to_collection;
 use super::numbers::in_range;
-use super::{Call, Function, Wrong, function, strings_to_list, wrong};
+use super::{Call, CallError, Function, argument_error, function, strings_to_list};
 
 /// The maximum length of a list from `range`, as in Terraform.
 const MAX_RANGE: usize = 1024;
@@ -20,10 +20,10 @@ pub const ALL: &[Function] = &[
     function("coalesce", 1, None, coalesce),
     function("coalescelist", 1, None, |call| {
         let lists = (0..call.count()).map(|index| Ok((call.ordered_list(index)?, call.typing(index))));
-        let found = lists.collect::<Result<Vec<_>, Wrong>>()?.into_iter().find(|(items, _)| !items.is_empty());
+        let found = lists.collect::<Result<Vec<_>, CallError>>()?.into_iter().find(|(items, _)| !items.is_empty());
         found
             .map(|(items, typing)| Value::List(items, typing))
-            .ok_or_else(|| wrong(0, "All arguments are empty lists."))
+            .ok_or_else(|| argument_error(0, "All arguments are empty lists."))
     }),
     function("compact", 1, Some(1), |call| {
         let texts = call.list_of(0, "string", Value::to_text)?;
@@ -36,7 +36,7 @@ pub const ALL: &[Function] = &[
     }),
     function("distinct", 1, Some(1), |call| {
         let list = to_collection(call, Type::List)?;
-        let items = list.items().ok_or_else(|| call.needs(0, "list"))?;
+        let items = list.items().ok_or_else(|| call.type_error(0, "list"))?;
         let mut in_order: Vec<usize> = (0..items.len()).collect();
         in_order.sort_by(|a, b| items[*a].order(&items[*b]).then(a.cmp(b)));
         in_order.dedup_by(|later, first| items[*later] == items[*first]);
@@ -44,10 +44,10 @@ pub const ALL: &[Function] = &[
         Ok(Value::list(in_order.into_iter().map(|index| items[index].clone()).collect()))
     }),
     function("element", 2, Some(2), |call| {
-        let index = call.whole(1)?;
+        let index = call.integer(1)?;
         let mut items = call.ordered_list(0)?;
         if items.is_empty() {
-            return Err(wrong(0, "The list must not be empty."));
+            return Err(argument_error(0, "The list must not be empty."));
         }
         // The index wraps around, as in Terraform. The remainder is always less than the length.
         let index = usize::try_from(index.rem_euclid(items.len() as i128)).unwrap_or(0);
@@ -61,16 +61,16 @@ pub const ALL: &[Function] = &[
     function("index", 2, Some(2), |call| {
         let wanted = call.take(1);
         let found = call.ordered_list(0)?.iter().position(|item| *item == wanted);
-        found.map(Value::whole).ok_or_else(|| wrong(1, "The list does not contain this value."))
+        found.map(Value::from_usize).ok_or_else(|| argument_error(1, "The list does not contain this value."))
     }),
     function("keys", 1, Some(1), |call| {
         Ok(Value::List(call.map(0)?.into_keys().map(Value::String).collect(), call.typing(0)))
     }),
     function("length", 1, Some(1), |call| match call.take(0) {
-        Value::List(items, _) | Value::Set(items) => Ok(Value::whole(items.len())),
-        Value::Map(items, _) => Ok(Value::whole(items.len())),
-        Value::String(text) => Ok(Value::whole(graphemes(&text).count())),
-        other => Err(wrong(0, format!("A {} has no length.", other.type_name()))),
+        Value::List(items, _) | Value::Set(items) => Ok(Value::from_usize(items.len())),
+        Value::Map(items, _) => Ok(Value::from_usize(items.len())),
+        Value::String(text) => Ok(Value::from_usize(graphemes(&text).count())),
+        other => Err(argument_error(0, format!("A {} has no length.", other.type_name()))),
     }),
     function("lookup", 2, Some(3), lookup),
     function("merge", 0, None, merge),
@@ -79,19 +79,19 @@ pub const ALL: &[Function] = &[
         match items.len() {
             0 => Ok(Value::Null),
             1 => Ok(items.swap_remove(0)),
-            many => Err(wrong(0, format!("Expected a list with at most one element, but it has {many}."))),
+            many => Err(argument_error(0, format!("Expected a list with at most one element, but it has {many}."))),
         }
     }),
     function("range", 1, Some(3), range),
     function("reverse", 1, Some(1), |call| Ok(Value::List(call.list(0)?.into_iter().rev().collect(), call.typing(0)))),
     function("slice", 3, Some(3), |call| {
-        let (start, end) = (usize::try_from(call.whole(1)?), usize::try_from(call.whole(2)?));
+        let (start, end) = (usize::try_from(call.integer(1)?), usize::try_from(call.integer(2)?));
         let items = call.ordered_list(0)?;
         match (start, end) {
             (Ok(start), Ok(end)) if start <= end && end <= items.len() => {
                 Ok(Value::List(items[start..end].to_vec(), call.typing(0)))
             }
-            _ => Err(wrong(
+            _ => Err(argument_error(
                 1,
                 format!("The start and end indexes must be within the list, which has length {}.", items.len()),
             )),
@@ -105,14 +105,15 @@ pub const ALL: &[Function] = &[
     function("sum", 1, Some(1), |call| {
         let numbers: Option<Vec<Number>> = call.list_of(0, "number", Value::to_number)?.into_iter().collect();
         let numbers = numbers.filter(|numbers| !numbers.is_empty());
-        let numbers = numbers.ok_or_else(|| wrong(0, "The list must contain at least one number and no nulls."))?;
+        let numbers =
+            numbers.ok_or_else(|| argument_error(0, "The list must contain at least one number and no nulls."))?;
         in_range(numbers.iter().try_fold(Number::ZERO, |sum, number| sum.checked_add(number)))
     }),
     function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.into_values().collect(), call.typing(0)))),
     function("zipmap", 2, Some(2), |call| {
         let (keys, values) = (call.texts(0)?, call.ordered_list(1)?);
         if keys.len() != values.len() {
-            return Err(wrong(
+            return Err(argument_error(
                 1,
                 format!("The number of keys ({}) does not match the number of values ({}).", keys.len(), values.len()),
             ));
@@ -122,19 +123,19 @@ pub const ALL: &[Function] = &[
 ];
 
 /// Null counts as false.
-fn bools(call: &mut Call) -> Result<Vec<bool>, Wrong> {
+fn bools(call: &mut Call) -> Result<Vec<bool>, CallError> {
     Ok(call.list_of(0, "bool", Value::to_bool)?.into_iter().map(|value| value == Some(true)).collect())
 }
 
-fn coalesce(call: &mut Call) -> Result<Value, Wrong> {
-    let mixed = || wrong(0, "All arguments must have the same type.");
+fn coalesce(call: &mut Call) -> Result<Value, CallError> {
+    let mixed = || argument_error(0, "All arguments must have the same type.");
     let common = common_type(&call.arguments).ok_or_else(mixed)?;
     let found = call.arguments.drain(..).find(|value| *value != Value::Null && *value != Value::from(""));
-    common.convert(found.ok_or_else(|| wrong(0, "All arguments are null or empty."))?).map_err(|_| mixed())
+    common.convert(found.ok_or_else(|| argument_error(0, "All arguments are null or empty."))?).map_err(|_| mixed())
 }
 
 /// The elements are converted to their common type only if no argument is a tuple.
-fn concat(call: &mut Call) -> Result<Value, Wrong> {
+fn concat(call: &mut Call) -> Result<Value, CallError> {
     let are_uniform = call.arguments.iter().all(|list| list.typing() == Typing::Uniform);
     let common = are_uniform.then(|| common_type(&call.arguments)).flatten();
     let mut items = Vec::new();
@@ -142,23 +143,25 @@ fn concat(call: &mut Call) -> Result<Value, Wrong> {
         items.extend(call.ordered_list(index)?);
     }
     let converted = common.unwrap_or(Type::Any).convert(Value::tuple(items));
-    converted.map_err(|_| wrong(0, "All elements must have the same type."))
+    converted.map_err(|_| argument_error(0, "All elements must have the same type."))
 }
 
-fn lookup(call: &mut Call) -> Result<Value, Wrong> {
+fn lookup(call: &mut Call) -> Result<Value, CallError> {
     let (mut items, key) = (call.map(0)?, call.text(1)?);
     if call.count() == 2 {
-        let missing = || wrong(1, "The map does not contain this key, and no default was given as the third argument.");
+        let missing =
+            || argument_error(1, "The map does not contain this key, and no default was given as the third argument.");
         return items.remove(&key).ok_or_else(missing);
     }
     let element = (call.typing(0) == Typing::Uniform).then(|| common_type(items.values())).flatten();
     let default = element.unwrap_or(Type::Any).convert(call.take(2));
-    let default = default.map_err(|_| wrong(2, "The default must have the same type as the elements of the map."))?;
+    let default =
+        default.map_err(|_| argument_error(2, "The default must have the same type as the elements of the map."))?;
     Ok(items.remove(&key).unwrap_or(default))
 }
 
 /// The result is a uniform map only if all arguments are maps of the same type.
-fn merge(call: &mut Call) -> Result<Value, Wrong> {
+fn merge(call: &mut Call) -> Result<Value, CallError> {
     let types: Vec<Type> = call.arguments.iter().map(type_of).collect();
     let typing = if types.iter().all(|kind| matches!(kind, Type::Map(_)) && *kind == types[0]) {
         Typing::Uniform
@@ -183,19 +186,19 @@ fn flatten(items: Vec<Value>, into: &mut Vec<Value>, depth: usize) {
     }
 }
 
-fn range(call: &mut Call) -> Result<Value, Wrong> {
+fn range(call: &mut Call) -> Result<Value, CallError> {
     let (start, end) =
         if call.count() == 1 { (Number::ZERO, call.number(0)?) } else { (call.number(0)?, call.number(1)?) };
     let step = if call.count() == 3 { call.number(2)? } else { Number::from(if end < start { -1 } else { 1 }) };
     let direction = step.cmp(&Number::ZERO);
     if direction.is_eq() || start.cmp(&end) == direction {
-        return Err(wrong(2, "The step must be nonzero and go from the start toward the end."));
+        return Err(argument_error(2, "The step must be nonzero and go from the start toward the end."));
     }
     let numbers = std::iter::successors(Some(start), |number| number.checked_add(&step));
     let items: Vec<Value> =
         numbers.take_while(|number| end.cmp(number) == direction).take(MAX_RANGE + 1).map(Value::Number).collect();
     if items.len() > MAX_RANGE {
-        return Err(Wrong { argument: None, detail: format!("A range can have at most {MAX_RANGE} elements.") });
+        return Err(CallError { argument: None, detail: format!("A range can have at most {MAX_RANGE} elements.") });
     }
     Ok(Value::list(items))
 }

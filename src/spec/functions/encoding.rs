@@ -6,15 +6,15 @@ use sha2::{Digest as _, Sha256};
 
 use super::super::json;
 use super::super::value::Value;
-use super::{Function, function, wrong};
+use super::{Function, argument_error, function};
 
 pub const ALL: &[Function] = &[
     function("base64decode", 1, Some(1), |call| {
         let decoder = GeneralPurpose::new(&base64::alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
         let bytes = decoder
             .decode(call.text(0)?.replace(['\r', '\n'], ""))
-            .map_err(|_| wrong(0, "The string is not valid base64."))?;
-        let text = String::from_utf8(bytes).map_err(|_| wrong(0, "The decoded data is not valid UTF-8."))?;
+            .map_err(|_| argument_error(0, "The string is not valid base64."))?;
+        let text = String::from_utf8(bytes).map_err(|_| argument_error(0, "The decoded data is not valid UTF-8."))?;
         Ok(Value::String(text))
     }),
     function("base64encode", 1, Some(1), |call| Ok(STANDARD.encode(call.text(0)?).into())),
@@ -22,7 +22,10 @@ pub const ALL: &[Function] = &[
         // serde_json rejects JSON that is nested more than 128 levels deep.
         let text = call.text(0)?;
         serde_json::from_str::<serde_json::Value>(&text).map_err(|error| {
-            wrong(0, format!("The string is not valid JSON (line {}, column {}).", error.line(), error.column()))
+            argument_error(
+                0,
+                format!("The string is not valid JSON (line {}, column {}).", error.line(), error.column()),
+            )
         })?;
         Ok(json::decode(&text))
     }),

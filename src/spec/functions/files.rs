@@ -7,7 +7,7 @@ use super::super::diagnostic::REDACTED;
 use super::super::source;
 use super::super::text;
 use super::super::value::Value;
-use super::{Call, Function, Wrong, function, wrong};
+use super::{Call, CallError, Function, argument_error, function};
 
 pub const ALL: &[Function] = &[
     function("basename", 1, Some(1), |call| Ok(base_name(&call.text(0)?).into())),
@@ -15,23 +15,23 @@ pub const ALL: &[Function] = &[
     function("file", 1, Some(1), |call| {
         let path = resolve(call)?;
         let shown = if call.secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(&path)) };
-        let failed = |why: String| wrong(0, format!("Cannot read {shown}: {why}"));
+        let failed = |why: String| argument_error(0, format!("Cannot read {shown}: {why}"));
         let bytes = source::read_bounded(&path).map_err(failed)?;
         let text = String::from_utf8(bytes).map_err(|_| failed("the file is not valid UTF-8.".to_owned()))?;
         Ok(Value::String(text))
     }),
     function("fileexists", 1, Some(1), |call| match resolve(call)?.metadata() {
         Ok(found) if found.is_file() => Ok(true.into()),
-        Ok(_) => Err(wrong(0, "This path exists, but is not a regular file.")),
+        Ok(_) => Err(argument_error(0, "This path exists, but is not a regular file.")),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false.into()),
-        Err(error) => Err(wrong(0, format!("Cannot check this path: {error}."))),
+        Err(error) => Err(argument_error(0, format!("Cannot check this path: {error}."))),
     }),
 ];
 
-fn resolve(call: &Call) -> Result<PathBuf, Wrong> {
+fn resolve(call: &Call) -> Result<PathBuf, CallError> {
     let given = call.text(0)?;
     if given.is_empty() || given.contains('\0') {
-        return Err(wrong(0, "The path is empty or contains a NUL character."));
+        return Err(argument_error(0, "The path is empty or contains a NUL character."));
     }
     Ok(match (given.strip_prefix("~/"), call.home) {
         (Some(rest), Some(home)) => Path::new(home).join(rest),

@@ -31,16 +31,16 @@ pub struct Function {
     pub at_least: usize,
     /// `None` if there is no upper limit.
     pub at_most: Option<usize>,
-    run: fn(&mut Call) -> Result<Value, Wrong>,
+    run: fn(&mut Call) -> Result<Value, CallError>,
 }
 
 const fn function(
     name: &'static str,
-    at_least: usize,
-    at_most: Option<usize>,
-    run: fn(&mut Call) -> Result<Value, Wrong>,
+    min_args: usize,
+    max_args: Option<usize>,
+    run: fn(&mut Call) -> Result<Value, CallError>,
 ) -> Function {
-    Function { name, at_least, at_most, run }
+    Function { name, at_least: min_args, at_most: max_args, run }
 }
 
 /// The arguments of one call, with sensitive marks removed. The caller marks the result.
@@ -61,13 +61,13 @@ pub struct Call<'a> {
 }
 
 /// Why a call failed, and which argument caused it. The message never quotes an argument, because it may be sensitive.
-pub struct Wrong {
+pub struct CallError {
     argument: Option<usize>,
     detail: String,
 }
 
-fn wrong(argument: usize, detail: impl Into<String>) -> Wrong {
-    Wrong { argument: Some(argument), detail: detail.into() }
+fn argument_error(argument: usize, detail: impl Into<String>) -> CallError {
+    CallError { argument: Some(argument), detail: detail.into() }
 }
 
 fn tables() -> impl Iterator<Item = &'static Function> {
@@ -96,28 +96,28 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx) -> Outcome {
     let Arguments { values: arguments, sites, secret } = arguments;
     let count = arguments.len();
-    if count < function.at_least || function.at_most.is_some_and(|most| count > most) {
+    if count < function.at_least || function.at_most.is_some_and(|max| count > max) {
         let detail = format!("{}() takes {}, but got {count}.", function.name, expected_count(function));
         return Err(cx.reports.error(SpecRule::Expression, whole, "Wrong number of arguments", detail));
     }
     let home = cx.home.clone();
     let mut call = Call { arguments, secret, dir: cx.dir, home: home.as_deref() };
-    (function.run)(&mut call).map_err(|why| {
-        let site = why.argument.and_then(|index| sites.get(index)).copied().unwrap_or(whole);
-        report(function, site, why, cx)
+    (function.run)(&mut call).map_err(|error| {
+        let site = error.argument.and_then(|index| sites.get(index)).copied().unwrap_or(whole);
+        report(function, site, error, cx)
     })
 }
 
-fn report(function: &Function, site: Site, why: Wrong, cx: &mut Cx) -> Failed {
-    cx.reports.error(SpecRule::Expression, site, format!("{}() failed", function.name), why.detail)
+fn report(function: &Function, site: Site, error: CallError, cx: &mut Cx) -> Failed {
+    cx.reports.error(SpecRule::Expression, site, format!("{}() failed", function.name), error.detail)
 }
 
 fn expected_count(function: &Function) -> String {
     let plural = |count: usize| if count == 1 { "argument" } else { "arguments" };
     match (function.at_least, function.at_most) {
-        (least, None) => format!("at least {least} {}", plural(least)),
-        (least, Some(most)) if least == most => format!("{most} {}", plural(most)),
-        (least, Some(most)) => format!("{least} to {most} arguments"),
+        (min, None) => format!("at least {min} {}", plural(min)),
+        (min, Some(max)) if min == max => format!("{max} {}", plural(max)),
+        (min, Some(max)) => format!("{min} to {max} arguments"),
     }
 }
 
@@ -134,20 +134,20 @@ impl Call<'_> {
         self.arguments.get(index).map_or("null", Value::type_name)
     }
 
-    fn needs(&self, index: usize, what: &str) -> Wrong {
-        wrong(index, format!("Expected a {what}, but got a {}.", self.type_of(index)))
+    fn type_error(&self, index: usize, what: &str) -> CallError {
+        argument_error(index, format!("Expected a {what}, but got a {}.", self.type_of(index)))
     }
 
-    fn text(&self, index: usize) -> Result<String, Wrong> {
-        self.arguments.get(index).and_then(Value::to_text).ok_or_else(|| self.needs(index, "string"))
+    fn text(&self, index: usize) -> Result<String, CallError> {
+        self.arguments.get(index).and_then(Value::to_text).ok_or_else(|| self.type_error(index, "string"))
     }
 
-    fn number(&self, index: usize) -> Result<Number, Wrong> {
-        self.arguments.get(index).and_then(Value::to_number).ok_or_else(|| self.needs(index, "number"))
+    fn number(&self, index: usize) -> Result<Number, CallError> {
+        self.arguments.get(index).and_then(Value::to_number).ok_or_else(|| self.type_error(index, "number"))
     }
 
-    fn whole(&self, index: usize) -> Result<i128, Wrong> {
-        self.number(index)?.to_integer().ok_or_else(|| wrong(index, "Expected a whole number."))
+    fn integer(&self, index: usize) -> Result<i128, CallError> {
+        self.number(index)?.to_integer().ok_or_else(|| argument_error(index, "Expected a whole number."))
     }
 
     fn typing(&self, index: usize) -> Typing {
@@ -155,17 +155,17 @@ impl Call<'_> {
     }
 
     /// Returns the elements of a list or set.
-    fn list(&mut self, index: usize) -> Result<Vec<Value>, Wrong> {
+    fn list(&mut self, index: usize) -> Result<Vec<Value>, CallError> {
         match self.arguments.get_mut(index) {
             Some(Value::List(items, _) | Value::Set(items)) => Ok(std::mem::take(items)),
-            _ => Err(self.needs(index, "list")),
+            _ => Err(self.type_error(index, "list")),
         }
     }
 
     /// Returns the elements of a list, rejecting sets. For functions that depend on element order.
-    fn ordered_list(&mut self, index: usize) -> Result<Vec<Value>, Wrong> {
+    fn ordered_list(&mut self, index: usize) -> Result<Vec<Value>, CallError> {
         if let Some(Value::Set(_)) = self.arguments.get(index) {
-            return Err(wrong(index, "Expected a list, but got a set. Convert it with tolist()."));
+            return Err(argument_error(index, "Expected a list, but got a set. Convert it with tolist()."));
         }
         self.list(index)
     }
@@ -176,39 +176,39 @@ impl Call<'_> {
         index: usize,
         what: &str,
         convert: fn(&Value) -> Option<T>,
-    ) -> Result<Vec<Option<T>>, Wrong> {
+    ) -> Result<Vec<Option<T>>, CallError> {
         let converted = self.list(index)?.into_iter().enumerate().map(|(position, item)| {
-            let refused = || {
-                wrong(
+            let element_error = || {
+                argument_error(
                     index,
                     format!("Every element must be a {what}, but element {position} is a {}.", item.type_name()),
                 )
             };
-            if item == Value::Null { Ok(None) } else { convert(&item).map(Some).ok_or_else(refused) }
+            if item == Value::Null { Ok(None) } else { convert(&item).map(Some).ok_or_else(element_error) }
         });
         converted.collect()
     }
 
-    fn texts(&mut self, index: usize) -> Result<Vec<String>, Wrong> {
+    fn texts(&mut self, index: usize) -> Result<Vec<String>, CallError> {
         let texts: Option<Vec<String>> = self.list_of(index, "string", Value::to_text)?.into_iter().collect();
-        texts.ok_or_else(|| wrong(index, "Every element must be a string, but one is null."))
+        texts.ok_or_else(|| argument_error(index, "Every element must be a string, but one is null."))
     }
 
-    fn map(&mut self, index: usize) -> Result<BTreeMap<String, Value>, Wrong> {
+    fn map(&mut self, index: usize) -> Result<BTreeMap<String, Value>, CallError> {
         match self.arguments.get_mut(index) {
             Some(Value::Map(items, _)) => Ok(std::mem::take(items)),
-            _ => Err(self.needs(index, "map")),
+            _ => Err(self.type_error(index, "map")),
         }
     }
 }
 
 /// Checks the length limit before a string is built.
-fn affordable(bytes: usize) -> Result<(), Wrong> {
+fn check_length(bytes: usize) -> Result<(), CallError> {
     if bytes <= MAX_TEXT {
         return Ok(());
     }
     let limit = MAX_TEXT / 1024 / 1024;
-    Err(Wrong { argument: None, detail: format!("The result would be longer than {limit} MB.") })
+    Err(CallError { argument: None, detail: format!("The result would be longer than {limit} MB.") })
 }
 
 fn strings_to_list(texts: impl IntoIterator<Item = String>) -> Value {

@@ -3,7 +3,7 @@
 use regex::{Captures, Match, Regex, RegexBuilder};
 
 use super::super::value::Value;
-use super::{Call, Function, Wrong, affordable, function, re2, wrong};
+use super::{Call, CallError, Function, argument_error, check_length, function, re2};
 
 /// The memory limit for a compiled pattern. `.{1,1000}` needs more than 1 MB.
 const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;
@@ -11,8 +11,9 @@ const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 pub const ALL: &[Function] = &[
     function("regex", 2, Some(2), |call| {
         let (pattern, text) = (capturing_pattern(call)?, call.text(1)?);
-        let found =
-            pattern.captures(&text).ok_or_else(|| wrong(1, "The pattern did not match any part of the string."))?;
+        let found = pattern
+            .captures(&text)
+            .ok_or_else(|| argument_error(1, "The pattern did not match any part of the string."))?;
         Ok(captured(&pattern, &found))
     }),
     function("regexall", 2, Some(2), |call| {
@@ -23,32 +24,35 @@ pub const ALL: &[Function] = &[
 ];
 
 /// A search string wrapped in slashes is a regular expression.
-fn replace(call: &mut Call) -> Result<Value, Wrong> {
+fn replace(call: &mut Call) -> Result<Value, CallError> {
     let (text, wanted, new) = (call.text(0)?, call.text(1)?, call.text(2)?);
     if let Some(inner) = wanted.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')) {
         let pattern = compile(inner, 1)?;
         let matches = pattern.find_iter(&text).count();
         // A replacement can repeat the match, as in `$1$1`.
         let longest = new.len().saturating_add(text.len().saturating_mul(new.matches('$').count()));
-        affordable(text.len().saturating_add(matches.saturating_mul(longest)))?;
+        check_length(text.len().saturating_add(matches.saturating_mul(longest)))?;
         return Ok(Value::String(pattern.replace_all(&text, new.as_str()).into_owned()));
     }
     let count = text.matches(wanted.as_str()).count();
-    affordable(text.len().saturating_add(count.saturating_mul(new.len())))?;
+    check_length(text.len().saturating_add(count.saturating_mul(new.len())))?;
     Ok(Value::String(text.replace(&wanted, &new)))
 }
 
-fn capturing_pattern(call: &Call) -> Result<Regex, Wrong> {
+fn capturing_pattern(call: &Call) -> Result<Regex, CallError> {
     let pattern = compile(&call.text(0)?, 0)?;
     let named = pattern.capture_names().flatten().count();
     if named > 0 && named + 1 < pattern.captures_len() {
-        return Err(wrong(0, "Named and unnamed groups cannot be mixed. Use (?:…) for a non-capturing group."));
+        return Err(argument_error(
+            0,
+            "Named and unnamed groups cannot be mixed. Use (?:…) for a non-capturing group.",
+        ));
     }
     Ok(pattern)
 }
 
-fn compile(pattern: &str, argument: usize) -> Result<Regex, Wrong> {
-    let invalid = |why: &str| wrong(argument, format!("Invalid regular expression: {why}."));
+fn compile(pattern: &str, argument: usize) -> Result<Regex, CallError> {
+    let invalid = |reason: &str| argument_error(argument, format!("Invalid regular expression: {reason}."));
     let translated = re2::translate(pattern).map_err(invalid)?;
     RegexBuilder::new(&translated).size_limit(MAX_PATTERN_BYTES).build().map_err(|error| {
         // The library's message quotes the pattern, so use only its last line, which gives the cause.

@@ -6,7 +6,7 @@ use super::super::json;
 use super::super::number::Number;
 use super::super::text::graphemes;
 use super::super::value::Value;
-use super::{Call, Function, Wrong, affordable, function, strings_to_list, wrong};
+use super::{Call, CallError, Function, argument_error, check_length, function, strings_to_list};
 
 /// The maximum width or precision of a verb.
 const MAX_WIDTH: usize = 1000;
@@ -19,12 +19,12 @@ pub const ALL: &[Function] = &[
     function("formatlist", 1, None, format_list),
 ];
 
-fn format_list(call: &mut Call) -> Result<Value, Wrong> {
+fn format_list(call: &mut Call) -> Result<Value, CallError> {
     let (template, arguments) = (call.text(0)?, &call.arguments[1..]);
     let mut lengths = arguments.iter().filter_map(Value::items).map(<[Value]>::len);
     let rows = lengths.next().unwrap_or(1);
     if lengths.any(|length| length != rows) {
-        return Err(Wrong { argument: None, detail: "All lists must have the same length.".to_owned() });
+        return Err(CallError { argument: None, detail: "All lists must have the same length.".to_owned() });
     }
     let (mut texts, mut total) = (Vec::new(), 0);
     for row in 0..rows {
@@ -32,13 +32,13 @@ fn format_list(call: &mut Call) -> Result<Value, Wrong> {
             arguments.iter().map(|argument| argument.items().map_or(argument, |items| &items[row]).clone()).collect();
         let text = format(&template, &values)?;
         total += text.len();
-        affordable(total)?;
+        check_length(total)?;
         texts.push(text);
     }
     Ok(strings_to_list(texts))
 }
 
-fn format(template: &str, values: &[Value]) -> Result<String, Wrong> {
+fn format(template: &str, values: &[Value]) -> Result<String, CallError> {
     let mut out = String::new();
     let mut rest = template;
     // Values are counted from 1, like the arguments that follow the template.
@@ -51,16 +51,17 @@ fn format(template: &str, values: &[Value]) -> Result<String, Wrong> {
             rest = after;
             continue;
         }
-        let verb = Verb::parse(&mut rest).map_err(|detail| wrong(0, detail))?;
+        let verb = Verb::parse(&mut rest).map_err(|detail| argument_error(0, detail))?;
         let position = verb.position.unwrap_or(previous + 1);
-        let missing = || wrong(0, format!("Not enough arguments: the format string requires value {position}."));
+        let missing =
+            || argument_error(0, format!("Not enough arguments: the format string requires value {position}."));
         let value = values.get(position - 1).ok_or_else(missing)?;
-        out.push_str(&verb.render(value).map_err(|detail| wrong(position, detail))?);
-        affordable(out.len())?;
+        out.push_str(&verb.render(value).map_err(|detail| argument_error(position, detail))?);
+        check_length(out.len())?;
         (previous, highest) = (position, highest.max(position));
     }
     if highest < values.len() {
-        return Err(wrong(highest + 1, "The format string has no verb for this value."));
+        return Err(argument_error(highest + 1, "The format string has no verb for this value."));
     }
     Ok(out + rest)
 }
@@ -119,7 +120,7 @@ impl<'t> Verb<'t> {
     }
 
     fn render(&self, value: &Value) -> Result<String, String> {
-        let needs = |what: &str| format!("%{} requires a {what}, but got a {}.", self.letter, value.type_name());
+        let type_error = |what: &str| format!("%{} requires a {what}, but got a {}.", self.letter, value.type_name());
         Ok(match (self.letter, value) {
             ('v', Value::String(text)) if !self.has('#') => self.pad_text(text),
             ('v', Value::Number(number)) if !self.has('#') => {
@@ -127,17 +128,17 @@ impl<'t> Verb<'t> {
                 self.pad_text(&format!("{sign}{}", number.shortest_digits().general(DEFAULT_PRECISION)))
             }
             ('v', _) => self.pad_text(&json::encode(value)),
-            ('t', _) => value.to_bool().ok_or_else(|| needs("bool"))?.to_string(),
+            ('t', _) => value.to_bool().ok_or_else(|| type_error("bool"))?.to_string(),
             ('s' | 'q', _) => {
-                let mut text = value.to_text().ok_or_else(|| needs("string"))?;
+                let mut text = value.to_text().ok_or_else(|| type_error("string"))?;
                 if let Some(precision @ 1..) = self.precision {
                     text = graphemes(&text).take(precision).collect();
                 }
                 self.pad_text(&if self.letter == 'q' { json::encode(&text.into()) } else { text })
             }
-            ('f' | 'e' | 'E' | 'g' | 'G', _) => self.float(&value.to_number().ok_or_else(|| needs("number"))?),
+            ('f' | 'e' | 'E' | 'g' | 'G', _) => self.float(&value.to_number().ok_or_else(|| type_error("number"))?),
             _ => {
-                let integer = value.to_number().ok_or_else(|| needs("number"))?.to_integer();
+                let integer = value.to_number().ok_or_else(|| type_error("number"))?.to_integer();
                 self.integer(&integer.ok_or_else(|| format!("%{} requires a whole number.", self.letter))?)
             }
         })

@@ -2,7 +2,7 @@
 
 use super::super::text::graphemes;
 use super::super::value::Value;
-use super::{Call, Function, Wrong, affordable, function, strings_to_list, wrong};
+use super::{Call, CallError, Function, argument_error, check_length, function, strings_to_list};
 
 /// The maximum number of spaces that `indent` adds to a line.
 const MAX_WIDTH: usize = 1000;
@@ -40,24 +40,24 @@ pub const ALL: &[Function] = &[
     function("upper", 1, Some(1), |call| Ok(call.text(0)?.chars().map(upper).collect::<String>().into())),
 ];
 
-fn join(call: &mut Call) -> Result<Value, Wrong> {
+fn join(call: &mut Call) -> Result<Value, CallError> {
     let separator = call.text(0)?;
     let texts = (1..call.count()).map(|index| call.texts(index)).collect::<Result<Vec<_>, _>>()?.concat();
     let length: usize = texts.iter().map(|text| text.len().saturating_add(separator.len())).sum();
-    affordable(length)?;
+    check_length(length)?;
     Ok(Value::String(texts.join(&separator)))
 }
 
-fn indent(call: &mut Call) -> Result<Value, Wrong> {
-    let width = usize::try_from(call.whole(0)?).ok().filter(|width| *width <= MAX_WIDTH);
-    let width = width.ok_or_else(|| wrong(0, format!("Expected a number from 0 to {MAX_WIDTH}.")))?;
+fn indent(call: &mut Call) -> Result<Value, CallError> {
+    let width = usize::try_from(call.integer(0)?).ok().filter(|width| *width <= MAX_WIDTH);
+    let width = width.ok_or_else(|| argument_error(0, format!("Expected a number from 0 to {MAX_WIDTH}.")))?;
     let text = call.text(1)?;
-    affordable(text.len() + text.matches('\n').count() * width)?;
+    check_length(text.len() + text.matches('\n').count() * width)?;
     Ok(Value::String(text.replace('\n', &format!("\n{}", " ".repeat(width)))))
 }
 
-fn substr(call: &mut Call) -> Result<Value, Wrong> {
-    let (text, offset, length) = (call.text(0)?, call.whole(1)?, call.whole(2)?);
+fn substr(call: &mut Call) -> Result<Value, CallError> {
+    let (text, offset, length) = (call.text(0)?, call.integer(1)?, call.integer(2)?);
     let clamped = |count: i128| usize::try_from(count.max(0)).unwrap_or(usize::MAX);
     let start = if offset < 0 { offset + graphemes(&text).count() as i128 } else { offset };
     // OpenTofu also reads to the end when the offset is negative and the length is 0.

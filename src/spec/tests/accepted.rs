@@ -153,7 +153,7 @@ fn a_short_spec_gets_the_defaults() {
 }
 
 #[test]
-fn a_byte_order_mark_and_windows_line_ends_are_fine() {
+fn byte_order_mark_and_crlf_are_accepted() {
     let text = "cluster \"p\" {\n  version = \"3.2.32\"\n  settings = {\n    x = <<-EOT\n      a\n    EOT\n  }\n  member \"m1\" {\n    address = \"a\"\n  }\n}\n";
     let unix =
         Fixture::new(&text.replace("<<-EOT\n      a\n    EOT", "trimspace(<<-EOT\n      a\n    EOT\n)")).cluster();
@@ -175,7 +175,7 @@ fn blocks_may_be_spread_over_files() {
 }
 
 #[test]
-fn members_of_for_each_are_called_by_their_keys() {
+fn for_each_members_are_named_after_their_keys() {
     let fixture = Fixture::new(
         "cluster \"p\" {\n  version = \"3.2.32\"\n  member \"all\" {\n    for_each = toset([\"b\", \"a\"])\n    address = \"${each.value}.example.org\"\n  }\n}\n",
     );
@@ -186,7 +186,7 @@ fn members_of_for_each_are_called_by_their_keys() {
 }
 
 #[test]
-fn a_member_may_have_a_unit_of_its_own() {
+fn a_member_can_override_the_unit() {
     let fixture = Fixture::new(
         r#"
 cluster "p" {
@@ -242,7 +242,7 @@ cluster "dev" {
 }
 
 #[test]
-fn a_release_url_keeps_its_three_names() {
+fn a_release_url_keeps_its_placeholders() {
     let cluster = cluster_with(
         "  release {\n    url = format(\"https://m.example/%s/etcd-v%s-%s.tar.gz\", os, version, arch)\n  }",
     )
@@ -266,7 +266,7 @@ fn a_checksum_without_a_url_pins_upstreams_archive() {
 }
 
 #[test]
-fn one_digest_is_for_the_version_of_the_cluster() {
+fn a_single_digest_applies_to_the_cluster_version() {
     let digest = "ab".repeat(32);
     let cluster = cluster_with(&format!(
         "  release {{\n    url = \"http://m.example/${{version}}\"\n    sha256 = \"{digest}\"\n  }}"
@@ -277,7 +277,7 @@ fn one_digest_is_for_the_version_of_the_cluster() {
 }
 
 #[test]
-fn relative_backups_lie_beside_the_spec() {
+fn backup_path_is_relative_to_the_spec() {
     let fixture = cluster_with("  backup {\n    to = \"./saved/\"\n  }\n  rollback_points { enabled = false }");
     let cluster = fixture.cluster();
     assert_eq!(cluster.backup.dir, fixture.path().join("saved"));
@@ -286,7 +286,7 @@ fn relative_backups_lie_beside_the_spec() {
 
 /// The `drift` block is loaded, but is not part of the cluster that a plan stores.
 #[test]
-fn what_counts_as_drift_stands_beside_the_cluster() {
+fn drift_policy_is_separate_from_the_cluster() {
     let fixture = cluster_with(
         "  drift {\n    certificates = \"45d\"\n    backup = \"26h\"\n    compare_hashes = true\n    ignore = [\"unit-enabled\"]\n  }",
     );
@@ -298,12 +298,12 @@ fn what_counts_as_drift_stands_beside_the_cluster() {
     assert_eq!(drift.ignore.iter().collect::<Vec<_>>(), ["unit-enabled"]);
     let same = cluster_with("").cluster();
     assert_eq!(spec.clusters[0], Cluster { backup: spec.clusters[0].backup.clone(), ..same });
-    let usual = cluster_with("").spec();
-    assert_eq!(usual.drift[&usual.clusters[0].name], DriftPolicy::default());
+    let defaults = cluster_with("").spec();
+    assert_eq!(defaults.drift[&defaults.clusters[0].name], DriftPolicy::default());
 }
 
 #[test]
-fn what_an_adopted_unit_says_itself_is_warned_of() {
+fn ignored_settings_and_fixed_urls_produce_warnings() {
     let fixture = cluster_with(
         "  runtime \"systemd\" {\n    adopt   = true\n    bin_dir = \"/opt/etcd\"\n  }\n  release { url = \"https://m.example/etcd.tar.gz\" }",
     );

@@ -14,11 +14,11 @@ use super::super::{format, json, parse, scan, text};
 use super::Fixture;
 
 /// Writes a value as HCL, wrapping each element in `before` and `after`.
-fn write(value: &Value, (before, behind): (&str, &str), out: &mut String) {
+fn write(value: &Value, (before, after): (&str, &str), out: &mut String) {
     let part = |item: &Value, out: &mut String| {
         out.push_str(before);
-        write(item, (before, behind), out);
-        out.push_str(behind);
+        write(item, (before, after), out);
+        out.push_str(after);
         out.push_str(", ");
     };
     match value {
@@ -39,7 +39,7 @@ fn write(value: &Value, (before, behind): (&str, &str), out: &mut String) {
             }
             out.push('}');
         }
-        Value::Secret(inner) => write(inner, (before, behind), out),
+        Value::Secret(inner) => write(inner, (before, after), out),
         Value::Null => out.push_str("null"),
         Value::Bool(value) => out.push_str(&value.to_string()),
         Value::Number(number) => out.push_str(&number.to_string()),
@@ -53,7 +53,7 @@ fn write_string(value: &str, out: &mut String) {
         match c {
             '"' | '\\' => out.extend(['\\', c]),
             '$' | '%' if rest.peek() == Some(&'{') => out.extend([c, c]),
-            c if text::is_treacherous(c) => write!(out, "\\U{:08x}", u32::from(c)).unwrap(),
+            c if text::is_unsafe_char(c) => write!(out, "\\U{:08x}", u32::from(c)).unwrap(),
             c => out.push(c),
         }
     }
@@ -159,7 +159,7 @@ fn pieces() -> impl Strategy<Value = String> {
     prop::collection::vec(words, 0..60).prop_map(|words| words.concat())
 }
 
-fn survives(text: &str) {
+fn assert_handled_safely(text: &str) {
     let fixture = Fixture::new(text);
     match fixture.load() {
         Ok(loaded) => assert!(!loaded.spec.clusters.is_empty()),
@@ -168,7 +168,7 @@ fn survives(text: &str) {
             assert!(!diagnostics.0.iter().any(|error| error.detail.contains("bug in quorate")), "{diagnostics:?}");
             // The output contains no terminal control characters.
             let shown = fixture.render(&diagnostics.0);
-            assert!(!shown.contains(|c| c != '\n' && c != '\t' && text::is_treacherous(c)), "{shown:?}");
+            assert!(!shown.contains(|c| c != '\n' && c != '\t' && text::is_unsafe_char(c)), "{shown:?}");
         }
     }
     if let Ok(once) = format(text) {
@@ -180,7 +180,7 @@ fn survives(text: &str) {
 
 #[test]
 fn a_block_that_is_opened_twice_does_not_panic() {
-    survives("quorate {{");
+    assert_handled_safely("quorate {{");
 }
 
 proptest! {
@@ -188,17 +188,17 @@ proptest! {
 
     #[test]
     fn arbitrary_text_never_panics(text in any::<String>()) {
-        survives(&text);
+        assert_handled_safely(&text);
     }
 
     #[test]
     fn arbitrary_pieces_never_panic(text in pieces()) {
-        survives(&text);
+        assert_handled_safely(&text);
     }
 
     #[test]
     fn arbitrary_expressions_never_panic(inside in pieces()) {
-        survives(&format!("cluster \"p\" {{\n  version = \"3.2.32\"\n  member \"m\" {{ address = \"a\" }}\n  settings = {{\n    x = {inside}\n  }}\n}}\n"));
+        assert_handled_safely(&format!("cluster \"p\" {{\n  version = \"3.2.32\"\n  member \"m\" {{ address = \"a\" }}\n  settings = {{\n    x = {inside}\n  }}\n}}\n"));
     }
 
     #[test]
@@ -213,13 +213,13 @@ proptest! {
     }
 
     #[test]
-    fn arbitrary_values_of_the_command_line_never_panic(given in any::<String>(), kind in prop::sample::select(vec!["any", "list(string)", "number", "object({ a = string })"])) {
+    fn arbitrary_command_line_values_never_panic(given in any::<String>(), kind in prop::sample::select(vec!["any", "list(string)", "number", "object({ a = string })"])) {
         let spec = format!("variable \"x\" {{\n  type = {kind}\n}}\n");
         let _ = Fixture::new(&spec).var("x", &given).load();
     }
 
     #[test]
-    fn values_come_back_as_they_went_in(value in any_value(), around in prop::sample::select(vec![("", ""), ("(", ")"), ("1 == 1 ? ", " : null")])) {
+    fn values_round_trip(value in any_value(), around in prop::sample::select(vec![("", ""), ("(", ")"), ("1 == 1 ? ", " : null")])) {
         let mut written = String::new();
         write(&value, around, &mut written);
         let text = format!("x = {written}\n");
@@ -235,7 +235,7 @@ proptest! {
     }
 
     #[test]
-    fn layout_keeps_values(value in any_value(), names in prop::collection::vec("[a-z]{1,8}", 1..5)) {
+    fn formatting_preserves_values(value in any_value(), names in prop::collection::vec("[a-z]{1,8}", 1..5)) {
         let mut written = String::new();
         write(&value, ("", ""), &mut written);
         let unique: BTreeMap<&String, ()> = names.iter().map(|name| (name, ())).collect();

@@ -3,7 +3,7 @@
 use super::{Fixture, setting};
 
 #[test]
-fn file_reads_beside_the_spec() {
+fn file_paths_are_relative_to_the_spec() {
     let fixture = setting("\"${file(\"v.txt\")}${fileexists(\"none\")}\"").file("v.txt", "3");
     assert_eq!(fixture.cluster().settings["x"], "3false");
     let fixture = setting("path.module");
@@ -11,7 +11,7 @@ fn file_reads_beside_the_spec() {
 }
 
 #[test]
-fn locals_are_found_in_any_order() {
+fn locals_resolve_in_any_order() {
     let fixture = Fixture::new(
         "locals {\n  a = \"${local.b}!\"\n}\nlocals {\n  b = join(\"\", [for x in local.c : x])\n  c = [\"3.2\", \".\", \"32\"]\n}\ncluster \"p\" {\n  version = trimsuffix(local.a, \"!\")\n  member \"m\" { address = \"a\" }\n}\n",
     );

@@ -7,17 +7,17 @@ use super::super::{format, read_pipe, scan};
 use super::{Fixture, setting};
 
 /// Far longer than any of these tests takes, and far shorter than a runaway evaluation would.
-const BOUND: Duration = Duration::from_secs(20);
+const TIME_LIMIT: Duration = Duration::from_secs(20);
 
 fn summaries(fixture: &Fixture) -> Vec<String> {
     let start = Instant::now();
     let found = fixture.errors().into_iter().map(|error| error.summary).collect();
-    assert!(start.elapsed() < BOUND, "{:?}", start.elapsed());
+    assert!(start.elapsed() < TIME_LIMIT, "{:?}", start.elapsed());
     found
 }
 
 #[test]
-fn nesting_without_end_is_refused() {
+fn excessive_nesting_is_rejected() {
     let deep = 10_000;
     let texts = [
         "[".repeat(deep),
@@ -47,7 +47,7 @@ fn nesting_without_end_is_refused() {
 }
 
 #[test]
-fn what_is_as_deep_as_allowed_works_on_a_small_stack() {
+fn allowed_nesting_works_on_a_small_stack() {
     let deep = 40;
     let worker = std::thread::Builder::new().stack_size(512 * 1024);
     let handle = worker.spawn(move || {
@@ -64,7 +64,7 @@ fn what_is_as_deep_as_allowed_works_on_a_small_stack() {
 }
 
 #[test]
-fn more_levels_than_the_parser_takes_are_refused_and_not_run() {
+fn nesting_beyond_the_parser_limit_is_rejected() {
     for text in [
         format!("{}true", "!".repeat(100)),
         format!("{}1", "true ? 1 : ".repeat(100)),
@@ -76,7 +76,7 @@ fn more_levels_than_the_parser_takes_are_refused_and_not_run() {
 }
 
 #[test]
-fn values_cannot_grow_without_end() {
+fn value_size_is_limited() {
     let doubling: String = (1..60).map(|n| format!("  a{n} = \"${{local.a{0}}}${{local.a{0}}}\"\n", n - 1)).collect();
     let texts = Fixture::new(&format!("locals {{\n  a0 = \"xxxxxxxxxxxxxxxx\"\n{doubling}}}\n"));
     assert_eq!(summaries(&texts), ["Evaluation limit exceeded"]);
@@ -108,8 +108,8 @@ fn deep_chains_of_locals_do_not_recurse() {
     let nested: String = (1..5_000).map(|n| format!("  a{n} = [local.a{}]\n", n - 1)).collect();
     let fixture = Fixture::new(&format!("locals {{\n  a0 = []\n{nested}}}\n"));
     assert_eq!(summaries(&fixture), ["Nesting too deep"]);
-    let circle: String = (0..5_000).map(|n| format!("  a{n} = local.a{}\n", (n + 1) % 5_000)).collect();
-    assert_eq!(summaries(&Fixture::new(&format!("locals {{\n{circle}}}\n"))), ["Cycle in local values"]);
+    let cycle: String = (0..5_000).map(|n| format!("  a{n} = local.a{}\n", (n + 1) % 5_000)).collect();
+    assert_eq!(summaries(&Fixture::new(&format!("locals {{\n{cycle}}}\n"))), ["Cycle in local values"]);
 }
 
 #[test]
@@ -121,14 +121,14 @@ fn large_files_are_read_up_to_the_limit() {
     ));
     let start = Instant::now();
     assert_eq!(fixture.cluster().version.to_string(), "3.2.32");
-    assert!(start.elapsed() < BOUND);
+    assert!(start.elapsed() < TIME_LIMIT);
     let one_line = Fixture::new(&format!("x = \"{}\" y", "a".repeat(3_900_000)));
     let errors = one_line.errors();
     assert!(errors.iter().all(|error| error.place.as_ref().is_none_or(|place| place.snippet.len() < 1000)));
 }
 
 #[test]
-fn long_texts_that_are_laid_out_otherwise_take_no_longer_than_others() {
+fn long_malformed_input_fails_quickly() {
     let texts = [
         "= ",
         "a = 1\n? 1\n",
@@ -158,17 +158,17 @@ fn many_errors_are_counted_and_not_all_shown() {
 }
 
 #[test]
-fn a_named_pipe_is_not_waited_for() {
+fn a_named_pipe_does_not_block() {
     let fixture = Fixture::empty();
     let path = fixture.path().join("main.hcl");
-    let made = std::process::Command::new("mkfifo").arg(&path).status().unwrap();
-    assert!(made.success());
+    let status = std::process::Command::new("mkfifo").arg(&path).status().unwrap();
+    assert!(status.success());
     let errors = fixture.errors();
     assert_eq!(errors[0].detail, "The path is not a regular file.");
 }
 
 #[test]
-fn an_error_at_a_wide_last_character_has_a_place() {
+fn error_at_a_final_multibyte_character_is_reported() {
     for text in ["ዘ\"\"a\u{10a38}", "a = 1 é", "a \u{10a38}", "é", "a = \"é\" = é"] {
         assert!(summaries(&Fixture::new(text)).iter().all(|summary| !summary.is_empty()), "{text}");
     }
@@ -176,7 +176,7 @@ fn an_error_at_a_wide_last_character_has_a_place() {
 
 /// A shell creates such a pipe for `<(sops -d secrets.hclvars)`.
 #[test]
-fn variable_values_come_through_a_pipe_once() {
+fn variable_values_are_read_from_a_pipe() {
     let fixture = Fixture::empty();
     let path = fixture.path().join("piped");
     assert_eq!(read_pipe(&path), None);

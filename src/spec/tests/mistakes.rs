@@ -6,13 +6,13 @@ use super::Fixture;
 
 /// Returns the spec followed by its errors, one per line.
 fn errors(spec: &str) -> String {
-    let told = Fixture::new(spec).errors();
+    let diagnostics = Fixture::new(spec).errors();
     let line = |error: &super::Diagnostic| {
         let place = error.place.as_ref().map(|place| (place.line, place.column));
         let (line, column) = place.unwrap_or_default();
         format!("  {line}:{column} {}: {}\n", error.summary, error.detail)
     };
-    format!("{spec}{}\n", told.iter().map(line).collect::<String>())
+    format!("{spec}{}\n", diagnostics.iter().map(line).collect::<String>())
 }
 
 const CLUSTER: &str = "cluster \"p\" {\n  version = \"3.5\"\n  member \"m1\" { adress = \"10.0.0.\" }\n}\n";
@@ -35,7 +35,7 @@ fn a_missing_bracket_or_quote_is_the_only_error() {
 }
 
 #[test]
-fn what_is_misspelt_is_read_as_what_is_meant() {
+fn misspelled_names_are_treated_as_the_intended_ones() {
     assert_snapshot!(errors(
         "clutser \"p\" {
   verson = \"3.5\"
@@ -52,22 +52,22 @@ fn what_is_misspelt_is_read_as_what_is_meant() {
 }
 
 #[test]
-fn names_that_are_nearly_right() {
+fn misspelled_references() {
     let uses = ["locals.ip", "vars.ip", "variable.ip", "loca.ip", "Local.ip", "db1.example.com", "data.ip", "True"];
     let specs = uses.iter().enumerate().map(|(at, name)| format!("  m{at} = {name}\n")).collect::<String>();
     assert_snapshot!(errors(&format!("variable \"ip\" {{ default = 1 }}\nlocals {{\n  ip = 1\n{specs}}}\n")));
 }
 
 #[test]
-fn a_merge_that_nobody_has_ended() {
-    let of = |address: &str| format!("  member \"m1\" {{ address = \"{address}\" }}\n");
-    let (ours, theirs) = (of("10.0.0.1"), of("10.0.0.2"));
+fn unresolved_merge_conflict() {
+    let member_at = |address: &str| format!("  member \"m1\" {{ address = \"{address}\" }}\n");
+    let (ours, theirs) = (member_at("10.0.0.1"), member_at("10.0.0.2"));
     let marked = format!("<<<<<<< HEAD\n{ours}||||||| base\n{ours}=======\n{theirs}>>>>>>> other\n");
     assert_snapshot!(errors(&format!("cluster \"p\" {{\n  version = \"3.5\"\n{marked}}}\n")));
 }
 
 #[test]
-fn blocks_without_a_proper_label_are_read_as_well() {
+fn blocks_with_invalid_labels_are_still_checked() {
     assert_snapshot!(errors(
         "cluster \"etcd\" {
   version = \"3.5\"
@@ -91,7 +91,7 @@ fn blocks_without_a_proper_label_are_read_as_well() {
 }
 
 #[test]
-fn what_is_no_json_is_told() {
+fn invalid_json_is_reported() {
     let texts = [
         "{\n  \"v\": 1,\n}",
         "{\n  \"v\": 1\n  \"w\": 2\n}",
@@ -99,17 +99,18 @@ fn what_is_no_json_is_told() {
         "{\n  // one\n  \"v\": 1\n}",
         "{\n  \"v\": +\n}",
     ];
-    let told = texts.iter().map(|text| Fixture::new("variable \"v\" {}").file("a.auto.hclvars.json", text).refusal());
-    assert_snapshot!(told.collect::<String>());
+    let diagnostics =
+        texts.iter().map(|text| Fixture::new("variable \"v\" {}").file("a.auto.hclvars.json", text).rendered_errors());
+    assert_snapshot!(diagnostics.collect::<String>());
 }
 
 #[test]
-fn templates_without_their_end() {
+fn unclosed_template_directives() {
     assert_snapshot!(errors("locals {\n  a = \"%{ if true }x\"\n  b = \"%{ for x in [] }x\"\n}\n"));
 }
 
 #[test]
-fn texts_for_people_have_lines() {
+fn descriptions_can_span_several_lines() {
     let spec = "variable \"v\" {\n  default     = \"3.5.33\"\n  description = <<-EOT\n    What all members run.\n\tOne release.\n  EOT\n  \
                 validation {\n    condition     = var.v != \"\"\n    error_message = \"One.\\nTwo.\"\n  }\n}\ncluster \"p\" {\n  version = var.v\n  \
                 member \"m1\" {\n    address = \"a\"\n    connection \"ssh\" {\n      identity_file = \"~/.ssh/id\"\n    }\n  }\n}\n";
@@ -121,22 +122,25 @@ fn texts_for_people_have_lines() {
 }
 
 #[test]
-fn a_file_that_only_terraform_reads() {
+fn ignored_tfvars_file_produces_a_warning() {
     let spec = "variable \"n\" {\n  default = 2\n}\nlocals {\n  x = var.n\n}\n";
     let with = |name: &str| Fixture::new(spec).file("terraform.tfvars", "n = 1\n").file(name, "").load();
-    let told = |name: &str| match with(name) {
+    let diagnostics = |name: &str| match with(name) {
         Ok(loaded) => loaded.warnings,
         Err(errors) => errors.0,
     };
-    let says_so = |error: &super::Diagnostic| {
+    let is_ignored_file_warning = |error: &super::Diagnostic| {
         error.detail == "\"terraform.tfvars\" is not loaded automatically. Rename it to terraform.auto.hclvars."
     };
-    assert!(told("notes").iter().any(says_so), "{:?}", told("notes"));
-    assert!(!told("main.tf").iter().any(says_so), "next to main.tf, the file belongs to Terraform");
+    assert!(diagnostics("notes").iter().any(is_ignored_file_warning), "{:?}", diagnostics("notes"));
+    assert!(
+        !diagnostics("main.tf").iter().any(is_ignored_file_warning),
+        "next to main.tf, the file belongs to Terraform"
+    );
 }
 
 #[test]
-fn what_hides_the_rest() {
+fn mistakes_that_hide_other_errors() {
     let specs = [
         "cluster \"q\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.1\" # rack a }\n  member \"m2\" { address = \"10.0.0.2\" }\n}\n",
         "variable \"nodes\" { default = [{ name = \"m1\" }] }\ncluster \"q\" {\n  version = terraform.workspace\n  member \"all\" {\n    \
@@ -146,22 +150,22 @@ fn what_hides_the_rest() {
 }
 
 #[test]
-fn a_value_for_a_variable_whose_block_cannot_be_read() {
+fn value_for_a_variable_whose_block_does_not_parse() {
     let spec = "variable \"v\" {\n  type = string\n\ncluster \"p\" {\n  version = var.v\n  member \"m1\" { address = \"10.0.0.1\" }\n}\n";
-    let told = Fixture::new(spec).file("a.auto.hclvars", "v = \"3.5.33\"\n").var("v", "3.5.33").errors();
-    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Unclosed block"]);
+    let diagnostics = Fixture::new(spec).file("a.auto.hclvars", "v = \"3.5.33\"\n").var("v", "3.5.33").errors();
+    assert_eq!(diagnostics.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Unclosed block"]);
 }
 
 #[test]
-fn what_is_copied_with_the_marks_around_it() {
-    let told =
+fn pasted_markdown_fence_is_a_single_error() {
+    let diagnostics =
         Fixture::new("```hcl\ncluster \"p\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"a\" }\n}\n```\n")
             .errors();
-    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Backquote"]);
+    assert_eq!(diagnostics.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Backquote"]);
 }
 
 #[test]
-fn words_of_other_places() {
+fn names_from_other_tools_and_blocks() {
     assert_snapshot!(errors(
         "variable \"env\" { default = prod }
 variable \"h\" { type = object }
@@ -196,7 +200,7 @@ cluster \"p\" {
 }
 
 #[test]
-fn a_variable_file_that_was_named_is_read() {
+fn explicit_variable_file_produces_no_warning() {
     let spec = "variable \"n\" {}
 cluster \"p\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.1\" }\n}\n";
     for name in ["terraform.tfvars", "prod.tfvars"] {
@@ -206,7 +210,7 @@ cluster \"p\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.1\
 }
 
 #[test]
-fn what_is_wrong_in_one_place_makes_no_clash_in_another() {
+fn invalid_urls_cause_no_address_conflicts() {
     assert_snapshot!(errors(
         "variable \"hosts\" {
   default = [\"10.0.0.11\", \"10.0.0.12\"]
@@ -255,7 +259,7 @@ locals {
 }
 
 #[test]
-fn words_and_addresses_that_lead_nowhere() {
+fn invalid_references_and_addresses() {
     assert_snapshot!(errors(
         "variable \"etcd_version\" { default = \"3.5.9\" }
 cluster \"p\" {
@@ -294,12 +298,12 @@ fn names_that_belong_elsewhere_in_a_cluster() {
     ];
     let known =
         [("heartbeat-interval", super::Takes::Text), ("addr", super::Takes::Text), ("peers", super::Takes::Text)];
-    assert_snapshot!(specs.iter().map(|spec| Fixture::new(spec).options(&known).refusal()).collect::<String>());
+    assert_snapshot!(specs.iter().map(|spec| Fixture::new(spec).options(&known).rendered_errors()).collect::<String>());
 }
 
 /// An undeclared variable cannot be marked sensitive, so it is assumed to be.
 #[test]
-fn values_of_variables_that_are_not_declared_are_not_shown() {
+fn values_of_undeclared_variables_are_not_shown() {
     let spec = "cluster \"q\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.1\" }\n}\n";
     let loaded = Fixture::new(spec).file("s.auto.hclvars", "db_password = \"SuperSecret1\"\n").load().unwrap();
     assert_eq!(loaded.warnings.len(), 1);

@@ -3,7 +3,7 @@
 mod accepted;
 mod arbitrary;
 mod expressions;
-mod layout;
+mod formatting;
 mod limits;
 mod mistakes;
 mod opentofu;
@@ -16,7 +16,7 @@ mod values;
 use std::path::Path;
 
 use super::model::{Cluster, Spec};
-use super::{Diagnostic, Diagnostics, GivenOnLine, Inputs, Loaded, OptionName, Takes, load};
+use super::{Diagnostic, Diagnostics, Inputs, Loaded, OptionName, Takes, VarArgument, load};
 
 /// A temporary directory with spec files.
 pub struct Fixture {
@@ -39,12 +39,12 @@ impl Fixture {
     }
 
     pub fn var(mut self, name: &str, value: &str) -> Self {
-        self.inputs.given.push(GivenOnLine::Value { name: name.to_owned(), value: value.to_owned() });
+        self.inputs.given.push(VarArgument::Value { name: name.to_owned(), value: value.to_owned() });
         self
     }
 
     pub fn var_file(mut self, name: &str) -> Self {
-        self.inputs.given.push(GivenOnLine::File(self.dir.path().join(name)));
+        self.inputs.given.push(VarArgument::File(self.dir.path().join(name)));
         self
     }
 
@@ -86,7 +86,7 @@ impl Fixture {
     }
 
     /// Renders the errors as the user sees them, without the temporary directory's name.
-    pub fn refusal(&self) -> String {
+    pub fn rendered_errors(&self) -> String {
         self.render(&self.errors())
     }
 

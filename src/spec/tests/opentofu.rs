@@ -51,7 +51,7 @@ fn evaluate(expression: &str) -> String {
 
 #[test]
 fn expressions_give_the_recorded_results() {
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     for Case { expression, opentofu, quorate } in cases() {
         assert_ne!(
             quorate.as_ref(),
@@ -60,10 +60,10 @@ fn expressions_give_the_recorded_results() {
         );
         let (expected, actual) = (quorate.unwrap_or(opentofu), evaluate(&expression));
         if actual != expected {
-            wrong.push(format!("{expression}\n  expected {expected}\n  actual   {actual}"));
+            mismatches.push(format!("{expression}\n  expected {expected}\n  actual   {actual}"));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }
 
 #[test]

@@ -6,11 +6,11 @@ use super::{Fixture, Takes, cluster_with, setting};
 
 /// Renders the errors of each spec.
 fn all<'a>(specs: impl IntoIterator<Item = &'a str>, fixture: impl Fn(&str) -> Fixture) -> String {
-    specs.into_iter().map(|spec| format!("──── {spec}\n{}", fixture(spec).refusal())).collect()
+    specs.into_iter().map(|spec| format!("──── {spec}\n{}", fixture(spec).rendered_errors())).collect()
 }
 
 #[test]
-fn texts_that_do_not_parse() {
+fn syntax_errors() {
     let specs = [
         "cluster \"p\" {\n  version = \"3.2.32\"\n",
         "cluster \"p\" {\n  version = \"3.2.32\"\n\ncluster \"q\" {\n}\n",
@@ -35,7 +35,7 @@ fn texts_that_do_not_parse() {
 
 /// Conflicts between members depend on the runtime type, so they are not checked while it is unknown.
 #[test]
-fn a_runtime_of_no_known_kind_is_the_only_error() {
+fn an_unknown_runtime_type_is_the_only_error() {
     let shared = "  connection \"local\" {}\n  member \"m2\" {\n    address = \"10.0.0.11\"\n    client_url = \"http://10.0.0.11:1\"\n    peer_url = \"http://10.0.0.11:2\"\n  }\n";
     for runtime in ["runtime \"proces\" {\n    dir = \"x\"\n  }", "runtime {\n  }"] {
         let errors = cluster_with(&format!("  {runtime}\n{shared}")).errors();
@@ -49,7 +49,7 @@ fn only_the_first_of_several_syntax_errors_is_reported() {
         "cluster \"p\" {\n  version = 03.2 2\n  member \"m1\" {\n    address = [1,, 2]\n  }\n  member \"m2\" {\n    adress = \"10.0.0.2\"\n  }\n  rollout {\n    soak = \"10\"\n    soak = \"20s\"\n  }\n}\nlocals {\n  a = local.b\n  b = { x = 1, x = 2 }\n}\n",
     )
     .file("other.hcl", "variable \"x\" {\n  type = strng\n  default = )\n}\n");
-    assert_snapshot!(fixture.refusal());
+    assert_snapshot!(fixture.rendered_errors());
 }
 
 /// Each file reports its own syntax error.
@@ -58,7 +58,7 @@ fn one_mistake_hides_no_other() {
     let broken = "cluster \"p\" {\n  version = \"3.2.32\n  member \"m1\" {\n    address = var.adress\n  }\n  member \"m2\" {\n    address = local.typo\n  }\n}\n";
     let others = "variable \"address\" {}\nvariable \"unset\" {}\nlocals {\n  a = 'x'\n}\n";
     let all = Fixture::new(broken).file("vars.hcl", others);
-    assert_snapshot!(all.refusal());
+    assert_snapshot!(all.rendered_errors());
 }
 
 /// Each mistake is in the second member of a spec that has other mistakes too.
@@ -86,7 +86,7 @@ fn unbalanced_quotes_and_brackets() {
 }
 
 #[test]
-fn what_was_meant_is_told_where_it_stands() {
+fn common_mistakes_are_reported_at_their_location() {
     let m = |n: u8| format!("  member \"m{n}\" {{ address = \"10.0.0.{n}\" }}\n");
     let specs = [
         // The cases include an unclosed last inner block, an extra brace and an unclosed parenthesis.
@@ -117,7 +117,7 @@ fn what_was_meant_is_told_where_it_stands() {
 }
 
 #[test]
-fn a_spec_is_checked_as_far_as_it_can_be_without_the_values_of_its_variables() {
+fn check_works_without_variable_values() {
     let spec = |more: &str| {
         let all = format!(
             "variable \"release\" {{}}\ncluster \"p\" {{\n  version = var.release\n  member \"m\" {{\n    address = \"10.0.0.1\"\n{more}  }}\n}}\n"
@@ -144,60 +144,60 @@ fn a_missing_brace() {
 }
 
 #[test]
-fn all_elements_and_all_parts_of_a_value_that_are_wrong_are_told() {
+fn every_invalid_element_is_reported() {
     let hosts = "  member \"m\" {\n    for_each = { a = \"1.1.1.300\", b = \"1.1.1.1\", c = \"1.1.1.302\" }\n    address = each.value\n    unit = each.vale\n  }";
     let unset = "variable \"hosts\" {}\ncluster \"p\" {\n  version = \"3.2.32\"\n  member \"m\" {\n    for_each = var.hosts\n    address = each.valu\n    adress = each.value\n  }\n}\n";
     let type_of = "variable \"m\" {\n  type = map(object({ ip = string, port = number }))\n  default = { a = { ip = \"1.1.1.1\", prt = 1 }, b = { ip = \"x\", port = \"y\" }, c = { port = 2 } }\n}\n";
     let all: String = [cluster_with(hosts), Fixture::new(unset), cluster_with("").file("vars.hcl", type_of)]
         .iter()
-        .map(Fixture::refusal)
+        .map(Fixture::rendered_errors)
         .collect();
     assert_snapshot!(all);
 }
 
 #[test]
-fn a_part_of_a_value_that_is_wrong_is_told_where_it_stands() {
+fn an_invalid_element_is_reported_at_its_location() {
     let spec =
         "variable \"m\" { type = map(list(number)) }\nvariable \"s\" {\n  type = list(number)\n  sensitive = true\n}\n";
     let hcl = "m = {\n  a = [1, 2]\n  b = [\n    3,\n    \"x\",\n  ]\n}\ns = [\"q9\"]\n";
     let json = "{\n  \"m\": {\n    \"a\": [1, 2],\n    \"b\": [3,\n      \"x\", true]\n  },\n  \"s\": [1, \"q8\"]\n}\n";
     let files = [("a.auto.hclvars", hcl), ("a.auto.hclvars.json", json)];
-    let all: String = files.iter().map(|(name, text)| Fixture::new(spec).file(name, text).refusal()).collect();
+    let all: String = files.iter().map(|(name, text)| Fixture::new(spec).file(name, text).rendered_errors()).collect();
     assert!(!all.contains("q9") && !all.contains("q8"), "{all}");
     assert_snapshot!(all);
 }
 
 #[test]
-fn text_without_quotes_is_told_whole() {
+fn an_unquoted_string_is_reported_in_full() {
     let spec = "variable \"v\" {}\ncluster \"p\" {\n  version = var.v\n  member \"m\" { address = 10.0.0.1 }\n}\n";
     let fixture = Fixture::new(spec).file("a.auto.hclvars", "v = 3.2.32\n").file("b.auto.hclvars.json", "{\"w\": 1}");
-    assert_snapshot!(fixture.refusal());
+    assert_snapshot!(fixture.rendered_errors());
 }
 
 #[test]
-fn a_secret_among_settings_is_refused_where_it_stands() {
+fn a_secret_in_settings_is_rejected_at_its_location() {
     let secret = "variable \"pw\" {\n  sensitive = true\n  default = \"topsecret99\"\n}\n";
     let settings = "  settings = { snapshot-count = 5000, trusted-ca-file = var.pw }";
-    assert_snapshot!(cluster_with(settings).file("vars.hcl", secret).refusal());
+    assert_snapshot!(cluster_with(settings).file("vars.hcl", secret).rendered_errors());
 }
 
 #[test]
-fn what_belongs_in_another_block() {
+fn arguments_in_the_wrong_block() {
     let spec = "  user = \"root\"\n  soak = \"10s\"\n  quota-backend-bytes = 5\n  member \"m2\" {\n    address = \"b\"\n    version = 1\n  }";
     assert_snapshot!(
-        cluster_with(spec).options(&[("quota-backend-bytes", Takes::Text), ("version", Takes::Text)]).refusal()
+        cluster_with(spec).options(&[("quota-backend-bytes", Takes::Text), ("version", Takes::Text)]).rendered_errors()
     );
 }
 
 #[test]
-fn a_misspelt_option_of_etcd() {
+fn a_misspelled_etcd_option() {
     let spec = "  settings = { quota-backend-byte = 5, of-our-own-build = 1 }";
     let known = [("quota-backend-bytes", Takes::Whole { below_zero: true }), ("snapshot-count", Takes::Text)];
-    assert_snapshot!(cluster_with(spec).options(&known).refusal());
+    assert_snapshot!(cluster_with(spec).options(&known).rendered_errors());
 }
 
 #[test]
-fn urls_that_do_not_fit_the_certificates() {
+fn url_schemes_that_contradict_tls_settings() {
     let with = |scheme: &str, settings: &str| {
         let urls = format!("client_url = \"{scheme}://10.0.0.1:2379\"\n    peer_url = \"{scheme}://10.0.0.1:2380\"");
         let runtime = "runtime \"systemd\" {}";
@@ -215,7 +215,7 @@ fn urls_that_do_not_fit_the_certificates() {
 }
 
 #[test]
-fn values_that_no_parser_of_etcd_takes() {
+fn values_that_etcd_cannot_parse() {
     let spec = "  settings = {\n    quota-backend-bytes = \"8 gigs\"\n    grpc-keepalive-timeout = 20\n    enable-v2 = \"yes\"\n    log-level = 5\n    of-our-own = \"x\"\n  }";
     let known = [
         ("quota-backend-bytes", Takes::Whole { below_zero: true }),
@@ -223,17 +223,17 @@ fn values_that_no_parser_of_etcd_takes() {
         ("enable-v2", Takes::Bool),
         ("log-level", Takes::Text),
     ];
-    assert_snapshot!(cluster_with(spec).options(&known).refusal());
+    assert_snapshot!(cluster_with(spec).options(&known).rendered_errors());
 }
 
 #[test]
 fn columns_count_characters() {
     let fixture = Fixture::new("cluster \"p\" {\n  settings = { \"größe-é\" = var.nothing }\n}\n");
-    assert_snapshot!(fixture.refusal());
+    assert_snapshot!(fixture.rendered_errors());
 }
 
 #[test]
-fn texts_with_deceiving_characters() {
+fn deceptive_characters() {
     let specs = [
         "# comment \u{202e} reversed\n",
         "cluster \"p\u{200b}\" {\n}\n",
@@ -243,8 +243,10 @@ fn texts_with_deceiving_characters() {
         "cluster\u{a0}\"p\" {\n}\n",
         "\0",
     ];
-    let shown: String =
-        specs.iter().map(|spec| format!("──── {}\n{}", spec.escape_unicode(), Fixture::new(spec).refusal())).collect();
+    let shown: String = specs
+        .iter()
+        .map(|spec| format!("──── {}\n{}", spec.escape_unicode(), Fixture::new(spec).rendered_errors()))
+        .collect();
     assert_snapshot!(shown);
     assert!(!shown.contains(['\u{202e}', '\u{200b}', '\u{7}', '\r']));
 }
@@ -252,11 +254,11 @@ fn texts_with_deceiving_characters() {
 #[test]
 fn files_that_cannot_be_read() {
     let mut shown = String::new();
-    shown += &Fixture::empty().refusal();
-    shown += &Fixture::new("").refusal();
-    shown += &Fixture::new("# nothing yet\n").refusal();
-    shown += &Fixture::empty().file("main.hcl", b"cluster \"p\" {\n  # caf\xe9\n}\n").refusal();
-    shown += &Fixture::empty().file("main.hcl", vec![b' '; 10 * 1024 * 1024]).refusal();
+    shown += &Fixture::empty().rendered_errors();
+    shown += &Fixture::new("").rendered_errors();
+    shown += &Fixture::new("# nothing yet\n").rendered_errors();
+    shown += &Fixture::empty().file("main.hcl", b"cluster \"p\" {\n  # caf\xe9\n}\n").rendered_errors();
+    shown += &Fixture::empty().file("main.hcl", vec![b' '; 10 * 1024 * 1024]).rendered_errors();
     let nowhere = super::super::load("/nonexistent".as_ref(), &super::Inputs::default()).unwrap_err();
     shown += &Fixture::empty().render(&nowhere.0);
     assert_snapshot!(shown);
@@ -290,7 +292,7 @@ fn unknown_blocks_and_attributes() {
 }
 
 #[test]
-fn versions_each_with_its_own_message() {
+fn invalid_versions() {
     let specs = ["3.2", "latest", "03.2.1", "3.2.32-rc.1", "3.2.0.1", "", "3.2.x", "3.2.32\\n", "\\u001b[31m3.2.1"];
     let fixture = |version: &str| {
         Fixture::new(&format!(
@@ -301,12 +303,12 @@ fn versions_each_with_its_own_message() {
         all(specs, fixture)
             + &fixture("")
                 .file("main.hcl", "cluster \"p\" {\n  version = [3, 2]\n  member \"m\" { address = \"a\" }\n}\n")
-                .refusal()
+                .rendered_errors()
     );
 }
 
 #[test]
-fn releases_on_the_way() {
+fn invalid_via_entries() {
     let specs = [
         "\"3.4.23\"",
         "[\"3.4.23\"]",
@@ -347,8 +349,8 @@ fn names_and_addresses() {
         ["a;reboot", "-oProxyCommand=x", "10.0.0.1:2379", "http://a", "10.0.0.256", "fe80::1%eth0", "0.0.0.0"],
         address,
     );
-    shown += &name(&long).refusal();
-    shown += &address(&long).refusal();
+    shown += &name(&long).rendered_errors();
+    shown += &address(&long).rendered_errors();
     shown += &all(
         [
             "client_url = \"10.0.0.1\"",
@@ -379,7 +381,7 @@ fn units_of_members() {
 }
 
 #[test]
-fn doubles() {
+fn duplicates() {
     let mut shown = all(
         [
             "  member \"m1\" { address = \"10.0.0.12\" }",
@@ -393,7 +395,7 @@ fn doubles() {
         cluster_with,
     );
     let twice = "cluster \"p\" {\n  version = \"3.2.32\"\n  member \"m\" { address = \"a\" }\n}\n";
-    shown += &Fixture::new(&(twice.to_owned() + twice)).refusal();
+    shown += &Fixture::new(&(twice.to_owned() + twice)).rendered_errors();
     assert_snapshot!(shown);
 }
 
@@ -412,7 +414,7 @@ fn missing_and_empty() {
 }
 
 #[test]
-fn blocks_with_wrong_values() {
+fn blocks_with_invalid_values() {
     let specs = [
         "  connection \"ssh\" {\n    port = 70000\n    user = \"-oX\"\n    become = \"root\"\n    host = \"-x\"\n    connect_timeout = \"0s\"\n    identity_file = \"~/.ssh/id\"\n  }",
         "  runtime \"systemd\" {\n    unit = \"etcd@.service\"\n    bin_dir = \"bin\"\n    user = \"a b\"\n    adopt = \"maybe\"\n  }",
@@ -506,7 +508,7 @@ fn failing_expressions() {
 }
 
 #[test]
-fn locals_in_circles() {
+fn cycles_in_locals() {
     let specs = [
         "locals {\n  a = local.a\n}\n",
         "locals {\n  a = local.b + 1\n  b = \"${local.c}\"\n  c = [for x in local.a : x]\n  d = local.a\n}\n",
@@ -518,7 +520,7 @@ fn locals_in_circles() {
 }
 
 #[test]
-fn what_follows_from_another_error_is_not_reported() {
+fn follow_on_errors_are_not_reported() {
     let spec = |inside: &str| {
         format!(
             "variable \"ports\" {{ type = map(number) }}\ncluster \"p\" {{\n  version = \"3.2.32\"\n{inside}\n  runtime \"process\" {{ \
@@ -526,19 +528,19 @@ fn what_follows_from_another_error_is_not_reported() {
         )
     };
     let one = Fixture::new(&spec("  connection \"local\" {}")).var("ports", "[1, 2]");
-    assert_eq!(one.errors().len(), 1, "{}", one.refusal());
+    assert_eq!(one.errors().len(), 1, "{}", one.rendered_errors());
     let kind = Fixture::new(&spec("  connection \"telnet\" {}")).var("ports", "{ m1 = 1 }");
-    assert_eq!(kind.errors().len(), 1, "{}", kind.refusal());
+    assert_eq!(kind.errors().len(), 1, "{}", kind.rendered_errors());
 }
 
 #[test]
-fn a_host_under_systemd_is_not_told_to_run_two_members() {
-    let twice = cluster_with("  member \"m2\" { address = \"10.0.0.11\" }").refusal();
+fn systemd_hint_does_not_suggest_sharing_a_host() {
+    let twice = cluster_with("  member \"m2\" { address = \"10.0.0.11\" }").rendered_errors();
     assert!(twice.contains("systemd runtime supports one") && !twice.contains("client_url"), "{twice}");
 }
 
 #[test]
-fn bounds_of_stalls_that_could_not_be_held() {
+fn invalid_availability_settings() {
     let specs = [
         "  rollout {\n    availability = \"reads\"\n    availability_rate = 0\n    slo {}\n  }",
         "  rollout {\n    availability_rate = 21\n    slo {\n      max_stall = \"0\"\n      max_error_ratio = 1\n    }\n  }",
@@ -550,13 +552,13 @@ fn bounds_of_stalls_that_could_not_be_held() {
 }
 
 /// Renders the errors of each spec in turn.
-fn refusals(specs: &[&str]) -> String {
-    specs.iter().map(|spec| format!("{spec}\n{}\n", Fixture::new(spec).refusal())).collect()
+fn render_all_errors(specs: &[&str]) -> String {
+    specs.iter().map(|spec| format!("{spec}\n{}\n", Fixture::new(spec).rendered_errors())).collect()
 }
 
 #[test]
 fn misplaced_braces() {
-    assert_snapshot!(refusals(&[
+    assert_snapshot!(render_all_errors(&[
         "cluster \"a\"\n{\n  version = \"latest\"\n  rollout\n  {\n    soak = 5\n  }\n  member \"m1\" { adress = \"10.0.0.11\" }\n}\n",
         "cluster \"one\" \n  version = \"latest\"\n  member \"m1\" { address = \"10.0.0.11\" }\n}\ncluster \"two\" {\n  version = \"late\"\n}\n",
         "cluster \"a\" {\n  connection \"ssh\" {\n    user = \"root\"\n  }\n}\n  member \"m1\" { address = \"10.0.0.\" }\n  version = \"3.5\"\n}\n",
@@ -566,13 +568,13 @@ fn misplaced_braces() {
 
 #[test]
 fn a_key_that_is_set_twice() {
-    assert_snapshot!(refusals(&[
+    assert_snapshot!(render_all_errors(&[
         "cluster \"a\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.11\" }\n  settings = {\n    election-timeout = 1\n    election-timeout = 2\n    name = \"x\", snapshot-count = 1, snapshot-count = [2, 3], quota-backend-bytes = {}\n    snapshot-count = 4 }\n}\n",
     ]));
 }
 
 #[test]
-fn one_mistake_makes_no_others() {
+fn one_mistake_causes_no_follow_on_errors() {
     let cluster = "cluster \"a\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = local.hosts.m1 }\n}\n";
     let locals = [
         "locals {\n  hosts = {\n    m1 = \"10.0.0.11\n    m2 = \"10.0.0.12\"\n  }\n}\n",
@@ -581,12 +583,12 @@ fn one_mistake_makes_no_others() {
     ];
     let mut specs: Vec<String> = locals.iter().map(|locals| format!("{locals}{cluster}")).collect();
     specs.push("variable \"v\" {\n  tpye = string\n  default = \"3.5.33\"\n}\ncluster \"a\" {\n  version = var.v\n  member \"m1\" {\n    foreach = { a = \"10.0.0.1\" }\n    address = each.value\n  }\n}\n".to_owned());
-    assert_snapshot!(refusals(&specs.iter().map(String::as_str).collect::<Vec<_>>()));
+    assert_snapshot!(render_all_errors(&specs.iter().map(String::as_str).collect::<Vec<_>>()));
 }
 
 #[test]
-fn names_are_looked_up_also_where_a_condition_leaves_them_out() {
-    assert_snapshot!(refusals(&[
+fn names_are_checked_in_unevaluated_branches() {
+    assert_snapshot!(render_all_errors(&[
         "variable \"env\" { default = \"prod\" }\nlocals {\n  a = [for x in [] : var.nope if x > y]\n  b = false && var.nope\n  c = \"%{ if false }${var.nope}%{ else }%{ endif }%{ for i in [] }${i}${j}%{ endfor }\"\n  d = true ? 1 : foo(local.zz)\n  e = nope ? local.xx : local.yy\n}\n",
     ]));
     let fine = "locals {\n  a = true ? 1 : [for k, v in var.env : \"${k}${v}\" if v != k]\n  b = true ? 1 : try(var.env.nope, local.a.zz)\n  c = true ? local.a : \"%{ for i in [] }${i}%{ endfor }\"\n  d = true ? 1 : var.env.x[local.a][*].b\n}\nvariable \"env\" { default = \"prod\" }\n";
@@ -601,15 +603,16 @@ fn two_clusters_at_one_address() {
         )
     };
     let copied = Fixture::new(&cluster("prod", "")).file("stage.hcl", cluster("stage", ""));
-    assert_snapshot!(copied.refusal());
-    let beside = |more: &str| Fixture::new(&cluster("prod", "")).file("events.hcl", cluster("events", more));
-    beside("    client_url = \"http://10.0.0.1:4001\"\n    peer_url = \"http://10.0.0.1:4002\"\n").spec();
+    assert_snapshot!(copied.rendered_errors());
+    let with_second_cluster =
+        |more: &str| Fixture::new(&cluster("prod", "")).file("events.hcl", cluster("events", more));
+    with_second_cluster("    client_url = \"http://10.0.0.1:4001\"\n    peer_url = \"http://10.0.0.1:4002\"\n").spec();
     let other_unit = "    unit = \"etcd-events\"\n";
     assert!(
-        beside(other_unit).refusal().contains("Address used by another cluster"),
+        with_second_cluster(other_unit).rendered_errors().contains("Address used by another cluster"),
         "both members get the default port"
     );
     let adopted = |cluster: String| cluster.replace("  member", "  runtime \"systemd\" { adopt = true }\n  member");
     Fixture::new(&adopted(cluster("prod", ""))).file("events.hcl", adopted(cluster("events", other_unit))).spec();
-    beside("    connection \"ssh\" {\n      host = \"other-site-m1\"\n    }\n").spec();
+    with_second_cluster("    connection \"ssh\" {\n      host = \"other-site-m1\"\n    }\n").spec();
 }

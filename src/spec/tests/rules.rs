@@ -11,7 +11,7 @@ fn variable(body: &str) -> Fixture {
 }
 
 /// Returns a spec that violates each rule, except `Internal`.
-fn one_of_each() -> Vec<(SpecRule, Fixture)> {
+fn violating_specs() -> Vec<(SpecRule, Fixture)> {
     let slo = "  rollout {\n    availability = \"off\"\n    slo {\n      max_stall = \"2s\"\n    }\n  }";
     let condition = "  validation {\n    condition = var.x < 10\n    error_message = \"At most nine.\"\n  }";
     vec![
@@ -43,8 +43,8 @@ fn one_of_each() -> Vec<(SpecRule, Fixture)> {
 }
 
 #[test]
-fn each_rule_is_broken_by_some_spec_and_shown_by_its_name() {
-    let specs = one_of_each();
+fn each_rule_is_violated_by_some_spec_and_named_in_the_output() {
+    let specs = violating_specs();
     for (rule, fixture) in &specs {
         let errors = fixture.errors();
         let named: BTreeSet<SpecRule> = errors.iter().map(|error| error.rule).collect();
@@ -58,7 +58,7 @@ fn each_rule_is_broken_by_some_spec_and_shown_by_its_name() {
 }
 
 #[test]
-fn each_rule_has_a_name_of_its_own_and_says_what_why_and_what_to_do() {
+fn each_rule_has_a_unique_name_and_a_full_description() {
     let names: BTreeSet<&str> = SpecRule::ALL.iter().map(|rule| rule.name()).collect();
     assert_eq!(names.len(), SpecRule::ALL.len());
     assert!(SpecRule::ALL.iter().map(|rule| rule.name()).eq(RULES.iter().map(|rule| rule.name)));

@@ -39,7 +39,7 @@ fn later_sources_win() {
 }
 
 #[test]
-fn text_becomes_the_type_that_is_declared() {
+fn text_is_converted_to_the_declared_type() {
     for (kind, given, expected) in [
         ("string", "[1]", "[1]"),
         ("number", " 5 ", "5"),
@@ -56,7 +56,7 @@ fn text_becomes_the_type_that_is_declared() {
 }
 
 #[test]
-fn objects_get_what_is_optional() {
+fn optional_attributes_get_their_defaults() {
     let fixture = Fixture::new(&CLUSTER.replace("var.x", "\"${var.x.a}${var.x.b}${var.x.c == null}\""))
         .file(
             "v.hcl",
@@ -68,39 +68,40 @@ fn objects_get_what_is_optional() {
 
 #[test]
 fn unset_unknown_and_of_the_wrong_type() {
-    let mut shown = with_variable("").refusal();
-    shown += &with_variable("  type = number").var("x", "many").refusal();
-    shown += &with_variable("  type = list(number)").var("x", "[1, \"a\"]").refusal();
-    shown += &with_variable("  type = list(number)").var("x", "[1").refusal();
-    shown += &with_variable("  type = map(string)").var("x", "{ a = upper(\"x\") }").refusal();
-    shown += &with_variable("  type = bool").env("QUORATE_VAR_x", "yes").refusal();
-    shown += &with_variable("  type = number\n  default = \"a\"").refusal();
-    shown += &with_variable("  default = local.y").refusal();
-    shown += &with_variable("  type = object({ a = string })").var("x", "{ b = 1 }").refusal();
-    shown += &with_variable("  default = 1").var("y", "1").var("xx", "2").refusal();
-    shown += &with_variable("  type = \"string\"").refusal();
-    shown += &with_variable("  type = strin").refusal();
-    shown += &with_variable("  type = list").refusal();
-    shown += &with_variable("  type = 5\n  defalt = 1").refusal();
-    shown += &with_variable("  default = 1\n}\nvariable \"x\" {\n}\nvariable \"a b\" {\n}\nvariable {").refusal();
+    let mut shown = with_variable("").rendered_errors();
+    shown += &with_variable("  type = number").var("x", "many").rendered_errors();
+    shown += &with_variable("  type = list(number)").var("x", "[1, \"a\"]").rendered_errors();
+    shown += &with_variable("  type = list(number)").var("x", "[1").rendered_errors();
+    shown += &with_variable("  type = map(string)").var("x", "{ a = upper(\"x\") }").rendered_errors();
+    shown += &with_variable("  type = bool").env("QUORATE_VAR_x", "yes").rendered_errors();
+    shown += &with_variable("  type = number\n  default = \"a\"").rendered_errors();
+    shown += &with_variable("  default = local.y").rendered_errors();
+    shown += &with_variable("  type = object({ a = string })").var("x", "{ b = 1 }").rendered_errors();
+    shown += &with_variable("  default = 1").var("y", "1").var("xx", "2").rendered_errors();
+    shown += &with_variable("  type = \"string\"").rendered_errors();
+    shown += &with_variable("  type = strin").rendered_errors();
+    shown += &with_variable("  type = list").rendered_errors();
+    shown += &with_variable("  type = 5\n  defalt = 1").rendered_errors();
+    shown +=
+        &with_variable("  default = 1\n}\nvariable \"x\" {\n}\nvariable \"a b\" {\n}\nvariable {").rendered_errors();
     assert_snapshot!(shown);
 }
 
 #[test]
-fn variable_files_that_are_wrong() {
+fn invalid_variable_files() {
     let good = || with_variable("  type = number\n  default = 1");
-    let mut shown = good().var_file("none.hclvars").refusal();
-    shown += &good().file("v.hclvars", "x = [1\n").var_file("v.hclvars").refusal();
-    shown += &good().file("v.hclvars", "x = \"a\"\nblock {}\n").var_file("v.hclvars").refusal();
-    shown += &good().file("v.json", "{\"x\": 1,\n ]").var_file("v.json").refusal();
-    shown += &good().file("v.json", "[1]").var_file("v.json").refusal();
-    shown += &good().file("v.json", "{\n  \"y\": 1,\n  \"x\": \"a\"\n}").var_file("v.json").refusal();
-    shown += &good().file("v.hclvars", b"x = \"\xff\"\n").var_file("v.hclvars").refusal();
+    let mut shown = good().var_file("none.hclvars").rendered_errors();
+    shown += &good().file("v.hclvars", "x = [1\n").var_file("v.hclvars").rendered_errors();
+    shown += &good().file("v.hclvars", "x = \"a\"\nblock {}\n").var_file("v.hclvars").rendered_errors();
+    shown += &good().file("v.json", "{\"x\": 1,\n ]").var_file("v.json").rendered_errors();
+    shown += &good().file("v.json", "[1]").var_file("v.json").rendered_errors();
+    shown += &good().file("v.json", "{\n  \"y\": 1,\n  \"x\": \"a\"\n}").var_file("v.json").rendered_errors();
+    shown += &good().file("v.hclvars", b"x = \"\xff\"\n").var_file("v.hclvars").rendered_errors();
     assert_snapshot!(shown);
 }
 
 #[test]
-fn a_value_for_nothing_in_a_file_is_a_warning() {
+fn an_undeclared_variable_in_a_file_is_a_warning() {
     let fixture = with_variable("  default = 1").file("quorate.auto.hclvars", "y = 1\n");
     let loaded = fixture.load().unwrap();
     assert_snapshot!(fixture.render(&loaded.warnings));
@@ -111,8 +112,8 @@ fn conditions_are_checked() {
     let rule =
         "  default = 1\n  validation {\n    condition = var.x < 10\n    error_message = \"At most nine, please.\"\n  }";
     assert_eq!(x(&with_variable(rule).var("x", "5")), "5");
-    let mut shown = with_variable(rule).var("x", "50").refusal();
-    shown += &with_variable("  default = 1\n  validation {\n    condition = 5\n  }").refusal();
+    let mut shown = with_variable(rule).var("x", "50").rendered_errors();
+    shown += &with_variable("  default = 1\n  validation {\n    condition = 5\n  }").rendered_errors();
     assert_snapshot!(shown);
 }
 
@@ -168,7 +169,7 @@ fn assert_hidden(fixture: &Fixture, what: &str) {
 }
 
 #[test]
-fn a_sensitive_value_is_kept_out_of_everything_that_plans_hold() {
+fn sensitive_values_are_rejected_in_everything_a_plan_stores() {
     let places = [
         "version = var.x",
         "connection \"ssh\" { user = var.x }",
@@ -187,7 +188,7 @@ fn a_sensitive_value_is_kept_out_of_everything_that_plans_hold() {
             "variable \"x\" {{\n  sensitive = true\n}}\ncluster \"p\" {{\n  {place}\n  member \"m\" {{ address = \"a\" }}\n}}\n"
         ))
         .var("x", SECRET);
-        let shown = fixture.refusal();
+        let shown = fixture.rendered_errors();
         assert!(shown.contains("Sensitive value"), "{place}:\n{shown}");
         assert_hidden(&fixture, place);
     }
@@ -217,7 +218,7 @@ fn broken_files_do_not_show_what_may_be_secret() {
 }
 
 #[test]
-fn a_password_reaches_the_client_and_stands_in_no_plan() {
+fn a_password_reaches_the_client_but_not_the_plan() {
     let fixture = Fixture::new(
         "variable \"password\" {\n  sensitive = true\n}\ncluster \"p\" {\n  version = \"3.2.32\"\n  member \"m\" { address = \"a\" }\n  client {\n    user = \"root\"\n    password = var.password\n  }\n}\n",
     )
@@ -239,7 +240,7 @@ fn a_password_reaches_the_client_and_stands_in_no_plan() {
 }
 
 #[test]
-fn what_may_be_secret_in_the_url_of_a_release_stands_in_no_plan() {
+fn the_query_of_a_release_url_is_not_stored_in_the_plan() {
     let sealed = |url: &str| {
         let release =
             format!("release {{\n    url = \"{url}\"\n    sha256 = {{ \"3.2.32\" = \"{}\" }}\n  }}", "0".repeat(64));
@@ -257,8 +258,8 @@ fn what_may_be_secret_in_the_url_of_a_release_stands_in_no_plan() {
 }
 
 #[test]
-fn a_login_that_cannot_be_one_is_refused_without_being_shown() {
-    for (lines, words) in [
+fn invalid_credentials_are_rejected_without_being_shown() {
+    for (lines, expected) in [
         ("user = \"root\"", "Incomplete credentials"),
         ("password = var.password", "Incomplete credentials"),
         ("user = \"root\"\n    password = \"${var.password}\\n\"", "chomp(file"),
@@ -271,8 +272,8 @@ fn a_login_that_cannot_be_one_is_refused_without_being_shown() {
             "variable \"password\" {{\n  sensitive = true\n}}\ncluster \"p\" {{\n  version = \"3.2.32\"\n  member \"m\" {{ address = \"a\" }}\n  client {{\n    {lines}\n  }}\n}}\n"
         ))
         .var("password", SECRET);
-        let shown = fixture.refusal();
-        assert!(shown.contains(words), "{lines}:\n{shown}");
+        let shown = fixture.rendered_errors();
+        assert!(shown.contains(expected), "{lines}:\n{shown}");
         assert_hidden(&fixture, lines);
     }
 }
@@ -289,15 +290,15 @@ fn a_sensitive_key_reaches_the_client_and_the_list_of_secrets() {
 }
 
 #[test]
-fn that_nothing_is_given_is_no_secret() {
-    let spec = |of: &str| {
+fn null_is_not_sensitive() {
+    let spec = |expression: &str| {
         format!(
             "variable \"w\" {{\n  sensitive = true\n  default = null\n}}\ncluster \"p\" {{\n  version = \"3.5.33\"\n  member \"m\" {{ address = \"a\" }}\n\
-             \x20 drift {{ webhook = {of} }}\n}}\n"
+             \x20 drift {{ webhook = {expression} }}\n}}\n"
         )
     };
-    for of in ["var.w", "var.w == null ? null : var.w"] {
-        assert!(Fixture::new(&spec(of)).load().is_ok(), "{of}");
+    for expression in ["var.w", "var.w == null ? null : var.w"] {
+        assert!(Fixture::new(&spec(expression)).load().is_ok(), "{expression}");
     }
 }
 
@@ -306,18 +307,18 @@ fn a_condition_may_use_locals() {
     let spec = "locals {\n  ok = [\"3.5.33\"]\n}\nvariable \"v\" {\n  default = \"3.5.33\"\n  validation {\n    condition = contains(local.ok, var.v)\n    \
                 error_message = \"Not allowed.\"\n  }\n}\ncluster \"p\" {\n  version = var.v\n  member \"m\" { address = \"a\" }\n}\n";
     assert!(Fixture::new(spec).load().is_ok());
-    let wrong = Fixture::new(spec).var("v", "3.5.16").errors();
-    assert_eq!(wrong.iter().map(|error| error.detail.as_str()).collect::<Vec<_>>(), ["Not allowed."]);
+    let errors = Fixture::new(spec).var("v", "3.5.16").errors();
+    assert_eq!(errors.iter().map(|error| error.detail.as_str()).collect::<Vec<_>>(), ["Not allowed."]);
 }
 
 #[test]
-fn white_space_around_a_value_of_the_environment_is_none_of_it() {
+fn whitespace_around_an_environment_value_is_ignored() {
     let spec = "variable \"h\" {\n  type = map(string)\n}\ncluster \"p\" {\n  version = \"3.5.33\"\n  member \"m\" { address = var.h.m }\n}\n";
     assert!(Fixture::new(spec).env("QUORATE_VAR_h", "\n{ m = \"a\" }\n ").load().is_ok());
 }
 
 #[test]
-fn a_password_without_its_quotes_is_shown_nowhere() {
+fn an_unquoted_password_is_never_shown() {
     let spec = "variable \"pw\" {\n  sensitive = true\n}\ncluster \"p\" {\n  version = \"3.5.33\"\n  member \"m\" { address = \"a\" }\n  client {\n    \
                 user = \"root\"\n    password = var.pw\n  }\n}\n";
     for secret in [
@@ -332,11 +333,12 @@ fn a_password_without_its_quotes_is_shown_nowhere() {
         "<hunter2>",
         "/hunter2",
     ] {
-        let said = Fixture::new(spec).file("a.auto.hclvars", format!("pw = {secret}\n")).refusal();
+        let output = Fixture::new(spec).file("a.auto.hclvars", format!("pw = {secret}\n")).rendered_errors();
         for part in ["hunter2", "Summer", "2024", "8f3a", "ssword", "1234", "34_56"] {
-            assert!(!said.contains(part), "{secret}: {said}");
+            assert!(!output.contains(part), "{secret}: {output}");
         }
     }
-    let said = Fixture::new(&spec.replace("sensitive = true", "sensitive = true\n  default = hunter2")).refusal();
-    assert!(!said.contains("hunter2"), "{said}");
+    let output =
+        Fixture::new(&spec.replace("sensitive = true", "sensitive = true\n  default = hunter2")).rendered_errors();
+    assert!(!output.contains("hunter2"), "{output}");
 }

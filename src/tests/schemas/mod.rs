@@ -20,7 +20,7 @@ use crate::plan::file::Envelope;
 use crate::plan::model::PLAN_FORMAT;
 use crate::view::JSON_FORMAT;
 use crate::view::output::Output;
-use crate::view::testing::schema::fault_by;
+use crate::view::testing::schema::violation_by;
 
 type Object = Map<String, Value>;
 
@@ -147,7 +147,7 @@ fn schema_files_are_current_and_strict() {
             );
             fs::write(&path, text).unwrap();
         }
-        let fault = fault_by(name, &json!({ "type": name, "format": 1, "no_such_field": 1 })).unwrap();
+        let fault = violation_by(name, &json!({ "type": name, "format": 1, "no_such_field": 1 })).unwrap();
         assert!(fault.contains("missing properties") && fault.contains("no_such_field"), "{name}: {fault}");
     }
     assert_eq!(fs::read_dir(&directory).unwrap().count(), schemas.len(), "a schema file belongs to no output");

@@ -41,13 +41,13 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
         page.blank();
     }
     page.text(0, Tone::Plain, &tally(drift));
-    for (label, which) in left_out(drift) {
+    for (label, which) in omitted_checks(drift) {
         page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Faint, &which);
     }
     if let Some(first) = drift.findings.first() {
         let several = drift.findings.iter().any(|finding| finding.check != first.check);
-        let (of, other) = if several { ("each", ", and so on") } else { ("it", "") };
-        page.text(0, Tone::Faint, &format!("More about {of}: quorate explain {}{other}", first.check.name()));
+        let (noun, other) = if several { ("each", ", and so on") } else { ("it", "") };
+        page.text(0, Tone::Faint, &format!("More about {noun}: quorate explain {}{other}", first.check.name()));
     }
     page.finish()
 }
@@ -66,17 +66,18 @@ pub(in crate::view) fn headline(drift: &Drift) -> String {
 
 /// Counts the checks by outcome.
 pub(in crate::view) fn tally(drift: &Drift) -> String {
-    let of = |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|made| wanted(&made.outcome)).count();
-    let mut parts = vec![format!("{} passed", of(|outcome| *outcome == Outcome::Holds))];
-    match of(|outcome| *outcome == Outcome::Found) {
+    let count_where =
+        |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|result| wanted(&result.outcome)).count();
+    let mut parts = vec![format!("{} passed", count_where(|outcome| *outcome == Outcome::Holds))];
+    match count_where(|outcome| *outcome == Outcome::Found) {
         0 => {}
         found => parts.push(format!("{found} failed")),
     }
-    match of(|outcome| *outcome == Outcome::Ignored) {
+    match count_where(|outcome| *outcome == Outcome::Ignored) {
         0 => {}
         ignored => parts.push(format!("{ignored} ignored")),
     }
-    match of(|outcome| matches!(outcome, Outcome::NotMade { .. })) {
+    match count_where(|outcome| matches!(outcome, Outcome::NotMade { .. })) {
         0 => {}
         not_made => parts.push(format!("{not_made} skipped")),
     }
@@ -89,31 +90,31 @@ pub(in crate::view) fn tally(drift: &Drift) -> String {
 }
 
 /// Returns labeled lines for the checks that the spec ignores, and for the skipped checks grouped by reason.
-pub(in crate::view) fn left_out(drift: &Drift) -> Vec<(&'static str, String)> {
+pub(in crate::view) fn omitted_checks(drift: &Drift) -> Vec<(&'static str, String)> {
     let mut ignored: BTreeSet<&str> = BTreeSet::new();
     let mut reasons: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for made in &drift.checks {
-        match &made.outcome {
+    for result in &drift.checks {
+        match &result.outcome {
             Outcome::Holds | Outcome::Found => {}
-            Outcome::Ignored => drop(ignored.insert(made.check.name())),
+            Outcome::Ignored => drop(ignored.insert(result.check.name())),
             Outcome::NotMade { why } => {
-                let whose = made.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
-                reasons.entry(format!("{whose}{why}")).or_default().push(made.check.name());
+                let prefix = result.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
+                reasons.entry(format!("{prefix}{why}")).or_default().push(result.check.name());
             }
         }
     }
-    let meant = (!ignored.is_empty()).then(|| {
+    let ignored_line = (!ignored.is_empty()).then(|| {
         let names: Vec<&str> = ignored.into_iter().collect();
         ("ignored", format!("{} (ignored in the spec)", names.join(", ")))
     });
-    let open = reasons.into_iter().map(|(why, checks)| ("skipped", format!("{}: {why}", checks.join(", "))));
-    meant.into_iter().chain(open).collect()
+    let skipped_lines = reasons.into_iter().map(|(why, checks)| ("skipped", format!("{}: {why}", checks.join(", "))));
+    ignored_line.into_iter().chain(skipped_lines).collect()
 }
 
 /// Returns the member or cluster that a finding is about.
-pub(in crate::view) fn whom(finding: &Finding) -> String {
+pub(in crate::view) fn subject(finding: &Finding) -> String {
     let host = finding.host.as_deref().filter(|_| finding.member.is_some());
-    words::whom(finding.member.as_ref(), host)
+    words::subject_name(finding.member.as_ref(), host)
 }
 
 pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &Finding) {
@@ -121,16 +122,16 @@ pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &F
         Severity::Critical => Tone::Bad,
         Severity::Warning => Tone::Warn,
     };
-    let title = format!("{}: {} ({})", whom(finding), finding.check.name(), finding.severity.word());
+    let title = format!("{}: {} ({})", subject(finding), finding.check.name(), finding.severity.word());
     page.row(2, &[cell(tone, &number.to_string(), 4)], Tone::Strong, &title);
-    for (label, text) in [("declared", &finding.declared), ("found", &finding.found), ("do", &finding.todo)] {
+    for (label, text) in [("declared", &finding.declared), ("found", &finding.found), ("fix", &finding.todo)] {
         page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
     }
 }
 
 /// Renders one scheduled check for a log: a summary line, and one line per finding.
 #[must_use]
-pub fn look_text(last: &Last, style: Style) -> String {
+pub fn check_log_text(last: &Last, style: Style) -> String {
     let mut page = Page::new(style);
     let at = last.at.replace_nanosecond(0).unwrap_or(last.at).format(&Rfc3339).unwrap_or_default();
     let at = &[cell(Tone::Faint, &at, at.len() + 1)];
@@ -138,14 +139,18 @@ pub fn look_text(last: &Last, style: Style) -> String {
         Err(trouble) => {
             page.row(0, at, Tone::Bad, &format!("check failed: {}", trouble.seen));
             for what in &trouble.todo {
-                page.row(2, &[cell(Tone::Strong, "do:", 4)], Tone::Plain, what);
+                page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, what);
             }
             page.text(2, Tone::Faint, &format!("More about it: quorate explain {}", trouble.rule));
         }
         Ok(drift) => {
             page.row(0, at, if drift.is_none() { Tone::Good } else { Tone::Warn }, &headline(drift));
             for finding in &drift.findings {
-                page.text(2, Tone::Plain, &format!("{}: {}: {}", whom(finding), finding.check.name(), finding.found));
+                page.text(
+                    2,
+                    Tone::Plain,
+                    &format!("{}: {}: {}", subject(finding), finding.check.name(), finding.found),
+                );
             }
         }
     }
@@ -163,14 +168,14 @@ pub fn drift_markdown(drift: &Drift) -> String {
         out.push_str("| severity | where | check | declared | found | what to do |\n|---|---|---|---|---|---|\n");
         for finding in &drift.findings {
             let cells =
-                [finding.severity.word(), &whom(finding), finding.check.name(), &finding.declared, &finding.found];
+                [finding.severity.word(), &subject(finding), finding.check.name(), &finding.declared, &finding.found];
             let todo = markdown_with_code(&finding.todo);
             out.push_str(&format!("| {} | {todo} |\n", cells.map(markdown).join(" | ")));
         }
         out.push('\n');
     }
     out.push_str(&format!("{}\n", markdown(&tally(drift))));
-    for (label, which) in left_out(drift) {
+    for (label, which) in omitted_checks(drift) {
         out.push_str(&format!("- {label}: {}\n", markdown(&which)));
     }
     out
@@ -230,7 +235,7 @@ pub fn drift_junit_failed(cluster: &str, why: &str, at: OffsetDateTime) -> Strin
 /// Renders JUnit XML for CI, with a test case for each check and a class for each member.
 #[must_use]
 pub fn drift_junit(drift: &Drift) -> String {
-    let count = |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|made| wanted(&made.outcome)).count();
+    let count = |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|result| wanted(&result.outcome)).count();
     let counts = format!(
         "tests=\"{}\" failures=\"{}\" errors=\"0\" skipped=\"{}\"",
         drift.checks.len(),
@@ -243,13 +248,13 @@ pub fn drift_junit(drift: &Drift) -> String {
          <testsuite name=\"{name}\" {counts} timestamp=\"{}\">\n",
         xml(&drift.looked_at)
     );
-    for made in &drift.checks {
-        let class = match &made.member {
+    for result in &drift.checks {
+        let class = match &result.member {
             Some(member) => format!("{}.{member}", drift.cluster),
             None => drift.cluster.to_string(),
         };
-        let head = format!("    <testcase name=\"{}\" classname=\"{}\"", made.check.name(), xml(&class));
-        match &made.outcome {
+        let head = format!("    <testcase name=\"{}\" classname=\"{}\"", result.check.name(), xml(&class));
+        match &result.outcome {
             Outcome::Holds => out.push_str(&format!("{head}/>\n")),
             Outcome::Ignored => {
                 out.push_str(&format!("{head}><skipped message=\"ignored in the spec\"/></testcase>\n"))
@@ -261,7 +266,7 @@ pub fn drift_junit(drift: &Drift) -> String {
                 let own = drift
                     .findings
                     .iter()
-                    .filter(|finding| finding.check == made.check && finding.member == made.member);
+                    .filter(|finding| finding.check == result.check && finding.member == result.member);
                 out.push_str(&format!("{head}>\n"));
                 // Merge the findings into one failure, because JUnit readers show only the first failure of a test
                 // case.
@@ -269,15 +274,15 @@ pub fn drift_junit(drift: &Drift) -> String {
                 let message = own.iter().map(|finding| finding.found.as_str()).collect::<Vec<_>>().join("; ");
                 let severity = own.first().map_or("", |finding| finding.severity.word());
                 out.push_str(&format!("      <failure message=\"{}\" type=\"{severity}\">", xml(&message)));
-                let told = own.iter().map(|finding| {
+                let details = own.iter().map(|finding| {
                     format!(
-                        "declared: {}\nfound: {}\ndo: {}\n",
+                        "declared: {}\nfound: {}\nfix: {}\n",
                         escape(&finding.declared),
                         escape(&finding.found),
                         escape(&finding.todo)
                     )
                 });
-                out.push_str(&xml_lines(&told.collect::<Vec<_>>().join("\n")));
+                out.push_str(&xml_lines(&details.collect::<Vec<_>>().join("\n")));
                 out.push_str("</failure>\n    </testcase>\n");
             }
         }

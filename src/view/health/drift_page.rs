@@ -4,8 +4,8 @@ use crate::drift::latest::Last;
 use crate::drift::{Drift, Severity};
 use crate::units::Span;
 use crate::units::escape::escape;
-use crate::view::health::drift::{headline, left_out, tally, whom};
-use crate::view::terminal::words::{lasting, span};
+use crate::view::health::drift::{headline, omitted_checks, subject, tally};
+use crate::view::terminal::words::{format_duration, span};
 
 /// The browser's refresh interval, in seconds.
 const REFRESH: u32 = 60;
@@ -46,7 +46,7 @@ pub fn page_html(last: Option<&Last>, every: Span) -> String {
             "<footer>Checks run every {}, and the last took {}. Since startup: {} checks, {} failed; {} \
              notifications, {} failed. <a href=\"metrics\">metrics</a></footer>\n",
             html(&span(every)),
-            html(&lasting(last.took)),
+            html(&format_duration(last.took)),
             counts.looks,
             counts.failed_looks,
             counts.notices,
@@ -80,7 +80,7 @@ fn write_drift(body: &mut String, drift: &Drift) {
         for finding in &drift.findings {
             let severity = finding.severity.word();
             body.push_str(&format!("<tr><td class=\"{severity}\">{severity}</td>"));
-            for text in [&whom(finding), finding.check.name(), &finding.declared, &finding.found, &finding.todo] {
+            for text in [&subject(finding), finding.check.name(), &finding.declared, &finding.found, &finding.todo] {
                 body.push_str(&format!("<td>{}</td>", html(text)));
             }
             body.push_str("</tr>\n");
@@ -88,7 +88,7 @@ fn write_drift(body: &mut String, drift: &Drift) {
         body.push_str("</tbody>\n</table>\n");
     }
     body.push_str(&format!("<p>{}</p>\n", html(&tally(drift))));
-    let left_out = left_out(drift);
+    let left_out = omitted_checks(drift);
     if !left_out.is_empty() {
         body.push_str("<ul>\n");
         for (label, which) in left_out {

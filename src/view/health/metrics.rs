@@ -19,16 +19,16 @@ pub enum Looked<'a> {
 
 /// Renders all metrics of one cluster. `took` is the check's duration, and `at` its end time.
 #[must_use]
-pub fn drift_metrics(cluster: &str, looked: Looked<'_>, took: Duration, at: OffsetDateTime) -> String {
+pub fn drift_metrics(cluster: &str, outcome: Looked<'_>, took: Duration, at: OffsetDateTime) -> String {
     let mut page = Metrics { out: String::new(), cluster: label(cluster) };
     page.head("quorate_drift_up", "Whether the last drift check completed (1) or failed (0).");
-    page.line("quorate_drift_up", "", if matches!(looked, Looked::Seen(_)) { "1" } else { "0" });
+    page.line("quorate_drift_up", "", if matches!(outcome, Looked::Seen(_)) { "1" } else { "0" });
     page.head("quorate_drift_looked_at_seconds", "Unix time at which the last drift check ended.");
     page.line("quorate_drift_looked_at_seconds", "", &at.unix_timestamp().to_string());
     page.head("quorate_drift_look_duration_seconds", "Duration of the last drift check, in seconds.");
     page.line("quorate_drift_look_duration_seconds", "", &format!("{:.3}", took.as_secs_f64()));
-    if let Looked::Seen(drift) = looked {
-        page.seen(drift);
+    if let Looked::Seen(drift) = outcome {
+        page.write_drift(drift);
     }
     page.out
 }
@@ -41,8 +41,8 @@ pub fn watch_metrics(last: Option<&Last>) -> String {
     let cluster = last.and_then(|last| last.cluster.as_ref()).map_or("", |cluster| cluster.as_str());
     let mut out = match last {
         Some(last) => {
-            let seen = last.drift.as_ref().map_or(Looked::Failed, Looked::Seen);
-            drift_metrics(cluster, seen, last.took, last.at)
+            let outcome = last.drift.as_ref().map_or(Looked::Failed, Looked::Seen);
+            drift_metrics(cluster, outcome, last.took, last.at)
         }
         None => String::new(),
     };
@@ -80,7 +80,7 @@ impl Metrics {
         self.out.push_str(&format!("{name}{{cluster=\"{}\"{comma}{labels}}} {value}\n", self.cluster));
     }
 
-    fn seen(&mut self, drift: &Drift) {
+    fn write_drift(&mut self, drift: &Drift) {
         self.head("quorate_drift_findings", "Number of findings in the last drift check, by severity.");
         for severity in [Severity::Critical, Severity::Warning] {
             let labels = format!("severity=\"{}\"", severity.word());
@@ -91,14 +91,16 @@ impl Metrics {
             "Number of findings in the last drift check, by check and member. The member is empty for cluster-wide \
              findings.",
         );
-        for made in drift.checks.iter().filter(|made| made.outcome == Outcome::Found) {
-            let member = made.member.as_ref().map(|member| label(member.as_str())).unwrap_or_default();
-            let own =
-                drift.findings.iter().filter(|finding| finding.check == made.check && finding.member == made.member);
+        for result in drift.checks.iter().filter(|result| result.outcome == Outcome::Found) {
+            let member = result.member.as_ref().map(|member| label(member.as_str())).unwrap_or_default();
+            let own = drift
+                .findings
+                .iter()
+                .filter(|finding| finding.check == result.check && finding.member == result.member);
             let labels = format!(
                 "check=\"{}\",severity=\"{}\",member=\"{member}\"",
-                made.check.name(),
-                made.check.severity().word()
+                result.check.name(),
+                result.check.severity().word()
             );
             self.line("quorate_drift_finding", &labels, &own.count().to_string());
         }
@@ -110,7 +112,7 @@ impl Metrics {
             Outcome::NotMade { .. } => "not-made",
         };
         for word in ["holds", "found", "ignored", "not-made"] {
-            let number = drift.checks.iter().filter(|made| word_of(&made.outcome) == word).count();
+            let number = drift.checks.iter().filter(|result| word_of(&result.outcome) == word).count();
             self.line("quorate_drift_checks", &format!("outcome=\"{word}\""), &number.to_string());
         }
         self.head("quorate_drift_run_under_way", "Whether a run is changing the cluster (1) or not (0).");
@@ -133,8 +135,8 @@ impl Metrics {
     }
 }
 
-fn seconds(moment: &str) -> Option<i64> {
-    Some(OffsetDateTime::parse(moment, &Rfc3339).ok()?.unix_timestamp())
+fn seconds(timestamp: &str) -> Option<i64> {
+    Some(OffsetDateTime::parse(timestamp, &Rfc3339).ok()?.unix_timestamp())
 }
 
 /// Escapes a label value: hidden characters are made visible, and the format's three special characters are escaped.

@@ -6,7 +6,7 @@ use time::{Duration, OffsetDateTime};
 
 use crate::drift::change::{Change, Key, Sight};
 use crate::drift::{Drift, Finding, Severity};
-use crate::view::health::drift::{headline, whom};
+use crate::view::health::drift::{headline, subject};
 use crate::view::output::{Output, Reachability};
 
 /// Renders a change for a webhook. `text` is a one-line summary, in the field that chat services display.
@@ -19,7 +19,7 @@ pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, cha
     };
     Output::DriftChange {
         cluster,
-        at: moment(at),
+        at: timestamp(at),
         text: line(cluster, drift, change),
         sight,
         why,
@@ -39,7 +39,7 @@ fn line(cluster: &str, drift: Option<&Drift>, change: &Change) -> String {
         return format!("Cannot check cluster {cluster}: {why}");
     };
     let named = |findings: &[Finding]| {
-        let each = findings.iter().map(|finding| format!("{}: {}", whom(finding), finding.check.name()));
+        let each = findings.iter().map(|finding| format!("{}: {}", subject(finding), finding.check.name()));
         each.collect::<Vec<_>>().join(", ")
     };
     let mut text = headline(drift);
@@ -72,17 +72,17 @@ pub fn alerts_json(
     cluster: &str,
     at: OffsetDateTime,
     active: &[Alert<'_>],
-    over: &[Alert<'_>],
-    holds: Duration,
+    resolved: &[Alert<'_>],
+    valid_for: Duration,
 ) -> Value {
-    let until = at.checked_add(holds).unwrap_or(at);
+    let until = at.checked_add(valid_for).unwrap_or(at);
     let active = active.iter().map(|alert| alert_json(cluster, alert, until));
-    let over = over.iter().map(|alert| alert_json(cluster, alert, at));
-    Value::Array(active.chain(over).collect())
+    let resolved = resolved.iter().map(|alert| alert_json(cluster, alert, at));
+    Value::Array(active.chain(resolved).collect())
 }
 
 fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value {
-    let ends = moment(until);
+    let ends = timestamp(until);
     match alert {
         Alert::Blind { why, since } => json!({
             "labels": { "alertname": "QuorateLookFailed", "cluster": cluster, "severity": Severity::Critical.word() },
@@ -91,7 +91,7 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
             "endsAt": ends,
         }),
         Alert::Finding { finding, since } => {
-            let Key { check, member, subject } = Key::of(finding);
+            let Key { check, member, subject: detail } = Key::of(finding);
             let mut labels = json!({
                 "alertname": "QuorateDrift",
                 "cluster": cluster,
@@ -102,13 +102,13 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
             if let Some(member) = member {
                 labels["member"] = json!(member);
             }
-            if !subject.is_empty() {
-                labels["subject"] = json!(subject);
+            if !detail.is_empty() {
+                labels["subject"] = json!(detail);
             }
             json!({
                 "labels": labels,
                 "annotations": {
-                    "summary": format!("{}: {}", whom(finding), check.name()),
+                    "summary": format!("{}: {}", subject(finding), check.name()),
                     "declared": finding.declared,
                     "found": finding.found,
                     "todo": finding.todo,
@@ -120,7 +120,7 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
     }
 }
 
-fn moment(at: OffsetDateTime) -> String {
+fn timestamp(at: OffsetDateTime) -> String {
     // Fails only for years after 9999.
     at.format(&Rfc3339).unwrap_or_default()
 }

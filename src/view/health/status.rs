@@ -18,7 +18,7 @@ const LABEL: usize = 10;
 
 #[must_use]
 pub fn status_json(status: &Status) -> Value {
-    Output::Status { well: status.is_well(), status }.to_value()
+    Output::Status { well: status.is_healthy(), status }.to_value()
 }
 
 /// Renders a table with a row for each member, followed by any problems.
@@ -73,7 +73,7 @@ fn headline(status: &Status) -> (Tone, String) {
     let up = status.members.iter().filter(|member| is_up(member)).count();
     let leader = status.leader.as_ref().map(|leader| format!(", leader {leader}")).unwrap_or_default();
     let members = format!("{up} of {} up{leader}", count(status.members.len(), "member", "members"));
-    if status.is_well() {
+    if status.is_healthy() {
         return (Tone::Good, format!("is healthy: {members}."));
     }
     if status.wrong.iter().any(|finding| finding.check == Check::ClusterCreated) {

@@ -52,7 +52,7 @@ fn write_downgrade(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -
             row(page, "stops", "one member at a time");
             row(page, "how", how);
             let command = again(&["apply"]).declaring(&choices.from, version);
-            row(page, "run", &format!("declare version = \"{version}\" in the spec, then: {}", command.in_words()));
+            row(page, "run", &format!("declare version = \"{version}\" in the spec, then: {}", command.inline()));
         }
         None => {
             head(page, "3", Tone::Faint, "downgrade: not supported by this version of quorate");
@@ -82,7 +82,7 @@ fn write_points(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> A
                 let index = point.raft_index.map_or_else(String::new, |at| format!(", raft index {}", grouped(at.0)));
                 row(page, name.as_str(), &format!("{} (taken {}{index})", point.path, point.taken_at));
             }
-            row(page, "run", &command.in_words());
+            row(page, "run", &command.inline());
         }
         Err(why) => {
             head(page, "1", Tone::Faint, "restore the rollback points: not possible");
@@ -113,11 +113,7 @@ fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> 
             row(page, "backup", &backup.dir);
             // A restore uses the declared version.
             let command = again(&["restore", &backup.id]).declaring(&choices.from, &choices.to);
-            row(
-                page,
-                "run",
-                &format!("declare version = \"{}\" in the spec, then: {}", choices.to, command.in_words()),
-            );
+            row(page, "run", &format!("declare version = \"{}\" in the spec, then: {}", choices.to, command.inline()));
         }
         None => {
             head(page, "2", Tone::Faint, "restore a backup: the state has no backup from before the upgrade");

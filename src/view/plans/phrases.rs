@@ -1,11 +1,11 @@
 //! Descriptions of gates, operations and effects. Every wait is shown with its timeout.
 
-use crate::execute::member::{HAND_OVER_BOUND, copy_bound};
+use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, copy_timeout};
 use crate::journal::Effect;
 use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Moment, Operation, Step, Undo};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Span, Version};
-use crate::view::terminal::words::{grouped, lasting, names, span};
+use crate::view::terminal::words::{format_duration, grouped, names, span};
 
 /// A gate's condition and timeout. The step's `subject` is not named, so that every member step has the same text.
 pub fn gate(gate: &Gate, subject: Option<&MemberName>) -> String {
@@ -112,7 +112,7 @@ pub fn joined(items: impl IntoIterator<Item = String>) -> String {
 pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String {
     match operation {
         Operation::HandOver { how: HandOver::MoveLeader } => {
-            let limit = lasting(HAND_OVER_BOUND);
+            let limit = format_duration(LEADER_TRANSFER_TIMEOUT);
             format!("if it is the leader, transfer leadership to a healthy member, within {limit} (MoveLeader)")
         }
         Operation::HandOver { how: HandOver::AtStop } => {
@@ -124,7 +124,7 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
         Operation::Stop { timeout } => format!("stop it, within {}", span(*timeout)),
         Operation::CopyDataDir { from, wal_dir, size } => {
             let wal = wal_dir.as_ref().map(|dir| format!(" and {dir}")).unwrap_or_default();
-            let limit = lasting(copy_bound(*size));
+            let limit = format_duration(copy_timeout(*size));
             format!("copy its data{wal} ({size}, within {limit}) to {from}.quorate-RUN-vVERSION as a rollback point")
         }
         Operation::SwapBinary => match action {

@@ -11,7 +11,7 @@ use crate::units::{MemberName, Span};
 use crate::view::progress::members::{Activity, MemberState};
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::page::{Style, Tone, paint};
-use crate::view::terminal::words::{grouped, lasting, milliseconds, span};
+use crate::view::terminal::words::{format_duration, grouped, milliseconds, span};
 
 /// Shorter stalls are not reported while the run is in progress.
 const MIN_STALL_MS: u64 = 1000;
@@ -122,7 +122,8 @@ impl Expected {
 /// The elapsed and estimated time. A multi-version upgrade shows its total first, then the current rung.
 pub(in crate::view) fn time_line(elapsed: Duration, expected: &Expected, style: Style) -> String {
     let Expected { before, run, rungs_after, after } = *expected;
-    let of_about = |took: Duration, expected| format!("{} of about {}", lasting(whole_seconds(took)), span(expected));
+    let of_about =
+        |took: Duration, expected| format!("{} of about {}", format_duration(whole_seconds(took)), span(expected));
     let mut text = of_about(elapsed, run);
     if before.rungs + rungs_after > 0 {
         let all = Span::from(before.took + run.duration() + after.duration());

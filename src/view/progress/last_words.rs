@@ -93,9 +93,9 @@ impl LastWords {
         for (member, state) in &self.members {
             message.push_str(&format!("\n{member} {state}"));
         }
-        let mut todo = vec![format!("run {} to start any stopped member and continue", self.again.in_words())];
+        let mut todo = vec![format!("run {} to start any stopped member and continue", self.again.inline())];
         if let Some(run) = &self.run {
-            todo.push(self.again.told_in(&format!("`quorate runs show {run}` shows what was done")));
+            todo.push(self.again.complete_hint(&format!("`quorate runs show {run}` shows what was done")));
         }
         error_text(&message, &todo, style)
     }

@@ -200,7 +200,7 @@ impl Display {
         if turns {
             self.places.values().for_each(ProgressBar::tick);
         }
-        if !self.is_current || turns || self.area.is_of_another_size((self.size)()) {
+        if !self.is_current || turns || self.area.was_resized((self.size)()) {
             self.draw("");
         }
     }

@@ -136,7 +136,7 @@ pub(super) fn write_failure_messages(page: &mut Page, lines: &[String]) {
 
 /// A line without a level comes from outside etcd's logger, such as a flag error, and ranks as a warning.
 fn severity(line: &str) -> LogLevel {
-    match LogLevel::of(line) {
+    match LogLevel::from_line(line) {
         LogLevel::Unmarked if line.starts_with("panic:") => LogLevel::Critical,
         LogLevel::Unmarked => LogLevel::Warning,
         level => level,

@@ -20,7 +20,7 @@ use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
 use crate::view::progress::narrate::{Narrator, Pace, Place, Utterance};
 use crate::view::progress::summary::{RunSummary, render_summary};
-use crate::view::records::history::{RunState, ended};
+use crate::view::records::history::{RunState, describe_state};
 use crate::view::terminal::output::Output;
 use crate::view::terminal::page::{Style, paint};
 
@@ -246,7 +246,7 @@ impl Reporter {
         if let (true, Event::Journal(Line { entry, .. })) = (message.is_empty(), event) {
             message = match entry {
                 Entry::RunEnded { ending } => {
-                    format!("the run has ended: {}", ended(&RunState::Ended { ending: ending.clone() }).1)
+                    format!("the run has ended: {}", describe_state(&RunState::Ended { ending: ending.clone() }).1)
                 }
                 Entry::Availability { answers, .. } => answers_sentence(answers),
                 _ => message,

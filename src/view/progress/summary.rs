@@ -17,7 +17,7 @@ use crate::view::plans::phrases::{effect, effect_name, title};
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::logs;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{checks, count, grouped, lasting, listed, milliseconds};
+use crate::view::terminal::words::{checks, count, format_duration, grouped, listed, milliseconds};
 
 /// A run that has ended or is in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -156,7 +156,7 @@ impl RunSummary {
         let mut ending = ending.clone();
         // JSON output suggests the same commands as text output.
         if let Ending::Failed { todo, .. } = &mut ending {
-            todo.iter_mut().for_each(|what| *what = self.again.told_in(what));
+            todo.iter_mut().for_each(|what| *what = self.again.complete_hint(what));
         }
         self.ending = Some(ending);
         self.took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
@@ -374,7 +374,7 @@ pub(in crate::view) fn way_back(summary: &RunSummary) -> String {
             )
         }
         _ => {
-            let rollback = summary.again.as_command("rollback").in_words();
+            let rollback = summary.again.as_command("rollback").inline();
             // Only a paused run is certain to have left the last member unchanged.
             let later = match summary.ending {
                 Some(Ending::Held { .. }) => "",
@@ -401,12 +401,12 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
     page.text(0, tone, &sentence);
     match &summary.ending {
         Some(Ending::Held { .. }) => {
-            let again = summary.again.in_words();
+            let again = summary.again.inline();
             row(page, "continue", &format!("run {again}, which continues past this point"));
             row(page, "roll back", &way_back(summary));
         }
         Some(Ending::Interrupted { .. }) => {
-            let again = summary.again.in_words();
+            let again = summary.again.inline();
             row(page, "continue", &format!("run {again} to finish from the cluster's current state"));
             if summary.kind == Kind::Upgrade {
                 row(page, "roll back", &way_back(summary));
@@ -423,10 +423,10 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
             }
         }
         Some(Ending::Succeeded) => {
-            let apply = || summary.again.as_command("apply").in_words();
+            let apply = || summary.again.as_command("apply").inline();
             match &summary.still_declared {
                 _ if !summary.not_back.is_empty() => {
-                    let rollback = summary.again.as_command("rollback").in_words();
+                    let rollback = summary.again.as_command("rollback").inline();
                     let left = listed(&summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
                     row(page, "continue", &format!("run {rollback} to roll back {left} too"));
                 }
@@ -480,7 +480,7 @@ pub(in crate::view) fn write_steps(page: &mut Page, summary: &RunSummary) {
             .join(" · ")
     };
     if !done.is_empty() {
-        row(page, "done", &named(&done, |step| format!(" {}", lasting(Duration::from_millis(step.took_ms)))));
+        row(page, "done", &named(&done, |step| format!(" {}", format_duration(Duration::from_millis(step.took_ms)))));
     }
     if !left.is_empty() {
         row(page, "not done", &named(&left, |_| String::new()));
@@ -531,7 +531,7 @@ pub(in crate::view) fn write_kept(page: &mut Page, summary: &RunSummary) {
 
 /// How to use the rollback points.
 pub(in crate::view) fn use_of_points(summary: &RunSummary) -> String {
-    summary.again.told_in(match summary.kind {
+    summary.again.complete_hint(match summary.kind {
         Kind::Downgrade => {
             "To undo the downgrade, upgrade again, which loses nothing. These copies are a last resort: never restore \
              just one"

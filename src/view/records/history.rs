@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::execute::event::{Event, UnexpectedLines};
-use crate::journal::{Ending, Entry, Line, asked_to_stop_by};
+use crate::journal::{Ending, Entry, Line, stop_signal};
 use crate::plan::model::{Kind, Plan};
 use crate::units::whole_second;
 use crate::view::again::Again;
@@ -67,8 +67,8 @@ pub enum RunState {
 
 impl RunRecord {
     /// Describes the outcome, with the next step for a run that died.
-    pub(in crate::view) fn how_it_ended(&self) -> (Tone, String) {
-        let (tone, mut how) = ended(&self.state);
+    pub(in crate::view) fn describe_outcome(&self) -> (Tone, String) {
+        let (tone, mut how) = describe_state(&self.state);
         if matches!(self.state, RunState::Died { .. }) {
             how.push_str(match self.kind {
                 Some(Kind::Rollback) => "; run `quorate rollback` to continue",
@@ -77,7 +77,7 @@ impl RunRecord {
             });
         }
         match &self.again {
-            Some(again) => (tone, again.told_in(&how)),
+            Some(again) => (tone, again.complete_hint(&how)),
             None => (tone, how),
         }
     }
@@ -130,12 +130,12 @@ impl RunRecord {
 
     /// Returns whether this run completed what an earlier run of the same cluster left unfinished.
     fn finished(&self, earlier: &Self) -> bool {
-        let is_of_it = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
+        let same_target = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
         let changes = |run: &Self| run.kind.is_some_and(|kind| kind != Kind::Backup);
-        is_of_it && changes(self) && changes(earlier) && self.has_succeeded() && !earlier.has_succeeded()
+        same_target && changes(self) && changes(earlier) && self.has_succeeded() && !earlier.has_succeeded()
     }
 
-    pub(in crate::view) fn what(&self) -> String {
+    pub(in crate::view) fn description(&self) -> String {
         let to = self.to.as_deref().unwrap_or("?");
         match (self.kind, &self.from) {
             (None, _) => "unknown operation (the plan is unreadable)".to_owned(),
@@ -165,12 +165,12 @@ fn state(lines: &[Line], is_under_way: bool) -> RunState {
     }
     let in_hand = match lines.last().map(|line| &line.entry) {
         Some(Entry::Intent { step, effect: what }) => {
-            let whom = effect(what, None).0.map(|member| format!(" of {member}")).unwrap_or_default();
-            Some(format!("step {}: {}{whom}", step.0, effect_name(what)))
+            let suffix = effect(what, None).0.map(|member| format!(" of {member}")).unwrap_or_default();
+            Some(format!("step {}: {}{suffix}", step.0, effect_name(what)))
         }
         _ => None,
     };
-    RunState::Died { in_hand, after_signal: asked_to_stop_by(lines).map(str::to_owned) }
+    RunState::Died { in_hand, after_signal: stop_signal(lines).map(str::to_owned) }
 }
 
 /// Returns the milliseconds between two timestamps from the controller's clock.
@@ -179,7 +179,7 @@ fn between(first: &str, last: &str) -> Option<u64> {
     Duration::try_from(at(last)? - at(first)?).ok().and_then(|took| u64::try_from(took.as_millis()).ok())
 }
 
-pub(in crate::view) fn ended(state: &RunState) -> (Tone, String) {
+pub(in crate::view) fn describe_state(state: &RunState) -> (Tone, String) {
     match state {
         RunState::Ended { ending: Ending::Succeeded } => (Tone::Good, "succeeded".to_owned()),
         RunState::Ended { ending: Ending::Held { before } } => (Tone::Warn, format!("paused before step {}", before.0)),
@@ -194,10 +194,10 @@ pub(in crate::view) fn ended(state: &RunState) -> (Tone, String) {
         }
         RunState::UnderWay => (Tone::Strong, "in progress".to_owned()),
         RunState::Died { in_hand, after_signal } => {
-            let begun = in_hand.as_ref().map(|what| format!(" in {what}")).unwrap_or_default();
+            let during = in_hand.as_ref().map(|what| format!(" in {what}")).unwrap_or_default();
             let why = match after_signal {
-                Some(signal) => format!("exited immediately{begun}, after {signal} had requested a stop"),
-                None => format!("ended unexpectedly{begun}: the controller died"),
+                Some(signal) => format!("exited immediately{during}, after {signal} had requested a stop"),
+                None => format!("ended unexpectedly{during}: the controller died"),
             };
             (Tone::Bad, why)
         }
@@ -210,7 +210,7 @@ pub(in crate::view) fn ended(state: &RunState) -> (Tone, String) {
 pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
     let mut page = Page::new(style);
     for (place, run) in runs.iter().enumerate() {
-        let (tone, how) = run.how_it_ended();
+        let (tone, how) = run.describe_outcome();
         page.text(0, Tone::Strong, &run.id);
         if let Some(cluster) = &run.cluster {
             let took = match (&run.state, &run.began, run.took_ms) {
@@ -220,7 +220,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
             };
             let by = run.who.as_deref().zip(run.controller.as_deref());
             let by = by.map(|(who, controller)| format!(", by {who} on {controller}")).unwrap_or_default();
-            page.text(2, Tone::Plain, &format!("cluster {cluster}, {}{by}{took}", run.what()));
+            page.text(2, Tone::Plain, &format!("cluster {cluster}, {}{by}{took}", run.description()));
         }
         page.text(2, tone, &how);
         if let Some(later) = runs[place + 1..].iter().find(|later| later.finished(run)) {
@@ -233,7 +233,11 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
         page.text(
             0,
             Tone::Faint,
-            &last.again.clone().unwrap_or_default().told_in("Run `quorate runs show ID` to see the steps of a run."),
+            &last
+                .again
+                .clone()
+                .unwrap_or_default()
+                .complete_hint("Run `quorate runs show ID` to see the steps of a run."),
         );
     }
     page.finish()
@@ -257,7 +261,7 @@ pub fn history_text(
     let (lines, torn) = journal;
     let mut page = Page::new(style);
     let cluster = record.cluster.as_deref().unwrap_or("?");
-    page.text(0, Tone::Strong, &format!("Run {} of cluster {cluster}: {}", record.id, record.what()));
+    page.text(0, Tone::Strong, &format!("Run {} of cluster {cluster}: {}", record.id, record.description()));
     page.blank();
     write_timeline(&mut page, plan, lines);
     if torn {
@@ -268,7 +272,7 @@ pub fn history_text(
     match (&record.state, &summary) {
         (RunState::Ended { .. }, Some(summary)) => write_summary(&mut page, summary, unexpected.is_some()),
         (_, summary) => {
-            let (tone, how) = record.how_it_ended();
+            let (tone, how) = record.describe_outcome();
             let mut sentence = how.chars();
             let how: String = sentence.next().map(|c| c.to_uppercase().chain(sentence).collect()).unwrap_or_default();
             page.text(0, tone, &format!("{how}."));

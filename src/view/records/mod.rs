@@ -2,4 +2,4 @@
 
 pub(crate) mod backups;
 pub(crate) mod history;
-pub(crate) mod kept;
+pub(crate) mod maintenance;

@@ -7,27 +7,27 @@ use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::words::{grouped, milliseconds};
 
-const OF_STEPS_ALONE: &str =
+const STEPS_ONLY_NOTE: &str =
     "The run ended before its overall figures were recorded. These figures cover only the completed steps.";
 
 /// Returns null if availability was not probed. For a run that died, only the completed steps are available.
 pub fn availability(summary: &RunSummary, took_ms: u64) -> Value {
     let steps = summary.steps.iter().filter_map(|step| {
-        let seen = step.availability.as_ref()?;
-        Some(json!({ "number": step.step.0, "title": step.title, "seen": figures(seen) }))
+        let observed = step.availability.as_ref()?;
+        Some(json!({ "number": step.step.0, "title": step.title, "seen": figures(observed) }))
     });
     let steps: Vec<Value> = steps.collect();
     let Some(answers) = &summary.availability else {
-        let of_steps = json!({
-            "text": OF_STEPS_ALONE, "stall": null, "lanes": [], "key": [], "marks": [],
+        let steps_only = json!({
+            "text": STEPS_ONLY_NOTE, "stall": null, "lanes": [], "key": [], "marks": [],
             "steps": steps, "members": [], "whole": null,
         });
-        return if steps.is_empty() { Value::Null } else { of_steps };
+        return if steps.is_empty() { Value::Null } else { steps_only };
     };
     let strips = answers.strip.as_ref().map(|strip| lanes(strip, took_ms)).unwrap_or_default();
-    let members = answers.members.iter().map(|(name, seen)| json!({ "name": name, "seen": figures(seen) }));
+    let members = answers.members.iter().map(|(name, observed)| json!({ "name": name, "seen": figures(observed) }));
     let key = Mark::ALL.into_iter().filter(|mark| *mark != Mark::NotAsked);
-    let key = key.map(|mark| json!({ "kind": kind(mark), "text": words(mark) }));
+    let key = key.map(|mark| json!({ "kind": kind(mark), "text": mark_label(mark) }));
     json!({
         "text": answers_sentence(answers),
         "stall": stall_sentence(summary, answers),
@@ -40,14 +40,14 @@ pub fn availability(summary: &RunSummary, took_ms: u64) -> Value {
     })
 }
 
-fn figures(seen: &Measured) -> Value {
+fn figures(observed: &Measured) -> Value {
     let time = |ms: Option<u64>| ms.map_or_else(|| "–".to_owned(), milliseconds);
     json!({
-        "tries": grouped(seen.tries),
-        "errors": grouped(seen.errors),
-        "half": time(seen.p50_ms),
-        "most": time(seen.p99_ms),
-        "stall": milliseconds(seen.stall_ms),
+        "tries": grouped(observed.tries),
+        "errors": grouped(observed.errors),
+        "half": time(observed.p50_ms),
+        "most": time(observed.p99_ms),
+        "stall": milliseconds(observed.stall_ms),
     })
 }
 
@@ -67,7 +67,7 @@ fn lanes(strip: &Strip, took_ms: u64) -> Vec<Value> {
                     "kind": kind(same[0]),
                     "left": format!("{left:.2}"),
                     "width": format!("{width:.2}"),
-                    "text": format!("{}, from {} to {}", words(same[0]), milliseconds(from), milliseconds(to)),
+                    "text": format!("{}, from {} to {}", mark_label(same[0]), milliseconds(from), milliseconds(to)),
                 }));
             }
         }
@@ -86,7 +86,7 @@ fn kind(mark: Mark) -> &'static str {
     }
 }
 
-fn words(mark: Mark) -> &'static str {
+fn mark_label(mark: Mark) -> &'static str {
     match mark {
         Mark::NotAsked => "not probed",
         Mark::Answered => "under 100 ms",

@@ -10,7 +10,7 @@ use crate::execute::event::{KnownCause, LogLine};
 use crate::journal::{Detail, EffectResult, Entry, JOURNAL_FORMAT};
 use crate::plan::model::StepId;
 use crate::units::escape::is_hidden;
-use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, put};
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, inject};
 use crate::view::testing::{fixtures, runs};
 
 /// The only tags that the template writes.
@@ -37,7 +37,7 @@ fn unexpected_of(run: &(Vec<Event>, Ending)) -> Vec<UnexpectedLines> {
 
 fn page_of(plan: Option<&Plan>, lines: &[Line], unexpected: Option<&[UnexpectedLines]>) -> String {
     let record = RunRecord::new("20260102T150405Z-7f3a", plan, lines, false);
-    let of = ReportOf {
+    let input = ReportInput {
         record: &record,
         plan,
         lines,
@@ -47,7 +47,7 @@ fn page_of(plan: Option<&Plan>, lines: &[Line], unexpected: Option<&[UnexpectedL
         again: None,
         rungs_before: &[],
     };
-    report_html(&of).unwrap()
+    report_html(&input).unwrap()
 }
 
 fn page(run: &(Vec<Event>, Ending), plan: &Plan) -> String {
@@ -55,12 +55,12 @@ fn page(run: &(Vec<Event>, Ending), plan: &Plan) -> String {
 }
 
 #[test]
-fn the_report_of_a_rung_leads_to_those_before_it() {
+fn a_rung_report_links_to_earlier_rungs() {
     let plan = fixtures::upgrade();
     let lines = lines_of(&runs::good());
     let before = [RunRecord::new("20260102T140405Z-7f39", Some(&plan), &lines, false)];
     let record = RunRecord::new("20260102T150405Z-7f3a", Some(&plan), &lines, false);
-    let of = ReportOf {
+    let input = ReportInput {
         record: &record,
         plan: Some(&plan),
         lines: &lines,
@@ -70,7 +70,7 @@ fn the_report_of_a_rung_leads_to_those_before_it() {
         again: None,
         rungs_before: &before,
     };
-    let page = report_html(&of).unwrap();
+    let page = report_html(&input).unwrap();
     assert!(page.contains("<a href=\"../20260102T140405Z-7f39/report.html\">3.1.20 to 3.2.32</a>"), "{page}");
 }
 
@@ -161,7 +161,7 @@ fn decoded(text: &str) -> String {
 }
 
 #[test]
-fn a_good_run_tells_what_was_done_and_kept() {
+fn a_good_run_reports_its_steps_and_backups() {
     let run = runs::good();
     let html = page(&run, &fixtures::upgrade());
     assert_snapshot!(html);
@@ -184,7 +184,7 @@ fn a_good_run_tells_what_was_done_and_kept() {
 }
 
 #[test]
-fn what_clients_met_is_a_strip_by_member_and_figures_by_step() {
+fn availability_is_shown_by_member_and_by_step() {
     let html = page(&runs::watched(), &fixtures::upgrade());
     let begin = html.find("<h2>Client availability").unwrap();
     assert_snapshot!(&html[begin..begin + html[begin..].find("<h2>Versions").unwrap()]);
@@ -199,7 +199,7 @@ fn what_clients_met_is_a_strip_by_member_and_figures_by_step() {
 
 /// A run that was killed during a step still shows what it had recorded.
 #[test]
-fn of_a_run_that_was_killed_the_figures_of_its_steps_are_told() {
+fn a_killed_run_shows_the_figures_of_its_completed_steps() {
     let mut lines = lines_of(&runs::watched());
     lines.retain(|line| !matches!(line.entry, Entry::Availability { step: None, .. } | Entry::RunEnded { .. }));
     let text = text_of(&page_of(Some(&fixtures::upgrade()), &lines, None));
@@ -208,7 +208,7 @@ fn of_a_run_that_was_killed_the_figures_of_its_steps_are_told() {
 }
 
 #[test]
-fn a_strip_that_is_no_strip_of_ours_breaks_nothing() {
+fn a_malformed_strip_breaks_nothing() {
     let mut lines = lines_of(&runs::watched());
     for line in &mut lines {
         if let Entry::Availability { answers, .. } = &mut line.entry
@@ -238,17 +238,17 @@ fn a_failed_run_says_what_to_do_next() {
 }
 
 #[test]
-fn versions_are_those_that_were_seen_to_serve() {
-    let told = |run: (Vec<Event>, Ending), until: usize| {
+fn versions_are_those_observed_serving() {
+    let render = |run: (Vec<Event>, Ending), until: usize| {
         let mut lines = lines_of(&run);
         lines.truncate(until);
         let members = versions::versions(&fixtures::upgrade(), &lines);
-        let told = members.iter().map(|member| format!("{} {}", member["name"], member["after"]).replace('"', ""));
-        told.collect::<Vec<_>>().join(", ")
+        let render = members.iter().map(|member| format!("{} {}", member["name"], member["after"]).replace('"', ""));
+        render.collect::<Vec<_>>().join(", ")
     };
-    assert_eq!(told(runs::good(), usize::MAX), "m1 3.2.32, m2 3.2.32, m3 3.2.32");
-    assert_eq!(told(runs::failed(), usize::MAX), "m1 3.2.32, m2 3.1.20, m3 3.1.20");
-    assert_eq!(told(runs::interrupted(), usize::MAX), "m1 3.2.32, m2 3.1.20, m3 3.1.20");
+    assert_eq!(render(runs::good(), usize::MAX), "m1 3.2.32, m2 3.2.32, m3 3.2.32");
+    assert_eq!(render(runs::failed(), usize::MAX), "m1 3.2.32, m2 3.1.20, m3 3.1.20");
+    assert_eq!(render(runs::interrupted(), usize::MAX), "m1 3.2.32, m2 3.1.20, m3 3.1.20");
     // A member exits after the last step.
     let mut lines = lines_of(&runs::good());
     let members = [("m2".parse().unwrap(), "connection refused".to_owned())].into();
@@ -260,11 +260,11 @@ fn versions_are_those_that_were_seen_to_serve() {
     let stopped = lines.iter().position(|line| {
         matches!(&line.entry, Entry::Outcome { result: EffectResult::Done { detail: Detail::Stopped { .. } }, .. })
     });
-    assert_eq!(told(runs::good(), stopped.unwrap() + 1), "m1 not observed serving, m2 3.1.20, m3 3.1.20");
+    assert_eq!(render(runs::good(), stopped.unwrap() + 1), "m1 not observed serving, m2 3.1.20, m3 3.1.20");
 }
 
 #[test]
-fn a_run_that_died_and_one_without_a_plan_are_told_as_well() {
+fn runs_that_died_or_lack_a_plan_are_reported() {
     let mut lines = lines_of(&runs::good());
     lines.truncate(lines.len() - 9);
     let text = text_of(&page_of(Some(&fixtures::upgrade()), &lines, None));
@@ -288,11 +288,11 @@ fn nothing_is_loaded_and_nothing_is_run() {
 }
 
 #[test]
-fn hostile_texts_stay_texts() {
-    let honest = text_of(&page(&runs::failed(), &fixtures::upgrade())).matches('\n').count();
+fn hostile_text_never_becomes_markup() {
+    let baseline = text_of(&page(&runs::failed(), &fixtures::upgrade())).matches('\n').count();
     for hostile in HOSTILE {
         let mut lines = serde_json::to_value(lines_of(&runs::failed())).unwrap();
-        put(&mut lines, false, hostile);
+        inject(&mut lines, false, hostile);
         let lines: Vec<Line> = serde_json::from_value(lines).unwrap();
         let unexpected = [UnexpectedLines {
             member: "m1".parse().unwrap(),
@@ -304,7 +304,7 @@ fn hostile_texts_stay_texts() {
         let text = text_of(&page_of(Some(&hostile_everywhere(hostile)), &lines, Some(&unexpected)));
         assert!(text.matches(&escape(hostile)).count() > 20, "{hostile}");
         // The element count is unchanged, apart from the added log lines.
-        assert!(text.matches('\n').count() < honest + 40, "{hostile}");
+        assert!(text.matches('\n').count() < baseline + 40, "{hostile}");
     }
 }
 
@@ -313,7 +313,7 @@ fn large() -> (Plan, Vec<Line>) {
     let names: Vec<String> = (1..=7).map(|n| format!("member-{n}.etcd.example.org")).collect();
     let mut plan = fixtures::upgrade();
     let quiet: Vec<_> = plan.rungs[0].steps.iter().filter(|step| step.id.0 < 4 || step.id.0 > 6).cloned().collect();
-    let of_member = plan.rungs[0].steps[3].clone();
+    let member_step = plan.rungs[0].steps[3].clone();
     let basis = plan.basis.members.values().next().unwrap().clone();
     plan.basis.members = names.iter().map(|name| (name.parse().unwrap(), basis.clone())).collect();
     let one = plan.rungs[0].clone();
@@ -324,7 +324,7 @@ fn large() -> (Plan, Vec<Line>) {
         let mut rung = one.clone();
         rung.steps = quiet[..3].to_vec();
         for name in &names {
-            let step = serde_json::to_string(&of_member).unwrap().replace("\"m1\"", &format!("{name:?}"));
+            let step = serde_json::to_string(&member_step).unwrap().replace("\"m1\"", &format!("{name:?}"));
             rung.steps.push(serde_json::from_str(&step).unwrap());
         }
         rung.steps.push(quiet[3].clone());
@@ -366,7 +366,7 @@ fn seven_members_and_six_rungs_are_below_one_megabyte() {
 }
 
 #[test]
-fn a_long_journal_is_cut_and_says_so() {
+fn a_long_journal_is_truncated_with_a_note() {
     let mut lines = lines_of(&runs::good());
     let filler = lines[1].clone();
     while lines.len() < 20_000 {

@@ -17,10 +17,10 @@ use crate::view::plans::step::subject;
 use crate::view::terminal::words::milliseconds;
 
 /// The minimum width of a bar, in percent. A narrower one would be invisible.
-const NARROWEST: f64 = 0.4;
+const MIN_WIDTH: f64 = 0.4;
 
 /// The maximum number of bars. A run has about ten per member.
-const MOST_BARS: usize = 3000;
+const MAX_BARS: usize = 3000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Bar {
@@ -44,9 +44,9 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
     let percent = |ms: u64| (ms.min(end) as f64) * 100.0 / (end as f64);
     let titles: BTreeMap<StepId, String> =
         plan.into_iter().flat_map(Plan::steps).map(|step| (step.id, title(&step.action))).collect();
-    let told = |bar: &Bar| {
-        let left = percent(bar.begin_ms).min(100.0 - NARROWEST);
-        let width = percent(bar.took_ms).max(NARROWEST).min(100.0 - left);
+    let to_json = |bar: &Bar| {
+        let left = percent(bar.begin_ms).min(100.0 - MIN_WIDTH);
+        let width = percent(bar.took_ms).max(MIN_WIDTH).min(100.0 - left);
         json!({
             "lane": bar.lane.as_ref().map_or("all members", MemberName::as_str),
             "step": bar.step.0,
@@ -66,13 +66,13 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
         let mut own: Vec<&Bar> = bars.iter().filter(|bar| bar.lane.as_ref() == lane).collect();
         // Later bars cover earlier ones, so draw waits first.
         own.sort_by_key(|bar| bar.kind != "wait");
-        let own: Vec<Value> = own.into_iter().map(told).collect();
+        let own: Vec<Value> = own.into_iter().map(to_json).collect();
         json!({ "name": lane.map_or("all members", MemberName::as_str), "bars": own })
     });
     let marks = (0..=4u64).map(|quarter| milliseconds(end * quarter / 4));
     json!({
         "lanes": lanes.collect::<Vec<_>>(),
-        "bars": bars.iter().map(told).collect::<Vec<_>>(),
+        "bars": bars.iter().map(to_json).collect::<Vec<_>>(),
         "marks": marks.collect::<Vec<_>>(),
     })
 }
@@ -121,7 +121,7 @@ fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
         }
         let since = at(line).map_or(0, |now| u64::try_from((now - first).whole_milliseconds()).unwrap_or(0));
         bars.push(Bar { lane, step: *step, what, kind, begin_ms: since.saturating_sub(took_ms), took_ms });
-        if bars.len() == MOST_BARS {
+        if bars.len() == MAX_BARS {
             break;
         }
     }

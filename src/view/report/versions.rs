@@ -25,8 +25,8 @@ pub fn versions(plan: &Plan, lines: &[Line]) -> Vec<Value> {
         .map(|member| &member.name)
         .chain(plan.basis.members.keys())
         .map(|name| {
-            let seen = plan.basis.members.get(name).and_then(|member| member.server_version.as_ref());
-            (name, seen.map(ToString::to_string))
+            let observed = plan.basis.members.get(name).and_then(|member| member.server_version.as_ref());
+            (name, observed.map(ToString::to_string))
         })
         .collect();
     let mut after: BTreeMap<&MemberName, After> =

@@ -10,17 +10,17 @@
 use console::truncate_str;
 
 /// Marks the end of a row that is truncated to the terminal's width.
-const GOES_ON: &str = "...";
+const ELLIPSIS: &str = "...";
 
 /// Erases from the cursor to the end of the screen.
 pub(in crate::view) const ERASE_BELOW: &str = "\u{1b}[J";
 const ERASE_RIGHT: &str = "\u{1b}[K";
 /// Disable and enable automatic line wrapping (DECAWM).
-const BREAK_NO_LINES: &str = "\u{1b}[?7l";
-const BREAK_LINES: &str = "\u{1b}[?7h";
+const WRAP_OFF: &str = "\u{1b}[?7l";
+const WRAP_ON: &str = "\u{1b}[?7h";
 
 /// The size assumed for a terminal that does not report one.
-const USUAL: Size = Size { columns: 80, rows: 24 };
+const DEFAULT_SIZE: Size = Size { columns: 80, rows: 24 };
 
 /// The size of a terminal, in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,8 +34,8 @@ impl Size {
     pub fn of_stdout() -> Self {
         let (rows, columns) = console::Term::stdout().size_checked().unwrap_or_default();
         // Some terminals report zero columns or rows.
-        let known = |said: u16, usual| if said == 0 { usual } else { usize::from(said) };
-        Self { columns: known(columns, USUAL.columns), rows: known(rows, USUAL.rows) }
+        let known = |reported: u16, fallback| if reported == 0 { fallback } else { usize::from(reported) };
+        Self { columns: known(columns, DEFAULT_SIZE.columns), rows: known(rows, DEFAULT_SIZE.rows) }
     }
 }
 
@@ -50,38 +50,38 @@ pub struct Area {
 
 impl Area {
     /// Returns whether the last frame was drawn for a different size.
-    pub fn is_of_another_size(&self, size: Size) -> bool {
+    pub fn was_resized(&self, size: Size) -> bool {
         self.size.is_some_and(|drawn| drawn != size)
     }
 
     /// Returns a frame, to be written in one piece, that prints `said` permanently above the area and draws `rows` in
     /// it. Long rows are truncated with an ellipsis, and excess rows are dropped. `said` is printed in full and wrapped
     /// by the terminal.
-    pub fn frame(&mut self, said: &str, rows: &[String], size: Size) -> String {
+    pub fn frame(&mut self, permanent: &str, rows: &[String], size: Size) -> String {
         // Limit the rows so that the cursor can return to the empty row above them. That row must not be the first on
         // the screen, because some terminals copy what is erased from there to the scrollback.
         let rows = &rows[..rows.len().min(size.rows.saturating_sub(2))];
-        if said.is_empty() && rows.is_empty() && self.drawn == 0 {
+        if permanent.is_empty() && rows.is_empty() && self.drawn == 0 {
             return String::new();
         }
         let mut out = String::from("\r");
         // Otherwise each row is overwritten in place, which avoids flicker.
-        if !said.is_empty() || rows.len() < self.drawn || self.is_of_another_size(size) {
+        if !permanent.is_empty() || rows.len() < self.drawn || self.was_resized(size) {
             out.push_str(ERASE_BELOW);
         }
-        for line in said.lines() {
+        for line in permanent.lines() {
             out.push_str(line);
             out.push('\n');
         }
         if !rows.is_empty() {
             out.push_str(ERASE_RIGHT);
-            out.push_str(BREAK_NO_LINES);
+            out.push_str(WRAP_OFF);
             for row in rows {
                 // Leave the last column empty, because terminals differ on whether filling it wraps.
-                let row = truncate_str(row, size.columns.saturating_sub(1), GOES_ON);
+                let row = truncate_str(row, size.columns.saturating_sub(1), ELLIPSIS);
                 out.push_str(&format!("\n{row}{ERASE_RIGHT}"));
             }
-            out.push_str(&format!("{BREAK_LINES}\u{1b}[{}A\r", rows.len()));
+            out.push_str(&format!("{WRAP_ON}\u{1b}[{}A\r", rows.len()));
         }
         (self.drawn, self.size) = (rows.len(), Some(size));
         out
@@ -101,12 +101,12 @@ pub(in crate::view) mod tests {
         top: usize,
         line: usize,
         column: usize,
-        breaks_lines: bool,
+        wraps: bool,
     }
 
     impl Screen {
         pub(in crate::view) fn new(size: Size) -> Self {
-            Self { size, lines: vec![Vec::new()], top: 0, line: 0, column: 0, breaks_lines: true }
+            Self { size, lines: vec![Vec::new()], top: 0, line: 0, column: 0, wraps: true }
         }
 
         /// Returns all text, including the scrollback.
@@ -125,7 +125,7 @@ pub(in crate::view) mod tests {
                     '\u{1b}' => {
                         assert_eq!(chars.next(), Some('['), "{text:?}");
                         let code: String = chars.by_ref().take_while_inclusive(|c| !c.is_ascii_alphabetic());
-                        self.obey(&code);
+                        self.apply_code(&code);
                     }
                     c => self.put(c),
                 }
@@ -134,7 +134,7 @@ pub(in crate::view) mod tests {
 
         fn put(&mut self, c: char) {
             if self.column == self.size.columns {
-                if self.breaks_lines {
+                if self.wraps {
                     self.next_line();
                 } else {
                     self.column -= 1;
@@ -154,7 +154,7 @@ pub(in crate::view) mod tests {
             self.top = self.top.max((self.line + 1).saturating_sub(self.size.rows));
         }
 
-        fn obey(&mut self, code: &str) {
+        fn apply_code(&mut self, code: &str) {
             let (number, what) = code.split_at(code.len() - 1);
             match what {
                 "K" => self.lines[self.line].truncate(self.column),
@@ -165,7 +165,7 @@ pub(in crate::view) mod tests {
                 "A" => self.line = self.line.saturating_sub(number.parse().unwrap()).max(self.top),
                 "l" | "h" => {
                     assert_eq!(number, "?7");
-                    self.breaks_lines = what == "h";
+                    self.wraps = what == "h";
                 }
                 "m" => {}
                 other => panic!("{number}{other}"),
@@ -212,7 +212,7 @@ pub(in crate::view) mod tests {
     }
 
     #[test]
-    fn what_is_said_stands_above_the_rows_and_stays() {
+    fn permanent_lines_stay_above_the_rows() {
         let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
         screen.write("$ quorate apply\n");
         screen.write(&area.frame("first", &rows(&["m1 ..", "m2 .."]), WIDE));
@@ -226,27 +226,28 @@ pub(in crate::view) mod tests {
     }
 
     #[test]
-    fn lines_that_scroll_out_are_whole() {
+    fn scrolled_lines_stay_intact() {
         let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
-        let said: Vec<String> = (0..20).map(|number| format!("line {number} {}", "x".repeat(30 + number))).collect();
-        for line in &said {
+        let permanent: Vec<String> =
+            (0..20).map(|number| format!("line {number} {}", "x".repeat(30 + number))).collect();
+        for line in &permanent {
             screen.write(&area.frame(line, &rows(&["m1 ..", "m2 .."]), WIDE));
         }
         screen.write(&area.frame("", &[], WIDE));
-        let broken = said.iter().flat_map(|line| line.as_bytes().chunks(WIDE.columns));
+        let broken = permanent.iter().flat_map(|line| line.as_bytes().chunks(WIDE.columns));
         let broken: Vec<&str> = broken.map(|part| std::str::from_utf8(part).unwrap()).collect();
         assert_eq!(screen.text(), broken.join("\n"));
     }
 
     #[test]
-    fn a_terminal_that_becomes_narrow_wide_or_low_keeps_no_rest() {
+    fn a_resize_leaves_no_stale_rows() {
         let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
         let long = ["m1 ..................................", "m2 .................................."];
         screen.write(&area.frame("first", &rows(&long), WIDE));
         for (columns, lines) in [(20, 8), (70, 30), (25, 6), (40, 4)] {
             let size = Size { columns, rows: lines };
             screen.resize(size);
-            assert!(area.is_of_another_size(size));
+            assert!(area.was_resized(size));
             screen.write(&area.frame("", &rows(&long), size));
             let cut = long.map(|row| match row.len() < columns {
                 true => row.to_owned(),
@@ -259,7 +260,7 @@ pub(in crate::view) mod tests {
     }
 
     #[test]
-    fn a_terminal_that_changes_in_the_middle_of_a_drawing_keeps_no_rest() {
+    fn a_resize_during_a_frame_leaves_no_stale_rows() {
         let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
         let long = ["m1 ...................................", "m2 ..................................."];
         let frame = area.frame("first", &rows(&long), WIDE);
@@ -276,7 +277,7 @@ pub(in crate::view) mod tests {
     }
 
     #[test]
-    fn keys_of_a_person_spoil_nothing() {
+    fn echoed_keys_do_not_corrupt_the_area() {
         let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
         screen.write(&area.frame("first", &rows(&["m1 ..", "m2 .."]), WIDE));
         screen.write("^C");
@@ -288,7 +289,7 @@ pub(in crate::view) mod tests {
     }
 
     #[test]
-    fn more_rows_than_the_terminal_has_are_left_out() {
+    fn rows_beyond_the_terminal_height_are_dropped() {
         let low = Size { columns: 40, rows: 4 };
         let (mut area, mut screen) = (Area::default(), Screen::new(low));
         for _ in 0..3 {

@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn holds_the_rows_of_the_last_drawing() {
+    fn keeps_the_rows_of_the_last_frame() {
         let canvas = Canvas::default();
         let screen = MultiProgress::with_draw_target(ProgressDrawTarget::term_like(Box::new(canvas.clone())));
         let add =

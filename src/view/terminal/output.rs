@@ -124,9 +124,9 @@ impl Terminal {
         } else {
             Color::On
         };
-        let asked = || set("COLUMNS").and_then(|value| value.parse::<usize>().ok());
+        let from_env = || set("COLUMNS").and_then(|value| value.parse::<usize>().ok());
         // Some terminals report zero columns.
-        let width = columns.filter(|&columns| columns > 0).or_else(asked).unwrap_or(USUAL_WIDTH);
+        let width = columns.filter(|&columns| columns > 0).or_else(from_env).unwrap_or(USUAL_WIDTH);
         Self {
             style: Style { width: width.clamp(NARROWEST, WIDEST), color: wanted.unwrap_or(by_environment) },
             kind: if columns.is_some() && !dumb { Kind::Live } else { Kind::Lines },
@@ -152,15 +152,15 @@ mod tests {
     }
 
     #[test]
-    fn falls_silent_after_the_first_write_that_fails() {
-        let tries = Arc::new(Mutex::new(0));
-        let output = Output::to(Broken(Arc::clone(&tries)));
+    fn stops_writing_after_the_first_error() {
+        let attempts = Arc::new(Mutex::new(0));
+        let output = Output::to(Broken(Arc::clone(&attempts)));
         assert!(!output.is_closed());
         for _ in 0..3 {
             output.write("line\n");
         }
         assert!(output.is_closed());
-        assert_eq!(*tries.lock().unwrap(), 1);
+        assert_eq!(*attempts.lock().unwrap(), 1);
     }
 
     fn decided(columns: Option<usize>, wanted: Option<Color>, env: &[(&str, &str)]) -> (usize, Color, Kind) {
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn follows_the_habits_of_terminals() {
+    fn follows_terminal_conventions() {
         use Color::{Off, On};
         use Kind::{Lines, Live};
         assert_eq!(decided(Some(120), None, &[]), (120, On, Live));

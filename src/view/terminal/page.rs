@@ -11,12 +11,12 @@ pub const WIDEST: usize = 200;
 /// The width used when there is no terminal.
 pub const USUAL_WIDTH: usize = 100;
 /// If fewer columns than this remain beside a label, the text goes below it.
-const LEAST_BODY: usize = 26;
+const MIN_BODY_WIDTH: usize = 26;
 
 /// The width and color settings of a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Style {
-    /// The width in columns. See [`NARROWEST`] and [`WIDEST`].
+    /// The width in columns. See [`MIN_WIDTH`] and [`WIDEST`].
     pub width: usize,
     pub color: Color,
 }
@@ -37,8 +37,14 @@ impl Style {
 
     /// Disables wrapping, so that tools can search and split the lines of a log.
     #[must_use]
-    pub const fn in_whole_lines(self) -> Self {
+    pub const fn unwrapped(self) -> Self {
         Self { width: usize::MAX, color: self.color }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `unwrapped`"]
+    pub const fn in_whole_lines(self) -> Self {
+        self.unwrapped()
     }
 
     fn columns(self) -> usize {
@@ -164,12 +170,12 @@ impl Page {
         let width = self.style.columns();
         let mut hang = indent + head_columns;
         let margin = " ".repeat(indent);
-        let below = !labels.is_empty() && width < hang + LEAST_BODY;
+        let below = !labels.is_empty() && width < hang + MIN_BODY_WIDTH;
         if below {
             self.push_line(&format!("{margin}{head}"));
             hang = indent + 2;
         }
-        let lines = wrap(&escape(body), width.saturating_sub(hang).max(LEAST_BODY / 2));
+        let lines = wrap(&escape(body), width.saturating_sub(hang).max(MIN_BODY_WIDTH / 2));
         for (number, line) in lines.iter().enumerate() {
             let painted = paint(self.style.color, tone, line);
             if number == 0 && !below {
@@ -235,7 +241,7 @@ const UNITS: [&str; 11] = ["B", "KB", "MB", "GB", "TB", "ms", "s", "min", "h", "
 /// Splits text into words, keeping a unit with its number, and a list separator with the word before it.
 fn words(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
-    for word in parted_outside_of_code(text) {
+    for word in split_outside_code(text) {
         let is_unit = UNITS.contains(&word.trim_matches(|c: char| c != '%' && c.is_ascii_punctuation()));
         match words.last_mut() {
             Some(last) if word == "·" || (is_unit && last.ends_with(|c: char| c.is_ascii_digit())) => {
@@ -250,7 +256,7 @@ fn words(text: &str) -> Vec<String> {
 
 /// Splits text at spaces, except between backticks. A command pasted with a line break would run without the options
 /// after the break.
-fn parted_outside_of_code(text: &str) -> impl Iterator<Item = &str> {
+fn split_outside_code(text: &str) -> impl Iterator<Item = &str> {
     // With an unpaired backtick, as in a log line, the extent of the code is unknown.
     let are_paired = text.matches('`').count().is_multiple_of(2);
     let mut is_inside = false;
@@ -280,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn goes_below_a_label_that_leaves_no_room() {
+    fn goes_below_a_wide_label() {
         assert_eq!(
             lines(40, &[cell(Tone::Plain, "a long label indeed", 24)], "some text"),
             ["  a long label indeed", "    some text"]
@@ -300,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stray_backtick_holds_nothing_together() {
+    fn a_stray_backtick_does_not_prevent_wrapping() {
         assert_eq!(lines(40, &[], &format!("`x' {}", "word ".repeat(10))).len(), 2);
     }
 
@@ -312,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn hostile_text_stays_in_its_place() {
+    fn hostile_text_is_escaped() {
         let mut page = Page::new(Style { width: 80, color: Color::On });
         page.row(0, &[cell(Tone::Name, "m\u{1b}[2J", 4)], Tone::Bad, "x\ny\u{202e}z");
         assert_eq!(page.finish(), "\u{1b}[36mm\\u{1b}[2J\u{1b}[0m \u{1b}[1;31mx\\ny\\u{202e}z\u{1b}[0m\n");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::units::{Bytes, MemberName, Span};
 
 /// Names the subject of a message: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
-pub fn whom(member: Option<&MemberName>, host: Option<&str>) -> String {
+pub fn subject_name(member: Option<&MemberName>, host: Option<&str>) -> String {
     let place = host.map(|host| if host == "local" { "this machine" } else { host });
     match (member, place) {
         (Some(member), Some(place)) => format!("{member} on {place}"),
@@ -29,7 +29,7 @@ pub fn grouped(number: u64) -> String {
 }
 
 /// Formats a duration: `45 s`, `2 min 5 s`, `1 h 30 min`. Uses tenths below ten seconds, and milliseconds below one.
-pub fn lasting(duration: Duration) -> String {
+pub fn format_duration(duration: Duration) -> String {
     let ms = duration.as_millis();
     if ms == 0 {
         return "0 s".to_owned();
@@ -58,11 +58,11 @@ pub fn sentence(text: &str) -> String {
 }
 
 pub fn span(span: Span) -> String {
-    lasting(span.duration())
+    format_duration(span.duration())
 }
 
 pub fn milliseconds(ms: u64) -> String {
-    lasting(Duration::from_millis(ms))
+    format_duration(Duration::from_millis(ms))
 }
 
 /// Formats a count with its noun: `1 member`, `3 members`.
@@ -76,9 +76,9 @@ pub fn listed<T: AsRef<str>>(items: &[T]) -> String {
     match items {
         [] => "none".to_owned(),
         [only] => only.as_ref().to_owned(),
-        [most @ .., last] => {
-            let most: Vec<&str> = most.iter().map(AsRef::as_ref).collect();
-            format!("{} and {}", most.join(", "), last.as_ref())
+        [init @ .., last] => {
+            let init: Vec<&str> = init.iter().map(AsRef::as_ref).collect();
+            format!("{} and {}", init.join(", "), last.as_ref())
         }
     }
 }
@@ -118,7 +118,7 @@ pub fn transfer(done: Bytes, total: Option<Bytes>, elapsed: Duration) -> String 
         && total > done
         && rate > 0
     {
-        text.push_str(&format!(", {} left", lasting(Duration::from_secs((total.0 - done.0) / rate))));
+        text.push_str(&format!(", {} left", format_duration(Duration::from_secs((total.0 - done.0) / rate))));
     }
     text
 }
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_read_well() {
+    fn durations_are_readable() {
         for (ms, text) in [
             (0, "0 s"),
             (800, "800 ms"),
@@ -165,9 +165,9 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_told_by_their_begin() {
-        let told = checks(&[format!("SHA-256 {} as sent", "0123abcd".repeat(8)), format!("path /x{}", "0".repeat(64))]);
-        assert_eq!(told, format!("SHA-256 0123abcd as sent · path /x{}", "0".repeat(64)));
+    fn digests_are_abbreviated() {
+        let text = checks(&[format!("SHA-256 {} as sent", "0123abcd".repeat(8)), format!("path /x{}", "0".repeat(64))]);
+        assert_eq!(text, format!("SHA-256 0123abcd as sent · path /x{}", "0".repeat(64)));
     }
 
     #[test]

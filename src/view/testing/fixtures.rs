@@ -64,12 +64,12 @@ fn gate_timeout() -> Span {
 }
 
 fn before_a_stop(member: &str) -> Vec<Gate> {
-    let within = gate_timeout();
+    let timeout = gate_timeout();
     vec![
-        Gate::AllHealthy { within },
-        Gate::OneLeader { within },
-        Gate::MemberList { members: member_list(), within },
-        Gate::QuorumWithout { member: name(member), within },
+        Gate::AllHealthy { within: timeout },
+        Gate::OneLeader { within: timeout },
+        Gate::MemberList { members: member_list(), within: timeout },
+        Gate::QuorumWithout { member: name(member), within: timeout },
     ]
 }
 
@@ -281,19 +281,21 @@ pub fn upgrade() -> Plan {
 }
 
 /// A downgrade from 3.7.1 to 3.6.14: the upgrade's steps, preceded by enabling the downgrade.
-pub fn way_down() -> Plan {
+pub fn downgrade() -> Plan {
     let (from, to) = ("3.7.1", "3.6.14");
     let mut plan = Plan { kind: Kind::Downgrade, ..upgrade() };
     plan.basis = basis([Some(from); 3], Some("3.7"));
     plan.summary.from = Some(version(from));
     plan.summary.to = version(to);
-    let within = gate_timeout();
-    let ready =
-        [Gate::ClusterVersion { minor: minor("3.6"), within }, Gate::StorageReadable { minor: minor("3.6"), within }];
-    let order = DowngradeOrder { to: minor("3.6"), fact: "downgrade-3.7-3.6".to_owned(), within };
-    let mut told = quiet_step(20, Action::EnableDowngrade(order), "the cluster version comes down first", 4);
-    told.after = ready.to_vec();
-    told.undo = Undo::CancelDowngrade;
+    let timeout = gate_timeout();
+    let ready = [
+        Gate::ClusterVersion { minor: minor("3.6"), within: timeout },
+        Gate::StorageReadable { minor: minor("3.6"), within: timeout },
+    ];
+    let order = DowngradeOrder { to: minor("3.6"), fact: "downgrade-3.7-3.6".to_owned(), within: timeout };
+    let mut enable = quiet_step(20, Action::EnableDowngrade(order), "the cluster version comes down first", 4);
+    enable.after = ready.to_vec();
+    enable.undo = Undo::CancelDowngrade;
     for rung in &mut plan.rungs {
         (rung.from, rung.to) = (Some(minor("3.7")), minor("3.6"));
         for step in &mut rung.steps {
@@ -303,14 +305,14 @@ pub fn way_down() -> Plan {
             }
         }
         let first = rung.steps.iter().position(|step| matches!(step.action, Action::Member(_)));
-        rung.steps.insert(first.unwrap(), told.clone());
+        rung.steps.insert(first.unwrap(), enable.clone());
         *rung.steps.last_mut().unwrap() = finish(7, to);
     }
     plan
 }
 
 /// The upgrade, paused before the point of no return.
-pub fn held_upgrade() -> Plan {
+pub fn paused_upgrade() -> Plan {
     let mut plan = upgrade();
     for rung in &mut plan.rungs {
         rung.no_return = Some(no_return(Some(HoldPoint::NoReturn)));
@@ -414,7 +416,7 @@ pub fn mixed() -> Plan {
 /// Creates three members on empty hosts.
 pub fn creation() -> Plan {
     let to = "3.2.32";
-    let nobody = MemberBasis {
+    let empty_host = MemberBasis {
         host: "deploy@10.0.0.11".to_owned(),
         arch: "amd64".to_owned(),
         member_id: None,
@@ -439,7 +441,7 @@ pub fn creation() -> Plan {
         cluster_id: None,
         cluster_version: None,
         member_list: ListedMembers::default(),
-        members: members().into_iter().map(|member| (member, nobody.clone())).collect(),
+        members: members().into_iter().map(|member| (member, empty_host.clone())).collect(),
     };
     let mut plan = plan(Kind::Create, basis, None, to);
     plan.summary = Summary {

@@ -33,7 +33,7 @@ pub const HOSTILE: &[&str] = &[
 ];
 
 /// Fields whose text comes from users, hosts or etcd, and is not validated.
-const FREE: &[&str] = &[
+const FREE_TEXT_FIELDS: &[&str] = &[
     "why",
     "text",
     "rule",
@@ -66,18 +66,18 @@ const FREE: &[&str] = &[
 /// Returns the upgrade fixture with this text in every free-text field.
 pub fn hostile_everywhere(text: &str) -> Plan {
     let mut plan = serde_json::to_value(upgrade()).unwrap();
-    put(&mut plan, false, text);
+    inject(&mut plan, false, text);
     serde_json::from_value(plan).unwrap()
 }
 
 /// Recursively writes the text into every free-text field.
-pub fn put(value: &mut Value, is_free: bool, text: &str) {
+pub fn inject(value: &mut Value, is_free: bool, text: &str) {
     match value {
         Value::String(old) if is_free => *old = text.to_owned(),
-        Value::Array(items) => items.iter_mut().for_each(|item| put(item, is_free, text)),
+        Value::Array(items) => items.iter_mut().for_each(|item| inject(item, is_free, text)),
         Value::Object(fields) => {
             for (key, field) in fields.iter_mut().filter(|(key, _)| *key != "declared") {
-                put(field, FREE.contains(&key.as_str()), text);
+                inject(field, FREE_TEXT_FIELDS.contains(&key.as_str()), text);
             }
         }
         _ => {}
@@ -85,7 +85,7 @@ pub fn put(value: &mut Value, is_free: bool, text: &str) {
 }
 
 /// Returns the upgrade fixture with a second, forecast rung.
-pub fn climb() -> Plan {
+pub fn two_rung_upgrade() -> Plan {
     let mut plan = upgrade();
     let mut rung = plan.rungs[0].clone();
     (rung.from, rung.to) = (Some("3.2".parse().unwrap()), "3.3".parse().unwrap());

@@ -131,7 +131,7 @@ fn finished(detail: Detail) -> EffectResult {
     EffectResult::Done { detail }
 }
 
-fn said(text: &str, times: u64) -> LogLine {
+fn log_line(text: &str, times: u64) -> LogLine {
     LogLine { text: text.to_owned(), times }
 }
 
@@ -159,7 +159,7 @@ pub fn good() -> (Vec<Event>, Ending) {
     run.done(7, 3_900);
     run.events.push(Event::UnexpectedLog(UnexpectedLines {
         member: name("m3"),
-        lines: vec![said("W | etcdserver: apply entries took too long [1.2s for 1 entries]", 3)],
+        lines: vec![log_line("W | etcdserver: apply entries took too long [1.2s for 1 entries]", 3)],
         left_out: 2,
         unread: None,
         causes: Vec::new(),
@@ -200,7 +200,7 @@ pub fn failed() -> (Vec<Event>, Ending) {
     });
     run.events.push(Event::UnexpectedLog(UnexpectedLines {
         member: name("m3"),
-        lines: vec![said("flag provided but not defined: -v3demo", 1)],
+        lines: vec![log_line("flag provided but not defined: -v3demo", 1)],
         left_out: 0,
         unread: None,
         causes: vec![KnownCause {
@@ -228,12 +228,12 @@ fn measured(tries: u64, errors: u64, stall_ms: u64, stalled_at_ms: u64) -> Measu
 }
 
 /// Builds availability from each member's request and error counts.
-fn answers(of: &[(&str, u64, u64)], stall_ms: u64, stalled_at_ms: u64) -> Answers {
-    let members: BTreeMap<MemberName, Measured> = of
+fn answers(counts: &[(&str, u64, u64)], stall_ms: u64, stalled_at_ms: u64) -> Answers {
+    let members: BTreeMap<MemberName, Measured> = counts
         .iter()
         .map(|(member, tries, errors)| (name(member), measured(*tries, *errors, 400, stalled_at_ms + 7)))
         .collect();
-    let sum = |of: fn(&Measured) -> u64| members.values().map(of).sum();
+    let sum = |counts: fn(&Measured) -> u64| members.values().map(counts).sum();
     let cluster = measured(sum(|one| one.tries), sum(|one| one.errors), stall_ms, stalled_at_ms);
     Answers { probe: Probe::Read, cluster, members, strip: None }
 }
@@ -241,16 +241,16 @@ fn answers(of: &[(&str, u64, u64)], stall_ms: u64, stalled_at_ms: u64) -> Answer
 /// Like [`good`], with availability probes. The leader's restart causes a stall.
 pub fn watched() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
-    let seen = |run: &mut Run, step, answers| run.entry(Entry::Availability { step, answers });
+    let record = |run: &mut Run, step, answers| run.entry(Entry::Availability { step, answers });
     run.prepared();
     for (step, member) in [(4, "m1"), (5, "m3")] {
         run.member(step, member);
-        let of: Vec<_> =
+        let counts: Vec<_> =
             ["m1", "m2", "m3"].into_iter().map(|one| (one, 60, if one == member { 4 } else { 0 })).collect();
-        seen(&mut run, Some(StepId(step)), answers(&of, 120, u64::from(step) * 10_000));
+        record(&mut run, Some(StepId(step)), answers(&counts, 120, u64::from(step) * 10_000));
     }
     run.member(6, "m2");
-    seen(&mut run, Some(StepId(6)), answers(&[("m1", 60, 2), ("m2", 60, 9), ("m3", 60, 0)], 1_310, 31_400));
+    record(&mut run, Some(StepId(6)), answers(&[("m1", 60, 2), ("m2", 60, 9), ("m3", 60, 0)], 1_310, 31_400));
     run.ready(7, 0);
     run.done(7, 3_900);
     let mut whole = answers(&[("m1", 400, 6), ("m2", 400, 9), ("m3", 400, 4)], 1_310, 31_400);
@@ -262,7 +262,7 @@ pub fn watched() -> (Vec<Event>, Ending) {
             .map(|(member, text)| (name(member), letters(text)))
             .collect(),
     });
-    seen(&mut run, None, whole);
+    record(&mut run, None, whole);
     run.entry(Entry::RunEnded { ending: Ending::Succeeded });
     (run.events, Ending::Succeeded)
 }

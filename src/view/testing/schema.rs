@@ -26,11 +26,11 @@ impl Schema {
 }
 
 /// Returns how `value` violates the schema that its `type` names, if it does.
-pub fn fault(value: &Value) -> Option<String> {
-    value["type"].as_str().map_or_else(|| Some("it has no type".to_owned()), |name| fault_by(name, value))
+pub fn violation_of(value: &Value) -> Option<String> {
+    value["type"].as_str().map_or_else(|| Some("it has no type".to_owned()), |name| violation_by(name, value))
 }
 
-pub fn fault_by(name: &str, value: &Value) -> Option<String> {
+pub fn violation_by(name: &str, value: &Value) -> Option<String> {
     static COMPILED: Mutex<BTreeMap<String, Schema>> = Mutex::new(BTreeMap::new());
     let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
     compiled.entry(name.to_owned()).or_insert_with(|| Schema::compile(Schema::read(name))).violation(value)

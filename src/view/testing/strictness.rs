@@ -9,17 +9,17 @@ use crate::view::testing::schema;
 /// Returns the changes to a valid document that the schema still accepts. Each field is removed in turn, and an extra
 /// field is added to each object. `-summary.leader` means that the field is optional, and `+basis.members` that the
 /// object accepts unknown fields. List elements are distinguished by their `type`.
-pub(crate) fn let_through(schema: &str, whole: &Value) -> BTreeSet<String> {
+pub(crate) fn accepted(schema: &str, document: &Value) -> BTreeSet<String> {
     let mut places = Vec::new();
-    objects_of(whole, String::new(), String::new(), &mut places);
-    let (mut seen, mut let_through) = (BTreeSet::new(), BTreeSet::new());
-    let mut holds = |what: String, change: &dyn Fn(&mut Value)| {
-        if seen.insert(what.clone()) {
-            let mut changed = whole.clone();
+    objects_of(document, String::new(), String::new(), &mut places);
+    let (mut tried, mut accepted) = (BTreeSet::new(), BTreeSet::new());
+    let mut try_change = |what: String, change: &dyn Fn(&mut Value)| {
+        if tried.insert(what.clone()) {
+            let mut changed = document.clone();
             change(&mut changed);
-            assert_ne!(changed, *whole, "{what}");
-            if schema::fault_by(schema, &changed).is_none() {
-                let_through.insert(what);
+            assert_ne!(changed, *document, "{what}");
+            if schema::violation_by(schema, &changed).is_none() {
+                accepted.insert(what);
             }
         }
     };
@@ -27,12 +27,14 @@ pub(crate) fn let_through(schema: &str, whole: &Value) -> BTreeSet<String> {
         let at = |value: &mut Value, change: &dyn Fn(&mut serde_json::Map<String, Value>)| {
             change(value.pointer_mut(pointer).and_then(Value::as_object_mut).unwrap());
         };
-        holds(format!("+{place}"), &|value| at(value, &|object| drop(object.insert("no_such_field".into(), 1.into()))));
-        for field in whole.pointer(pointer).and_then(Value::as_object).unwrap().keys() {
-            holds(format!("-{place}.{field}"), &|value| at(value, &|object| drop(object.remove(field))));
+        try_change(format!("+{place}"), &|value| {
+            at(value, &|object| drop(object.insert("no_such_field".into(), 1.into())))
+        });
+        for field in document.pointer(pointer).and_then(Value::as_object).unwrap().keys() {
+            try_change(format!("-{place}.{field}"), &|value| at(value, &|object| drop(object.remove(field))));
         }
     }
-    let_through
+    accepted
 }
 
 /// Collects each object's readable path and JSON pointer.

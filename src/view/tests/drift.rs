@@ -7,7 +7,7 @@ use insta::assert_snapshot;
 use time::OffsetDateTime;
 
 use crate::drift::status::{self, Status};
-use crate::drift::tests::told;
+use crate::drift::tests::scenario;
 use crate::drift::{CertificateEnd, Drift};
 use crate::plan::tests::builders::*;
 use crate::units::{RaftIndex, Span};
@@ -24,7 +24,7 @@ fn at_all_widths(render: impl Fn(Style) -> String) -> String {
 }
 
 fn drifted() -> Drift {
-    told(
+    scenario(
         healthy("3.1.20")
             .to("3.2.32")
             .setting("quota-backend-bytes", "8589934592")
@@ -37,43 +37,43 @@ fn drifted() -> Drift {
 }
 
 fn status_of(situation: &Situation) -> Status {
-    status::of(&situation.cluster, &situation.inventory, &KNOWLEDGE, OffsetDateTime::UNIX_EPOCH)
+    status::from_inventory(&situation.cluster, &situation.inventory, &KNOWLEDGE, OffsetDateTime::UNIX_EPOCH)
 }
 
-fn well() -> Status {
+fn healthy_status() -> Status {
     status_of(&healthy("3.5.33").every_etcd(|etcd| {
         etcd.raft_applied_index = Some(RaftIndex(24_310));
         etcd.db_size_in_use = Some(crate::units::Bytes::mebi(12));
     }))
 }
 
-fn unwell() -> Status {
+fn unhealthy_status() -> Status {
     status_of(&healthy("3.5.33").down("m1").unreachable("m3").alarm("NOSPACE", 2))
 }
 
 #[test]
-fn status_of_a_cluster_that_is_well() {
-    assert_snapshot!(at_all_widths(|style| status_text(&well(), style)));
+fn status_of_a_healthy_cluster() {
+    assert_snapshot!(at_all_widths(|style| status_text(&healthy_status(), style)));
 }
 
 #[test]
-fn status_of_a_cluster_that_is_not() {
-    assert_snapshot!(at_all_widths(|style| status_text(&unwell(), style)));
-    assert_snapshot!("verbose_status", verbose_status_text(&unwell(), Style::plain(100)));
+fn status_of_an_unhealthy_cluster() {
+    assert_snapshot!(at_all_widths(|style| status_text(&unhealthy_status(), style)));
+    assert_snapshot!("verbose_status", verbose_status_text(&unhealthy_status(), Style::plain(100)));
 }
 
 #[test]
-fn drift_of_a_cluster_in_pieces() {
+fn drift_with_several_findings() {
     assert_snapshot!(at_all_widths(|style| drift_text(&drifted(), style)));
 }
 
 #[test]
 fn no_drift() {
-    assert_snapshot!(drift_text(&told(healthy("3.5.33")).drift(), Style::plain(100)));
+    assert_snapshot!(drift_text(&scenario(healthy("3.5.33")).drift(), Style::plain(100)));
 }
 
 #[test]
-fn drift_for_other_readers() {
+fn drift_as_markdown_junit_and_metrics() {
     let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
     let parts = [
         drift_markdown(&drifted()),
@@ -87,7 +87,7 @@ fn drift_for_other_readers() {
 #[test]
 fn json_of_status_and_drift() {
     let text = |value: serde_json::Value| serde_json::to_string_pretty(&value).unwrap();
-    let (status, drift) = (status_json(&unwell()), drift_json(&drifted()));
+    let (status, drift) = (status_json(&unhealthy_status()), drift_json(&drifted()));
     assert_eq!((&status["type"], &status["well"], &drift["type"]), (&"status".into(), &false.into(), &"drift".into()));
     assert_eq!(drift["count"], drift["drift"]["findings"].as_array().unwrap().len());
     assert_snapshot!(format!("{}\n{}", text(status), text(drift)));
@@ -104,8 +104,8 @@ fn hostile() -> Drift {
             *text = HOSTILE.to_owned();
         }
     }
-    for made in &mut drift.checks {
-        if let crate::drift::Outcome::NotMade { why } = &mut made.outcome {
+    for result in &mut drift.checks {
+        if let crate::drift::Outcome::NotMade { why } = &mut result.outcome {
             *why = HOSTILE.to_owned();
         }
     }
@@ -119,8 +119,8 @@ fn hostile() -> Drift {
 }
 
 #[test]
-fn nothing_hidden_reaches_the_reader() {
-    let mut status = unwell();
+fn hidden_characters_are_escaped() {
+    let mut status = unhealthy_status();
     for member in &mut status.members {
         for text in [&mut member.host, &mut member.address] {
             *text = HOSTILE.to_owned();
@@ -171,9 +171,9 @@ fn the_page_and_the_log_of_the_service() {
         page_html(Some(&found), every),
         page_html(Some(&failed), every),
         page_html(None, every),
-        look_text(&found, Style::plain(100)),
-        look_text(&failed, Style::plain(100)),
-        look_text(&found, Style::plain(100).in_whole_lines()),
+        check_log_text(&found, Style::plain(100)),
+        check_log_text(&failed, Style::plain(100)),
+        check_log_text(&found, Style::plain(100).unwrapped()),
         watch_metrics(Some(&failed)),
         watch_metrics(None),
     ];
@@ -182,31 +182,31 @@ fn the_page_and_the_log_of_the_service() {
 
 #[test]
 fn notices() {
-    let (before, now) = (told(healthy("3.5.33").down("m3")).drift(), drifted());
+    let (before, now) = (scenario(healthy("3.5.33").down("m3")).drift(), drifted());
     let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
-    let heard = change::heard(&change::Heard::default(), Ok(&before));
+    let heard = change::heard(&change::Notified::default(), Ok(&before));
     let change = change::change(&heard, Ok(&now));
     let lost = change::change(&heard, Err("no route"));
     let since = "2026-01-01T00:00:00Z";
     let active: Vec<Alert<'_>> = now.findings.iter().map(|finding| Alert::Finding { finding, since }).collect();
-    let over = [Alert::Finding { finding: &before.findings[0], since }, Alert::Blind { why: "no route", since }];
+    let resolved = [Alert::Finding { finding: &before.findings[0], since }, Alert::Blind { why: "no route", since }];
     let all = [
         change_json("prod", at, Some(&now), &change),
         change_json("prod", at, None, &lost),
-        alerts_json("prod", at, &active, &over, time::Duration::minutes(35)),
+        alerts_json("prod", at, &active, &resolved, time::Duration::minutes(35)),
     ];
     assert_snapshot!(all.map(|one| serde_json::to_string_pretty(&one).unwrap()).join("\n"));
 }
 
 /// The page contains only its own elements, whatever the input.
 #[test]
-fn a_name_makes_no_html() {
+fn hostile_text_never_becomes_html() {
     let page = page_html(Some(&last(Ok(hostile()))), Span::from_secs(900));
-    let honest = page_html(Some(&last(Ok(drifted()))), Span::from_secs(900));
+    let baseline = page_html(Some(&last(Ok(drifted()))), Span::from_secs(900));
     let tags = |text: &str| -> std::collections::BTreeSet<String> {
         text.split('<').skip(1).map(|part| part.split(['>', ' ']).next().unwrap().to_owned()).collect()
     };
-    assert!(tags(&page).is_superset(&tags(&honest)));
+    assert!(tags(&page).is_superset(&tags(&baseline)));
     assert!(!tags(&page).contains("script") && !page.contains("<script"), "{page}");
     assert!(!page.chars().any(|c| c != '\n' && is_hidden(c)));
     let failed = page_html(Some(&last(Err(Trouble::example(HOSTILE)))), Span::from_secs(900));
@@ -239,7 +239,7 @@ fn junit_stays_xml() {
 }
 
 #[test]
-fn a_look_that_could_not_be_taken_is_an_error_for_ci() {
+fn a_failed_check_is_a_junit_error() {
     let at = time::OffsetDateTime::UNIX_EPOCH;
     insta::assert_snapshot!(drift_junit_failed("prod", "no host of <prod> & \"test\" can be seen", at));
     assert!(drift_junit_failed("", "x", at).contains("name=\"drift\""));
@@ -247,7 +247,7 @@ fn a_look_that_could_not_be_taken_is_an_error_for_ci() {
 
 /// Checks the text format: each line is a comment, or a name with quoted labels (three escapes allowed) and a number.
 #[test]
-fn metrics_stay_one_a_line() {
+fn each_metric_stays_on_one_line() {
     let text = drift_metrics(HOSTILE, Looked::Seen(&hostile()), Duration::ZERO, OffsetDateTime::UNIX_EPOCH);
     let line = regex::Regex::new(
         r#"^[a-z_]+\{[a-z_]+="([^"\\]|\\\\|\\"|\\n)*"(,[a-z_]+="([^"\\]|\\\\|\\"|\\n)*")*\} -?[0-9]+(\.[0-9]+)?$"#,
@@ -262,7 +262,8 @@ fn metrics_stay_one_a_line() {
 #[test]
 fn lines_are_as_wide_as_the_page() {
     for width in [60, 80, 100, 200] {
-        for text in [status_text(&unwell(), Style::plain(width)), drift_text(&drifted(), Style::plain(width))] {
+        for text in [status_text(&unhealthy_status(), Style::plain(width)), drift_text(&drifted(), Style::plain(width))]
+        {
             for line in text.lines() {
                 let has_long_word = line.split(' ').any(|word| measure_text_width(word) > width / 3);
                 assert!(measure_text_width(line) <= width || has_long_word, "{width}: {line}");

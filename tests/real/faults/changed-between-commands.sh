@@ -8,8 +8,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/cut-off.sh
-. "$TESTS/specs/cut-off.sh"
+# shellcheck source=tests/specs/interrupted.sh
+. "$TESTS/specs/interrupted.sh"
 
 by_points=(rollback -points -to=3.1.20 -auto-approve -var release=3.2.32)
 

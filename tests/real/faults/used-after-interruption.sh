@@ -7,8 +7,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/cut-off.sh
-. "$TESTS/specs/cut-off.sh"
+# shellcheck source=tests/specs/interrupted.sh
+. "$TESTS/specs/interrupted.sh"
 
 now=(-auto-approve -var release=3.2.32)
 has_all() { for key in "$@"; do has "$key" || fail "$key is missing"; done; }

@@ -6,8 +6,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/cut-off.sh
-. "$TESTS/specs/cut-off.sh"
+# shellcheck source=tests/specs/interrupted.sh
+. "$TESTS/specs/interrupted.sh"
 # shellcheck source=tests/specs/restore.sh
 . "$TESTS/specs/restore.sh"
 

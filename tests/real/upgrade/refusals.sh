@@ -18,7 +18,7 @@ versions() {
 
 # A process that is running but unresponsive, first alone and then with another member down. A stopped member could be
 # started (two-members-down.sh), but a hung one cannot.
-members_that_are_not_well() {
+unhealthy_members_are_reported() {
   local pid
   pid=$(pid_of m2)
   kill -STOP "$pid"
@@ -161,7 +161,7 @@ in_another_folder
 say "versions"
 versions
 say "members"
-members_that_are_not_well
+unhealthy_members_are_reported
 a_member_that_is_down
 say "saved plans"
 saved_plans

@@ -22,8 +22,8 @@ use crate::args::{ApiChoice, Args};
 const GATEWAYS: [&str; 3] = ["/v3", "/v3beta", "/v3alpha"];
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long to retry the version request before the first write.
-const FIRST_ANSWER: Duration = Duration::from_secs(30);
-const FIRST_ANSWER_POLL: Duration = Duration::from_millis(50);
+const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+const FIRST_RESPONSE_POLL: Duration = Duration::from_millis(50);
 /// The interval between checks of an unresponsive endpoint.
 const RECONNECT_POLL: Duration = Duration::from_millis(20);
 const READ_BACK_POLL: Duration = Duration::from_millis(100);
@@ -52,21 +52,21 @@ struct Endpoint {
     url: String,
     gateway: AtomicUsize,
     /// False from a broken connection until the endpoint responds again.
-    answers: AtomicBool,
+    is_up: AtomicBool,
 }
 
 impl Endpoint {
     fn new(url: &str) -> Self {
         let url = url.trim_end_matches('/').to_owned();
-        Self { url, gateway: AtomicUsize::new(0), answers: AtomicBool::new(true) }
+        Self { url, gateway: AtomicUsize::new(0), is_up: AtomicBool::new(true) }
     }
 
     /// Passes a result through, and marks the endpoint as down if its connection broke. A timeout or an error from the
     /// member does not count.
-    fn noted<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
+    fn track<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
         let error = result.as_ref().err().and_then(|failure| failure.downcast_ref::<reqwest::Error>());
         if error.is_some_and(|error| error.is_connect() || !error.is_timeout()) {
-            self.answers.store(false, Ordering::Relaxed);
+            self.is_up.store(false, Ordering::Relaxed);
         }
         result
     }
@@ -101,7 +101,7 @@ impl Etcd {
     }
 
     pub fn key(&self, worker: usize, number: usize) -> String {
-        format!("{}/{number}", self.folder(worker))
+        format!("{}/{number}", self.worker_prefix(worker))
     }
 
     /// Returns a value that is unique to the key and the run, so that values cannot be confused.
@@ -109,14 +109,14 @@ impl Etcd {
         format!("{}.{worker}.{number}", self.root.replace('/', "."))
     }
 
-    fn folder(&self, worker: usize) -> String {
+    fn worker_prefix(&self, worker: usize) -> String {
         format!("{}/{worker}", self.root)
     }
 
     /// Writes one key, and returns the revision (v2: index) that the member acknowledged.
     pub async fn put(&self, turn: usize, worker: usize, number: usize) -> Result<u64, Failure> {
-        let endpoint = self.answering(turn);
-        endpoint.noted(self.put_at(endpoint, worker, number).await)
+        let endpoint = self.next_responsive(turn);
+        endpoint.track(self.put_at(endpoint, worker, number).await)
     }
 
     async fn put_at(&self, endpoint: &Endpoint, worker: usize, number: usize) -> Result<u64, Failure> {
@@ -141,8 +141,8 @@ impl Etcd {
 
     /// Reads one key with a quorum read.
     pub async fn get(&self, turn: usize, worker: usize, number: usize) -> Result<Option<String>, Failure> {
-        let endpoint = self.answering(turn);
-        endpoint.noted(self.get_at(endpoint, worker, number).await)
+        let endpoint = self.next_responsive(turn);
+        endpoint.track(self.get_at(endpoint, worker, number).await)
     }
 
     async fn get_at(&self, endpoint: &Endpoint, worker: usize, number: usize) -> Result<Option<String>, Failure> {
@@ -164,7 +164,7 @@ impl Etcd {
     pub async fn read_back(&self, worker: usize, deadline: Instant) -> Result<HashMap<String, String>, Failure> {
         let mut turn = worker;
         loop {
-            match self.folder_at(self.endpoint(turn), worker).await {
+            match self.read_prefix(self.endpoint(turn), worker).await {
                 Ok(keys) => return Ok(keys),
                 Err(failure) if Instant::now() >= deadline => return Err(failure),
                 Err(_) => tokio::time::sleep(READ_BACK_POLL).await,
@@ -173,25 +173,29 @@ impl Etcd {
         }
     }
 
-    async fn folder_at(&self, endpoint: &Endpoint, worker: usize) -> Result<HashMap<String, String>, Failure> {
-        let folder = self.folder(worker);
+    async fn read_prefix(&self, endpoint: &Endpoint, worker: usize) -> Result<HashMap<String, String>, Failure> {
+        let worker_prefix = self.worker_prefix(worker);
         match self.api {
             Api::V2 => {
                 let query = "recursive=true&quorum=true";
-                Ok(match self.v2_get(endpoint, &folder, query, READ_BACK_TIMEOUT).await? {
+                Ok(match self.v2_get(endpoint, &worker_prefix, query, READ_BACK_TIMEOUT).await? {
                     Some(answer) => v2_nodes(&answer),
                     None => HashMap::new(),
                 })
             }
-            Api::V3 => self.v3_folder(endpoint, &folder).await,
+            Api::V3 => self.read_v3_prefix(endpoint, &worker_prefix).await,
         }
     }
 
-    async fn v3_folder(&self, endpoint: &Endpoint, folder: &str) -> Result<HashMap<String, String>, Failure> {
+    async fn read_v3_prefix(
+        &self,
+        endpoint: &Endpoint,
+        worker_prefix: &str,
+    ) -> Result<HashMap<String, String>, Failure> {
         let mut keys = HashMap::new();
-        let mut from = format!("{folder}/");
+        let mut from = format!("{worker_prefix}/");
         // '0' comes right after '/'.
-        let end = BASE64.encode(format!("{folder}0"));
+        let end = BASE64.encode(format!("{worker_prefix}0"));
         loop {
             let body = json!({"key": BASE64.encode(&from), "range_end": end, "limit": PAGE});
             let answer = self.gateway(endpoint, "/kv/range", &body, READ_BACK_TIMEOUT).await?;
@@ -209,20 +213,18 @@ impl Etcd {
     }
 
     /// Returns the next responsive endpoint, or simply the next one if none is responsive.
-    fn answering(&self, turn: usize) -> &Endpoint {
+    fn next_responsive(&self, turn: usize) -> &Endpoint {
         let next = (turn..turn + self.endpoints.len()).map(|turn| self.endpoint(turn));
-        next.into_iter()
-            .find(|endpoint| endpoint.answers.load(Ordering::Relaxed))
-            .unwrap_or_else(|| self.endpoint(turn))
+        next.into_iter().find(|endpoint| endpoint.is_up.load(Ordering::Relaxed)).unwrap_or_else(|| self.endpoint(turn))
     }
 
     /// Polls an endpoint that is down until it responds again.
     pub async fn reconnect(&self, number: usize, stopped: watch::Receiver<bool>) {
         let endpoint = self.endpoint(number);
         while !*stopped.borrow() {
-            if !endpoint.answers.load(Ordering::Relaxed) {
+            if !endpoint.is_up.load(Ordering::Relaxed) {
                 let answer = self.http.get(format!("{}/version", endpoint.url)).send().await;
-                endpoint.answers.store(answer.is_ok(), Ordering::Relaxed);
+                endpoint.is_up.store(answer.is_ok(), Ordering::Relaxed);
             }
             tokio::time::sleep(RECONNECT_POLL).await;
         }
@@ -276,7 +278,7 @@ impl Etcd {
     }
 
     async fn detect(&self) -> Result<Api, Failure> {
-        let deadline = Instant::now() + FIRST_ANSWER;
+        let deadline = Instant::now() + FIRST_RESPONSE_TIMEOUT;
         let mut turn = 0;
         loop {
             let url = format!("{}/version", self.endpoint(turn).url);
@@ -291,7 +293,7 @@ impl Etcd {
             if Instant::now() >= deadline {
                 return Err(failure);
             }
-            tokio::time::sleep(FIRST_ANSWER_POLL).await;
+            tokio::time::sleep(FIRST_RESPONSE_POLL).await;
             turn += 1;
         }
     }

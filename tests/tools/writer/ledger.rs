@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 /// Pauses of at least this length are listed individually, up to a limit, so that they can be matched to steps.
-const LISTED_FROM: Duration = Duration::from_millis(50);
-const MOST_LISTED: usize = 2000;
+const MIN_LISTED_PAUSE: Duration = Duration::from_millis(50);
+const MAX_LISTED: usize = 2000;
 
 pub struct Ledger {
     writes: Vec<Mutex<Vec<u64>>>,
@@ -122,7 +122,7 @@ impl Clock {
             if pause > self.longest {
                 (self.longest, self.longest_at) = (pause, at);
             }
-            if pause >= LISTED_FROM && self.listed.len() < MOST_LISTED {
+            if pause >= MIN_LISTED_PAUSE && self.listed.len() < MAX_LISTED {
                 self.listed.push((at, pause));
             }
         }

@@ -36,7 +36,7 @@ async fn main() -> ExitCode {
         Ok(code) => code,
         Err(failure) => {
             eprintln!("writer: {failure}");
-            ExitCode::from(verdict::NOTHING_PROVEN)
+            ExitCode::from(verdict::INCONCLUSIVE)
         }
     }
 }
@@ -68,7 +68,7 @@ async fn run(args: Args) -> Result<ExitCode, Failure> {
     while let Some(ended) = tasks.join_next().await {
         ended?;
     }
-    verdict::give(&args, &etcd, &ledger).await
+    verdict::report(&args, &etcd, &ledger).await
 }
 
 /// Waits for SIGTERM, SIGINT, the stop file or the time limit.

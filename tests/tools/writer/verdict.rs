@@ -16,7 +16,7 @@ use crate::ledger::Ledger;
 /// The exit status when one of etcd's guarantees was violated.
 const BROKEN: u8 = 1;
 /// The exit status when no write was acknowledged, or the keys could not be read back.
-pub const NOTHING_PROVEN: u8 = 3;
+pub const INCONCLUSIVE: u8 = 3;
 const EXAMPLES: usize = 5;
 
 #[derive(Serialize)]
@@ -39,7 +39,7 @@ struct Verdict {
     lost_examples: Vec<String>,
 }
 
-pub async fn give(args: &Args, etcd: &Etcd, ledger: &Ledger) -> Result<ExitCode, Failure> {
+pub async fn report(args: &Args, etcd: &Etcd, ledger: &Ledger) -> Result<ExitCode, Failure> {
     if let Some(file) = &args.record {
         record(file, etcd, ledger)?;
     }
@@ -52,7 +52,7 @@ pub async fn give(args: &Args, etcd: &Etcd, ledger: &Ledger) -> Result<ExitCode,
     let broken = verdict.lost > 0 || verdict.stale > 0 || verdict.backward > 0;
     Ok(match (broken, verdict.acknowledged) {
         (true, _) => ExitCode::from(BROKEN),
-        (false, 0) => ExitCode::from(NOTHING_PROVEN),
+        (false, 0) => ExitCode::from(INCONCLUSIVE),
         (false, _) => ExitCode::SUCCESS,
     })
 }
@@ -74,7 +74,7 @@ async fn find_lost(etcd: &Etcd, ledger: &Ledger, deadline: Instant) -> Result<Ve
 
 fn sum_up(etcd: &Etcd, ledger: &Ledger, lost: &[String]) -> Verdict {
     let stall = ledger.stall();
-    let began = milliseconds(stall.started_at.duration_since(UNIX_EPOCH).unwrap_or_default());
+    let started_ms = milliseconds(stall.started_at.duration_since(UNIX_EPOCH).unwrap_or_default());
     let last_revision = (0..ledger.workers()).filter_map(|worker| ledger.revisions(worker).last().copied()).max();
     Verdict {
         api: match etcd.api() {
@@ -90,7 +90,7 @@ fn sum_up(etcd: &Etcd, ledger: &Ledger, lost: &[String]) -> Verdict {
         read_errors: ledger.read_errors.load(Relaxed),
         longest_stall_ms: milliseconds(stall.longest),
         longest_stall_at_ms: milliseconds(stall.at),
-        stalls: stall.listed.iter().map(|(at, pause)| (began + milliseconds(*at), milliseconds(*pause))).collect(),
+        stalls: stall.listed.iter().map(|(at, pause)| (started_ms + milliseconds(*at), milliseconds(*pause))).collect(),
         duration_ms: milliseconds(stall.run),
         last_revision: last_revision.unwrap_or_default(),
         lost_examples: lost.iter().take(EXAMPLES).cloned().collect(),

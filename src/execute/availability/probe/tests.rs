@@ -20,7 +20,7 @@ const NOT_FOUND: &str = r#"{"errorCode":100,"message":"Key not found","cause":"/
 #[derive(Clone, Default)]
 struct Member {
     now: Arc<AtomicU16>,
-    asked: Arc<AtomicUsize>,
+    reads: Arc<AtomicUsize>,
 }
 
 impl Member {
@@ -45,7 +45,7 @@ impl Member {
         let (status, body) = match (request.uri().path(), request.uri().query()) {
             ("/version", _) => (StatusCode::OK, r#"{"etcdserver":"2.2.5","etcdcluster":"2.2.0"}"#),
             ("/v2/keys/quorate-availability", Some("quorum=true")) => {
-                self.asked.fetch_add(1, Ordering::SeqCst);
+                self.reads.fetch_add(1, Ordering::SeqCst);
                 (StatusCode::from_u16(self.now.load(Ordering::SeqCst)).unwrap(), NOT_FOUND)
             }
             _ => (StatusCode::BAD_REQUEST, "unexpected request"),
@@ -54,10 +54,18 @@ impl Member {
     }
 }
 
-fn one(shared: &Arc<Shared>, name: MemberName, client: Client, quiet: &Quiet) -> One {
+fn one(shared: &Arc<Shared>, name: MemberName, client: Client, quiet: &Quiet) -> MemberProbe {
     let away = quiet.begin(&client);
-    let asker = Asker { client, probe: Probe::Read, api: None, is_connected: false };
-    One { shared: shared.clone(), name, asker, away, pause: Duration::from_millis(5), has_bound: false, turn: 0.0 }
+    let requester = Requester { client, probe: Probe::Read, api: None, is_connected: false };
+    MemberProbe {
+        shared: shared.clone(),
+        name,
+        requester,
+        away,
+        pause: Duration::from_millis(5),
+        has_max_stall: false,
+        turn: 0.0,
+    }
 }
 
 /// Probes one member at this port, as [`Watcher`] does, until the test ends.
@@ -65,123 +73,123 @@ fn watch(port: u16, quiet: &Quiet) -> Arc<Shared> {
     let name: MemberName = "m1".parse().unwrap();
     let shared = Arc::new(Shared {
         record: Mutex::new(Record::new(Probe::Read, [name.clone()], None)),
-        begun: Instant::now(),
+        started: Instant::now(),
         denied: watch::Sender::new(None),
         knowledge: Knowledge::embedded().unwrap(),
     });
-    let client = client(port, None, CONNECT_BOUND);
+    let client = client(port, None, CONNECT_TIMEOUT);
     let one = one(&shared, name, client, quiet);
-    tokio::spawn(one.ask_on());
+    tokio::spawn(one.run());
     shared
 }
 
-async fn until(what: &str, shared: &Shared, holds: impl Fn(&Answers) -> bool) -> Answers {
+async fn until(what: &str, shared: &Shared, condition: impl Fn(&Answers) -> bool) -> Answers {
     eventually(what, Duration::from_secs(30), || {
-        let answers = shared.record().whole();
-        std::future::ready(answers.filter(|answers| holds(answers)).ok_or("not yet"))
+        let stats = shared.record().whole();
+        std::future::ready(stats.filter(|stats| condition(stats)).ok_or("not yet"))
     })
     .await
 }
 
 #[tokio::test]
-async fn that_there_is_no_such_key_is_an_answer() {
+async fn a_missing_key_counts_as_a_response() {
     let port = Member::default().start(StatusCode::NOT_FOUND).await;
     let shared = watch(port, &Quiet::default());
-    let answers = until("three responses", &shared, |answers| answers.cluster.tries >= 3).await;
-    assert_eq!(answers.cluster.errors, 0, "{answers:?}");
+    let stats = until("three responses", &shared, |stats| stats.cluster.tries >= 3).await;
+    assert_eq!(stats.cluster.errors, 0, "{stats:?}");
 }
 
 #[tokio::test]
-async fn an_error_of_etcd_and_a_port_where_nobody_listens_are_told_apart() {
+async fn etcd_errors_are_distinguished_from_closed_ports() {
     let shared = watch(Member::default().start(StatusCode::INTERNAL_SERVER_ERROR).await, &Quiet::default());
-    let refused = until("a failure", &shared, |answers| answers.cluster.errors > 0).await;
+    let refused = until("a failure", &shared, |stats| stats.cluster.errors > 0).await;
     assert!(refused.cluster.causes.refused > 0 && refused.cluster.causes.unreachable == 0, "{refused:?}");
     let shared = watch(crate::etcd::testing::free_port(), &Quiet::default());
-    let unreachable = until("a failure", &shared, |answers| answers.cluster.errors > 0).await;
+    let unreachable = until("a failure", &shared, |stats| stats.cluster.errors > 0).await;
     assert!(unreachable.cluster.causes.unreachable > 0, "{unreachable:?}");
 }
 
 #[tokio::test]
-async fn a_user_who_may_not_read_is_told_once_and_nobody_is_asked_any_more() {
+async fn denied_reads_are_reported_once_and_stop_the_probe() {
     let member = Member::default();
     let shared = watch(member.start(StatusCode::UNAUTHORIZED).await, &Quiet::default());
-    let told = Mutex::new(Vec::new());
-    let keep = |event: Event| told.lock().unwrap().push(event);
-    let teller = Teller { shared: Some(shared.clone()) };
-    let notice = || told.lock().unwrap().iter().filter(|event| matches!(event, Event::Notice { .. })).count();
+    let events = Mutex::new(Vec::new());
+    let keep = |event: Event| events.lock().unwrap().push(event);
+    let reporter = Reporter { shared: Some(shared.clone()) };
+    let notice = || events.lock().unwrap().iter().filter(|event| matches!(event, Event::Notice { .. })).count();
     tokio::select! {
-        never = teller.tell(&keep) => match never {},
+        never = reporter.report(&keep) => match never {},
         () = eventually("a notice", Duration::from_secs(30), || {
             std::future::ready((notice() == 1).then_some(()).ok_or("not yet"))
         }) => {}
     }
-    let told = told.into_inner().unwrap();
-    let Some(Event::Notice { text }) = told.last() else { panic!("{told:?}") };
+    let events = events.into_inner().unwrap();
+    let Some(Event::Notice { text }) = events.last() else { panic!("{events:?}") };
     assert!(text.contains("is no longer monitored") && text.contains("denied"), "{text}");
-    assert_eq!(member.asked.load(Ordering::SeqCst), MOST_DENIALS as usize);
+    assert_eq!(member.reads.load(Ordering::SeqCst), MAX_DENIALS as usize);
 }
 
 /// A temporary failure, such as while users are being changed, does not stop the probe.
 #[tokio::test]
-async fn one_who_is_let_in_again_goes_on() {
+async fn the_probe_continues_after_temporary_failures() {
     let member = Member::default();
     let shared = watch(member.start(StatusCode::NOT_FOUND).await, &Quiet::default());
-    until("a response", &shared, |answers| answers.cluster.tries > answers.cluster.errors).await;
+    until("a response", &shared, |stats| stats.cluster.tries > stats.cluster.errors).await;
     member.now.store(503, Ordering::SeqCst);
-    until("failures", &shared, |answers| answers.cluster.errors > u64::from(MOST_DENIALS)).await;
+    until("failures", &shared, |stats| stats.cluster.errors > u64::from(MAX_DENIALS)).await;
     member.now.store(404, Ordering::SeqCst);
-    let seen = shared.record().whole().unwrap().cluster;
-    let before = seen.tries - seen.errors;
-    until("responses again", &shared, |answers| answers.cluster.tries - answers.cluster.errors > before).await;
+    let cluster = shared.record().whole().unwrap().cluster;
+    let before = cluster.tries - cluster.errors;
+    until("responses again", &shared, |stats| stats.cluster.tries - stats.cluster.errors > before).await;
     assert_eq!(*shared.denied.borrow(), None);
 }
 
 #[tokio::test]
-async fn nobody_asks_a_member_that_is_being_stopped() {
+async fn a_stopping_member_is_not_probed() {
     let member = Member::default();
     let quiet = Quiet::default();
     let port = member.start(StatusCode::NOT_FOUND).await;
     let shared = watch(port, &quiet);
-    until("a response", &shared, |answers| answers.cluster.tries > 0).await;
-    let away = quiet.keep_away().await;
-    let asked = member.asked.load(Ordering::SeqCst);
+    until("a response", &shared, |stats| stats.cluster.tries > 0).await;
+    let away = quiet.suspend().await;
+    let reads = member.reads.load(Ordering::SeqCst);
     // Meanwhile, another client completes a hundred requests.
-    let other = client(port, None, CONNECT_BOUND);
+    let other = client(port, None, CONNECT_TIMEOUT);
     for _ in 0..100 {
         other.version().await.unwrap();
     }
-    assert!(member.asked.load(Ordering::SeqCst) <= asked + 1);
+    assert!(member.reads.load(Ordering::SeqCst) <= reads + 1);
     drop(away);
     eventually("probing resumes", Duration::from_secs(30), || {
-        let more = member.asked.load(Ordering::SeqCst) > asked + 1;
+        let more = member.reads.load(Ordering::SeqCst) > reads + 1;
         std::future::ready(more.then_some(()).ok_or("not yet"))
     })
     .await;
 }
 
 #[test]
-fn a_user_of_the_v2_api_is_not_asked_for_its_password_all_the_time() {
+fn authenticated_v2_probes_are_throttled() {
     let shared = Arc::new(Shared {
         record: Mutex::new(Record::new(Probe::Read, [], None)),
-        begun: Instant::now(),
+        started: Instant::now(),
         denied: watch::Sender::new(None),
         knowledge: Knowledge::embedded().unwrap(),
     });
     let login = Login { user: "root".to_owned(), password: "hush".to_owned() };
-    let pauses = |api, login: Option<Login>, has_bound| {
+    let pauses = |api, login: Option<Login>, has_max_stall| {
         let client = Client::new(Endpoint {
             label: "m1".to_owned(),
             dial: dialer(1),
             tls: None,
             http: Vec::new(),
             login,
-            deadline: CONNECT_BOUND,
+            deadline: CONNECT_TIMEOUT,
         });
         let mut one = one(&shared, "m1".parse().unwrap(), client, &Quiet::default());
-        (one.asker.api, one.has_bound) = (Some(api), has_bound);
+        (one.requester.api, one.has_max_stall) = (Some(api), has_max_stall);
         one.longer_pause(0)
     };
-    assert_eq!(pauses(ClientApi::V2, Some(login.clone()), false), COSTLY_PAUSE);
+    assert_eq!(pauses(ClientApi::V2, Some(login.clone()), false), V2_AUTH_INTERVAL);
     // Enforcing a stall limit requires frequent reads.
     assert_eq!(pauses(ClientApi::V2, Some(login.clone()), true), Duration::ZERO);
     assert_eq!(pauses(ClientApi::V2, None, false), Duration::ZERO);

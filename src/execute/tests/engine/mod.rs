@@ -1,8 +1,8 @@
 //! Tests the engine on a three-member plan, with synthetic outcomes.
 
-mod put_back;
+mod downgrade;
+mod rollback;
 mod stops;
-mod way_down;
 mod whole_cluster;
 
 use std::collections::BTreeSet;
@@ -15,10 +15,10 @@ use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, GateStage, JOU
 use crate::plan::model::{Action, Gate, GoesOn, Operation, Plan, StepId};
 use crate::spec::model::OnFailure;
 use crate::units::MemberName;
-use crate::view::testing::fixtures::{held_upgrade, upgrade, way_down, whole_rollback};
+use crate::view::testing::fixtures::{downgrade, paused_upgrade, upgrade, whole_rollback};
 
 /// A three-member run that takes more directives than this is stuck in a loop.
-const MOST_DIRECTIVES: usize = 400;
+const MAX_DIRECTIVES: usize = 400;
 
 fn name(text: &str) -> MemberName {
     text.parse().unwrap()
@@ -32,7 +32,7 @@ fn failed(reason: &str) -> EffectResult {
     EffectResult::Failed { reason: reason.to_owned(), log: Vec::new(), todo: Vec::new(), cause: None }
 }
 
-fn held(stage: GateStage, step: StepId, leader: &str) -> Entry {
+fn gates_passed(stage: GateStage, step: StepId, leader: &str) -> Entry {
     let leader = Some(name(leader));
     match stage {
         GateStage::Before => Entry::ReadyFor { step, leader, at_target: Vec::new(), waited_ms: 0 },
@@ -41,7 +41,7 @@ fn held(stage: GateStage, step: StepId, leader: &str) -> Entry {
     }
 }
 
-fn not_held(stage: GateStage, step: StepId, culprits: &[&str]) -> Entry {
+fn gates_failed(stage: GateStage, step: StepId, culprits: &[&str]) -> Entry {
     let culprits: Vec<_> = culprits.iter().map(|culprit| name(culprit)).collect();
     let reasons = vec!["it does not hold".to_owned()];
     Entry::GateFailed {
@@ -65,24 +65,24 @@ fn fits_its_schema(entry: &Entry) {
 }
 
 /// Runs a plan to its end. The callback returns the entry for each directive, or `None` for success.
-fn run(plan: &Plan, leader: &str, mut answer: impl FnMut(&Directive<'_>) -> Option<Entry>) -> (Vec<Effect>, Ending) {
+fn run(plan: &Plan, leader: &str, mut respond: impl FnMut(&Directive<'_>) -> Option<Entry>) -> (Vec<Effect>, Ending) {
     let mut engine = Engine::new(plan);
     let mut effects = Vec::new();
-    for _ in 0..MOST_DIRECTIVES {
+    for _ in 0..MAX_DIRECTIVES {
         let directive = engine.directive();
-        let answered = answer(&directive);
+        let response = respond(&directive);
         let entry = match directive {
             Directive::End(ending) => return (effects, ending),
-            Directive::Await { step, stage, .. } => answered.unwrap_or_else(|| held(stage, step.id, leader)),
+            Directive::Await { step, stage, .. } => response.unwrap_or_else(|| gates_passed(stage, step.id, leader)),
             Directive::Perform { step, effect } => {
                 effects.push(effect.clone());
-                answered.unwrap_or(Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 })
+                response.unwrap_or(Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 })
             }
         };
         fits_its_schema(&entry);
         engine.record(&entry);
     }
-    panic!("the run did not end after {MOST_DIRECTIVES} directives");
+    panic!("the run did not end after {MAX_DIRECTIVES} directives");
 }
 
 fn stopped(effects: &[Effect]) -> Vec<String> {
@@ -127,7 +127,7 @@ fn followers_come_first_and_the_leader_last() {
 }
 
 #[test]
-fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates() {
+fn an_already_upgraded_member_is_skipped_but_its_gates_are_checked() {
     let plan = upgrade();
     let mut judged = 0;
     let (effects, ending) = run(&plan, "m3", |directive| match directive {
@@ -138,8 +138,8 @@ fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates()
             Some(Entry::Outcome { step: step.id, effect: effect.clone(), result, took_ms: 0 })
         }
         Directive::Await { step, stage: GateStage::After, gates } => {
-            let of_m1 = matches!(&step.action, Action::Member(action) if action.member.as_str() == "m1");
-            judged += usize::from(of_m1 && !gates.is_empty());
+            let is_m1 = matches!(&step.action, Action::Member(action) if action.member.as_str() == "m1");
+            judged += usize::from(is_m1 && !gates.is_empty());
             None
         }
         _ => None,
@@ -151,7 +151,7 @@ fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates()
 }
 
 #[test]
-fn a_member_that_has_become_leader_is_put_off() {
+fn a_member_that_has_become_leader_is_postponed() {
     // m2 was the leader when the plan was made, but m1 is now.
     let (effects, ending) = run(&upgrade(), "m1", |_| None);
     assert_eq!(stopped(&effects), ["m3", "m2", "m1"]);
@@ -160,12 +160,12 @@ fn a_member_that_has_become_leader_is_put_off() {
 
 /// The controller is suspended after the first observation, and leadership changes in the meantime.
 #[test]
-fn a_member_that_leads_at_the_second_look_before_its_stop_is_put_off() {
+fn a_member_that_is_leader_at_the_recheck_is_postponed() {
     let plan = upgrade();
     let mut engine = Engine::new(&plan);
     while !engine.is_before_a_stop() {
         match engine.directive() {
-            Directive::Await { step, stage, .. } => engine.record(&held(stage, step.id, "m2")),
+            Directive::Await { step, stage, .. } => engine.record(&gates_passed(stage, step.id, "m2")),
             Directive::Perform { step, effect } => {
                 engine.record(&Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 });
             }
@@ -173,16 +173,16 @@ fn a_member_that_leads_at_the_second_look_before_its_stop_is_put_off() {
         }
     }
     let Directive::Perform { step, effect: Effect::Operate { member, .. } } = engine.directive() else { panic!() };
-    engine.record(&held(GateStage::Before, step.id, member.as_str()));
+    engine.record(&gates_passed(GateStage::Before, step.id, member.as_str()));
     assert!(matches!(engine.directive(), Directive::Await { step: next, .. } if next.id != step.id));
 }
 
 #[test]
-fn leadership_that_always_follows_us_does_not_keep_the_run_from_ending() {
+fn the_run_ends_even_if_the_next_member_is_always_the_leader() {
     let plan = upgrade();
     let (effects, ending) = run(&plan, "m1", |directive| match directive {
         Directive::Await { step, stage: GateStage::Before, .. } => match &step.action {
-            Action::Member(action) => Some(held(GateStage::Before, step.id, action.member.as_str())),
+            Action::Member(action) => Some(gates_passed(GateStage::Before, step.id, action.member.as_str())),
             _ => None,
         },
         _ => None,
@@ -193,12 +193,12 @@ fn leadership_that_always_follows_us_does_not_keep_the_run_from_ending() {
 
 /// A minimal model of the members for the property test below.
 #[derive(Default)]
-struct LittleWorld {
+struct MemberModel {
     down: BTreeSet<MemberName>,
 }
 
-impl LittleWorld {
-    fn take(&mut self, effect: &Effect, worked: bool) {
+impl MemberModel {
+    fn apply(&mut self, effect: &Effect, worked: bool) {
         match effect {
             Effect::Operate { member, operation: Operation::Stop { .. } } if worked => {
                 self.down.insert(member.clone());
@@ -216,27 +216,27 @@ proptest! {
     /// failed.
     #[test]
     fn no_chain_of_failures_leaves_a_member_down_or_stops_two(
-        choices in proptest::collection::vec((0u8..12, 0u8..3), 0..MOST_DIRECTIVES),
+        choices in proptest::collection::vec((0u8..12, 0u8..3), 0..MAX_DIRECTIVES),
     ) {
         let plan = upgrade();
-        let mut world = LittleWorld::default();
+        let mut world = MemberModel::default();
         let mut choices = choices.into_iter();
-        let mut put_back_failed = false;
+        let mut rollback_failed = false;
         let (_, ending) = run(&plan, "m2", |directive| {
             let (choice, leader) = choices.next().unwrap_or((11, 1));
             let leader = ["m1", "m2", "m3"][usize::from(leader)];
             match directive {
                 Directive::Perform { step, effect } => {
                     let worked = choice != 0;
-                    world.take(effect, worked);
-                    put_back_failed |= !worked && matches!(effect, Effect::PutBack { .. });
+                    world.apply(effect, worked);
+                    rollback_failed |= !worked && matches!(effect, Effect::PutBack { .. });
                     assert!(world.down.len() <= 1, "two members are down");
                     let result = if worked { done() } else { failed("by chance") };
                     Some(Entry::Outcome { step: step.id, effect: effect.clone(), result, took_ms: 0 })
                 }
                 Directive::Await { step, stage, .. } => Some(match choice {
-                    0 => not_held(*stage, step.id, &[leader]),
-                    _ => held(*stage, step.id, leader),
+                    0 => gates_failed(*stage, step.id, &[leader]),
+                    _ => gates_passed(*stage, step.id, leader),
                 }),
                 Directive::End(_) => None,
             }
@@ -244,7 +244,7 @@ proptest! {
         if let Ending::Failed { todo, .. } = &ending {
             prop_assert!(!todo.is_empty(), "the failure has no hints");
         }
-        prop_assert!(world.down.is_empty() || put_back_failed, "{ending:?} leaves {:?} down", world.down);
+        prop_assert!(world.down.is_empty() || rollback_failed, "{ending:?} leaves {:?} down", world.down);
     }
 
     /// An engine that is rebuilt from the journal returns the same next directive.
@@ -256,22 +256,22 @@ proptest! {
         for _ in 0..length {
             let entry = match engine.directive() {
                 Directive::End(_) => break,
-                Directive::Await { step, stage, .. } => held(stage, step.id, "m2"),
+                Directive::Await { step, stage, .. } => gates_passed(stage, step.id, "m2"),
                 Directive::Perform { step, effect } => Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 },
             };
             engine.record(&entry);
             journal.push(entry);
         }
-        let mut again = Engine::new(&plan);
+        let mut rebuilt = Engine::new(&plan);
         for entry in &journal {
-            again.record(entry);
+            rebuilt.record(entry);
         }
-        prop_assert_eq!(again.directive(), engine.directive());
+        prop_assert_eq!(rebuilt.directive(), engine.directive());
     }
 }
 
 #[test]
-fn what_an_error_says_to_do_reaches_the_person() {
+fn an_errors_hint_reaches_the_user() {
     let advice = "free space there, then run it again";
     let (_, ending) = run(&upgrade(), "m2", |directive| match directive {
         Directive::Perform { step, effect: Effect::Stage } => Some(Entry::Outcome {

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_stop_is_honored_at_once_while_the_member_in_hand_still_runs() {
+fn a_stop_is_honored_at_once_while_the_current_member_still_runs() {
     let plan = upgrade();
     let mut engine = Engine::new(&plan);
     engine.record(&Entry::StopRequested { signal: "SIGINT".to_owned() });
@@ -11,26 +11,26 @@ fn a_stop_is_honored_at_once_while_the_member_in_hand_still_runs() {
 }
 
 #[test]
-fn a_stop_brings_a_member_that_is_down_to_a_safe_end_without_waiting_for_time() {
+fn a_stop_restarts_a_stopped_member_and_skips_timed_waits() {
     let plan = upgrade();
     let mut engine = Engine::new(&plan);
-    let mut asked = false;
-    for _ in 0..MOST_DIRECTIVES {
+    let mut stop_requested = false;
+    for _ in 0..MAX_DIRECTIVES {
         match engine.directive() {
             Directive::End(ending) => {
-                assert!(asked);
+                assert!(stop_requested);
                 assert_eq!(ending, Ending::Interrupted { signal: "SIGTERM".to_owned() });
                 return;
             }
             Directive::Await { step, stage, gates } => {
                 let waits = gates.iter().any(|gate| matches!(gate, Gate::Soak { .. } | Gate::V2Settle { .. }));
-                assert!(!(asked && waits), "a stop does not wait for a soak");
-                engine.record(&held(stage, step.id, "m2"));
+                assert!(!(stop_requested && waits), "a stop does not wait for a soak");
+                engine.record(&gates_passed(stage, step.id, "m2"));
             }
             Directive::Perform { step, effect } => {
                 if matches!(effect, Effect::Operate { operation: Operation::CopyDataDir { .. }, .. }) {
                     engine.record(&Entry::StopRequested { signal: "SIGTERM".to_owned() });
-                    asked = true;
+                    stop_requested = true;
                 }
                 engine.record(&Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 });
             }
@@ -40,9 +40,9 @@ fn a_stop_brings_a_member_that_is_down_to_a_safe_end_without_waiting_for_time() 
 }
 
 #[test]
-fn what_may_be_left_off_anywhere_ends_the_run_as_it_was_asked_for() {
+fn an_interrupted_effect_ends_the_run_with_the_triggers_outcome() {
     let plan = upgrade();
-    for (why, is_so) in [
+    for (trigger, is_expected) in [
         (
             Entry::StopRequested { signal: "SIGINT".to_owned() },
             (|end| matches!(end, Ending::Interrupted { .. })) as fn(&_) -> _,
@@ -52,17 +52,17 @@ fn what_may_be_left_off_anywhere_ends_the_run_as_it_was_asked_for() {
         let mut engine = Engine::new(&plan);
         let (step, effect) = loop {
             match engine.directive() {
-                Directive::Await { step, stage, .. } => engine.record(&held(stage, step.id, "m2")),
+                Directive::Await { step, stage, .. } => engine.record(&gates_passed(stage, step.id, "m2")),
                 Directive::Perform { step, effect } => break (step.id, effect),
                 Directive::End(ending) => panic!("{ending:?}"),
             }
         };
-        engine.record(&why);
+        engine.record(&trigger);
         let left_off = Entry::Outcome { step, effect, result: EffectResult::LeftOff, took_ms: 5 };
         fits_its_schema(&left_off);
         engine.record(&left_off);
         let Directive::End(ending) = engine.directive() else { panic!("{:?}", engine.directive()) };
-        assert!(is_so(&ending), "{ending:?}");
+        assert!(is_expected(&ending), "{ending:?}");
     }
 }
 
@@ -71,7 +71,7 @@ fn stall() -> Entry {
 }
 
 #[test]
-fn a_stall_that_is_too_long_ends_the_run_at_once_while_the_member_in_hand_still_runs() {
+fn a_long_stall_ends_the_run_at_once_while_the_current_member_still_runs() {
     let plan = upgrade();
     let mut engine = Engine::new(&plan);
     fits_its_schema(&stall());
@@ -81,38 +81,38 @@ fn a_stall_that_is_too_long_ends_the_run_at_once_while_the_member_in_hand_still_
     };
     assert_eq!(step, Some(StepId(4)));
     assert!(reason.contains("more than 2s") && reason.contains("max_stall"), "{reason}");
-    for word in ["`quorate apply`, which continues", "raise max_stall", "`quorate rollback`"] {
-        assert!(todo.iter().any(|what| what.contains(word)), "{word}: {todo:?}");
+    for fragment in ["`quorate apply`, which continues", "raise max_stall", "`quorate rollback`"] {
+        assert!(todo.iter().any(|what| what.contains(fragment)), "{fragment}: {todo:?}");
     }
     assert!(todo.iter().all(|what| !what.contains("  ")), "double space in a hint: {todo:?}");
 }
 
 /// Whenever the stall occurs, the current member is restarted, no other member is stopped, and soaks are skipped.
 #[test]
-fn a_stall_that_is_too_long_leaves_nobody_down() {
+fn a_long_stall_leaves_no_member_down() {
     let plan = upgrade();
     for at in 0..60 {
         let mut engine = Engine::new(&plan);
-        let (mut down, mut seen) = (BTreeSet::new(), 0);
+        let (mut down, mut directives) = (BTreeSet::new(), 0);
         let ending = loop {
-            if seen == at {
+            if directives == at {
                 engine.record(&stall());
             }
             let directive = engine.directive();
-            let told = seen >= at;
-            seen += 1;
+            let has_stalled = directives >= at;
+            directives += 1;
             match directive {
                 Directive::End(ending) => break ending,
                 Directive::Await { step, stage, gates } => {
                     let waits = gates.iter().any(|gate| matches!(gate, Gate::Soak { .. } | Gate::V2Settle { .. }));
-                    assert!(!(told && waits), "soaks are skipped after a stall");
-                    engine.record(&held(stage, step.id, "m2"));
+                    assert!(!(has_stalled && waits), "soaks are skipped after a stall");
+                    engine.record(&gates_passed(stage, step.id, "m2"));
                 }
                 Directive::Perform { step, effect } => {
                     if let Effect::Operate { member, operation } = &effect {
                         match operation {
                             Operation::Stop { .. } => {
-                                assert!(!told, "{member} is stopped after the stall");
+                                assert!(!has_stalled, "{member} is stopped after the stall");
                                 down.insert(member.clone());
                             }
                             Operation::Start { .. } => _ = down.remove(member),
@@ -122,18 +122,18 @@ fn a_stall_that_is_too_long_leaves_nobody_down() {
                     engine.record(&Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 });
                 }
             }
-            assert!(seen < MOST_DIRECTIVES);
+            assert!(directives < MAX_DIRECTIVES);
         };
         assert!(down.is_empty(), "{down:?} after a stall at {at}");
         assert!(matches!(ending, Ending::Failed { .. } | Ending::Succeeded), "{ending:?}");
         // If nothing was left to do, the run has succeeded.
-        assert!(ending == Ending::Succeeded || seen > at);
+        assert!(ending == Ending::Succeeded || directives > at);
     }
 }
 
 #[test]
-fn a_hold_stops_before_the_last_member_and_the_next_apply_goes_on() {
-    let plan = held_upgrade();
+fn a_hold_pauses_before_the_last_member_and_the_next_apply_continues() {
+    let plan = paused_upgrade();
     let (effects, ending) = run(&plan, "m2", |_| None);
     assert_eq!(stopped(&effects), ["m1", "m3"]);
     assert!(matches!(ending, Ending::Held { .. }));
@@ -148,8 +148,8 @@ fn a_hold_stops_before_the_last_member_and_the_next_apply_goes_on() {
 }
 
 #[test]
-fn a_plan_that_begins_with_the_last_member_holds_where_no_run_was_held_there() {
-    let rest = only_the_last(held_upgrade());
+fn a_plan_with_only_the_last_member_pauses_unless_a_run_already_has() {
+    let rest = only_the_last(paused_upgrade());
     let (effects, ending) = run(&rest, "m2", |_| None);
     assert_eq!(stopped(&effects), [] as [&str; 0]);
     assert!(matches!(ending, Ending::Held { .. }));
@@ -157,13 +157,13 @@ fn a_plan_that_begins_with_the_last_member_holds_where_no_run_was_held_there() {
 
 /// The leader's binary was replaced and its host rebooted, so it runs the new minor version before its turn.
 #[test]
-fn a_hold_counts_members_that_run_the_new_minor_without_our_doing() {
-    let plan = held_upgrade();
-    let mut asked = false;
+fn a_hold_counts_members_that_were_upgraded_externally() {
+    let plan = paused_upgrade();
+    let mut is_first_done = false;
     let (effects, ending) = run(&plan, "m2", |directive| match directive {
         Directive::Await { step, stage: GateStage::Before, .. } if matches!(step.action, Action::Member(_)) => {
-            let at_target = if asked { vec![name("m1"), name("m2")] } else { Vec::new() };
-            asked = true;
+            let at_target = if is_first_done { vec![name("m1"), name("m2")] } else { Vec::new() };
+            is_first_done = true;
             Some(Entry::ReadyFor { step: step.id, leader: Some(name("m2")), at_target, waited_ms: 0 })
         }
         _ => None,
@@ -181,29 +181,29 @@ fn only_the_last(mut plan: Plan) -> Plan {
 }
 
 #[test]
-fn a_lost_lock_ends_the_run_at_a_safe_place() {
+fn a_lost_lock_ends_the_run_at_a_safe_point() {
     let lost = || Entry::LockLost { reason: "the lock on h1 is lost".to_owned() };
     for at in 0..60 {
         let plan = upgrade();
         let mut engine = Engine::new(&plan);
-        let mut asked = 0;
+        let mut directives = 0;
         let mut down = None;
         let mut last_effect = 0;
         let ending = loop {
-            asked += 1;
-            assert!(asked < MOST_DIRECTIVES);
-            if asked == at {
+            directives += 1;
+            assert!(directives < MAX_DIRECTIVES);
+            if directives == at {
                 engine.record(&lost());
             }
             match engine.directive() {
                 Directive::End(ending) => break ending,
-                Directive::Await { step, stage, .. } => engine.record(&held(stage, step.id, "m2")),
+                Directive::Await { step, stage, .. } => engine.record(&gates_passed(stage, step.id, "m2")),
                 Directive::Perform { step, effect } => {
-                    last_effect = asked;
+                    last_effect = directives;
                     if let Effect::Operate { member, operation } = &effect {
                         match operation {
                             Operation::Stop { .. } => {
-                                assert!(at == 0 || asked <= at, "{member} is stopped after the lock was lost");
+                                assert!(at == 0 || directives <= at, "{member} is stopped after the lock was lost");
                                 down = Some(member.clone());
                             }
                             Operation::Start { .. } => down = None,
@@ -213,7 +213,7 @@ fn a_lost_lock_ends_the_run_at_a_safe_place() {
                     engine.record(&Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 });
                 }
             }
-            assert_eq!(engine.member_that_is_down(), down, "at directive {asked}, lost at {at}");
+            assert_eq!(engine.stopped_member(), down, "at directive {directives}, lost at {at}");
         };
         assert_eq!(down, None, "lost at {at}: a member is left down");
         match &ending {

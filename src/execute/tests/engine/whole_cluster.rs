@@ -7,7 +7,7 @@ fn performs(directive: &Directive<'_>, wanted: &Effect) -> bool {
 }
 
 #[test]
-fn a_whole_cluster_is_brought_back_in_the_one_safe_order() {
+fn a_whole_cluster_is_rolled_back_in_the_safe_order() {
     let (effects, ending) = run(&whole_rollback(), "m2", |_| None);
     let replaced =
         |member: &str| [Effect::ReplaceData { member: name(member) }, Effect::ReplaceBinary { member: name(member) }];
@@ -28,13 +28,13 @@ fn a_stop_ends_a_whole_rollback_before_the_members_are_stopped_or_when_all_are_b
     for moment in 0..=whole.len() {
         let mut engine = Engine::new(&plan);
         let mut effects = Vec::new();
-        for _ in 0..MOST_DIRECTIVES {
+        for _ in 0..MAX_DIRECTIVES {
             if effects.len() == moment {
                 engine.record(&Entry::StopRequested { signal: "SIGINT".to_owned() });
             }
             match engine.directive() {
                 Directive::End(_) => break,
-                Directive::Await { step, stage, .. } => engine.record(&held(stage, step.id, "m2")),
+                Directive::Await { step, stage, .. } => engine.record(&gates_passed(stage, step.id, "m2")),
                 Directive::Perform { step, effect } => {
                     effects.push(effect.clone());
                     engine.record(&Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 });
@@ -47,7 +47,7 @@ fn a_stop_ends_a_whole_rollback_before_the_members_are_stopped_or_when_all_are_b
 }
 
 #[test]
-fn a_failure_while_all_are_down_ends_with_words_and_starts_nobody() {
+fn a_failure_while_all_are_down_gives_hints_and_starts_no_member() {
     let plan = whole_rollback();
     for broken in [
         Effect::MarkReplacement,
@@ -73,7 +73,7 @@ fn a_quorum_that_does_not_come_up_is_not_stopped_again() {
         Directive::Await { step, stage: GateStage::After, .. }
             if matches!(step.action, Action::StartTogether { .. }) =>
         {
-            Some(not_held(GateStage::After, step.id, &["m3"]))
+            Some(gates_failed(GateStage::After, step.id, &["m3"]))
         }
         _ => None,
     });

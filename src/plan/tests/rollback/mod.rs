@@ -1,6 +1,6 @@
 //! Rollbacks while versions are mixed, after completion, and after an interrupted rollback.
 
-mod cut_off;
+mod interrupted;
 mod points;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,9 @@ use crate::observe::inventory::*;
 use crate::plan::model::{
     Action, Kind, Operation, Plan, Refusal, ReleasePin, Replacement, ReplacementKind, ReplacementPhase, Step,
 };
-use crate::plan::rollback::{Asked, BackupTaken, By, LastRun, Rollback, RollbackInput, plan as plan_rollback};
+use crate::plan::rollback::{
+    BackupTaken, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, plan as plan_rollback,
+};
 use crate::plan::{Creation, Input, plan_backup};
 use crate::runtime::Templates;
 use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Version};
@@ -22,21 +24,21 @@ use crate::view::{Again, Style, choices_text, refusals_text};
 
 /// A situation and a rollback request.
 #[derive(Clone)]
-pub struct Back {
-    there: Situation,
+pub struct RollbackCase {
+    situation: Situation,
     last: Option<LastRun>,
     backups: BTreeMap<Version, BackupTaken>,
-    asked: Asked,
+    asked: RollbackRequest,
     is_unproved: bool,
     releases: Vec<ReleasePin>,
 }
 
-pub fn back(there: Situation) -> Back {
-    Back {
-        there,
+pub fn rollback_of(case: Situation) -> RollbackCase {
+    RollbackCase {
+        situation: case,
         last: None,
         backups: BTreeMap::new(),
-        asked: Asked::default(),
+        asked: RollbackRequest::default(),
         is_unproved: false,
         releases: Vec::new(),
     }
@@ -51,9 +53,9 @@ fn taken() -> BackupTaken {
     }
 }
 
-impl Back {
+impl RollbackCase {
     pub fn by_points(mut self) -> Self {
-        self.asked.by = By::Points;
+        self.asked.by = RollbackMethod::Points;
         self
     }
 
@@ -64,7 +66,8 @@ impl Back {
 
     /// Records the upgrade run in the state.
     pub(super) fn after_run(mut self, from: &str, to: &str) -> Self {
-        let binaries = self.there.inventory.members.iter().map(|view| (view.name.clone(), etcd_digest(from))).collect();
+        let binaries =
+            self.situation.inventory.members.iter().map(|view| (view.name.clone(), etcd_digest(from))).collect();
         self.last = Some(LastRun {
             run: "20260102T030000Z-aaaaaaaa".to_owned(),
             from: version(from),
@@ -83,11 +86,11 @@ impl Back {
 
     pub(super) fn result(&self) -> Result<Rollback, Vec<Refusal>> {
         let input = Input {
-            cluster: &self.there.cluster,
+            cluster: &self.situation.cluster,
             state_dir: Path::new("/srv/prod/.quorate"),
             modules_dir: None,
             templates: &Templates::default(),
-            inventory: &self.there.inventory,
+            inventory: &self.situation.inventory,
             knowledge: &KNOWLEDGE,
             releases: &self.releases,
             missing_releases: &[],
@@ -111,7 +114,7 @@ impl Back {
 
     #[track_caller]
     pub fn planned(&self) -> String {
-        told(&self.plan())
+        render_plan(&self.plan())
     }
 
     #[track_caller]
@@ -143,8 +146,8 @@ impl Back {
             Err(refusals) => refusals,
         };
         let text = refusals_text("prod", &refusals, Style::plain(100));
-        let seen: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
-        assert_eq!(seen, rules, "{text}");
+        let actual: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
+        assert_eq!(actual, rules, "{text}");
         text
     }
 }
@@ -193,14 +196,14 @@ fn points(mut situation: Situation, release: &str, taken: &[(&str, u32, u64)]) -
 }
 
 /// Simulates a run interrupted in `phase`, with marker files on these members.
-fn cut_off(situation: Situation, phase: ReplacementPhase, members: &[&str]) -> Situation {
-    let plan = back(situation.clone()).by_points().plan();
+fn interrupted(situation: Situation, phase: ReplacementPhase, members: &[&str]) -> Situation {
+    let plan = rollback_of(situation.clone()).by_points().plan();
     let note =
         Replacement { id: Some("20260102T040000Z-bbbbbbbb".to_owned()), phase, ..plan.replacement().unwrap().clone() };
-    with_note(situation, &note, members)
+    with_marker_file(situation, &note, members)
 }
 
-pub(super) fn with_note(mut situation: Situation, note: &Replacement, members: &[&str]) -> Situation {
+pub(super) fn with_marker_file(mut situation: Situation, note: &Replacement, members: &[&str]) -> Situation {
     let text = serde_json::to_string(note).unwrap();
     for member in members {
         situation = situation.facts(member, |facts| facts.data_dir.replacing = Some(text.clone()));
@@ -212,7 +215,7 @@ fn all_down(situation: Situation) -> Situation {
     NAMES.iter().fold(situation, |situation, member| situation.down(member))
 }
 
-const WHOLE: [&str; 15] = [
+const POINTS_ROLLBACK_STEPS: [&str; 15] = [
     "preflight",
     "ready",
     "prepare",
@@ -249,35 +252,35 @@ fn shape(plan: &Plan) -> Vec<&'static str> {
 }
 
 #[test]
-fn two_of_three_are_put_back() {
-    assert_snapshot!(back(mixed("3.1.20", "3.2.32")).planned());
+fn two_of_three_are_rolled_back() {
+    assert_snapshot!(rollback_of(mixed("3.1.20", "3.2.32")).planned());
 }
 
 #[test]
-fn the_leader_goes_last_and_an_election_follows_where_it_cannot_hand_over() {
+fn leader_goes_last_with_an_election_if_it_cannot_transfer() {
     // m2 is the leader and is upgraded; m1 is not upgraded.
-    let there = kept(healthy("2.1.3").to("2.2.5"), "2.1.3").runs("m2", "2.2.5").runs("m3", "2.2.5");
-    assert_snapshot!(back(there).planned());
+    let case = kept(healthy("2.1.3").to("2.2.5"), "2.1.3").runs("m2", "2.2.5").runs("m3", "2.2.5");
+    assert_snapshot!(rollback_of(case).planned());
 }
 
 #[test]
 fn a_member_that_is_down_on_the_new_binary_goes_first() {
-    let there = mixed("3.1.20", "3.2.32").stopped_with_new_binary("m3");
-    assert_snapshot!(back(there).planned());
+    let case = mixed("3.1.20", "3.2.32").stopped_with_new_binary("m3");
+    assert_snapshot!(rollback_of(case).planned());
 }
 
 #[test]
-fn where_the_new_binary_took_the_quorum_away_the_first_that_is_put_back_brings_it_again() {
-    let there = mixed("3.1.20", "3.2.32").stopped_with_new_binary("m1").stopped_with_new_binary("m3").without_leader();
-    let plan = back(there.clone()).plan();
+fn first_rolled_back_member_restores_quorum() {
+    let case = mixed("3.1.20", "3.2.32").stopped_with_new_binary("m1").stopped_with_new_binary("m3").without_leader();
+    let plan = rollback_of(case.clone()).plan();
     let changed: Vec<&str> = plan.steps().filter_map(member_of).map(|action| action.member.as_str()).collect();
     assert_eq!(changed, ["m1", "m3"]);
     // With four of five members down, one more is not enough for quorum.
-    let five = kept(of_members("3.1.20", 5).to("3.2.32"), "3.1.20");
+    let five = kept(with_members("3.1.20", 5).to("3.2.32"), "3.1.20");
     let five = ["m1", "m3", "m4", "m5"].iter().fold(five, |five, member| five.stopped_with_new_binary(member));
-    back(five.without_leader()).refused(&["one-leader"]);
+    rollback_of(five.without_leader()).refused(&["one-leader"]);
     // No member is down, so the missing leader is unexplained.
-    back(
+    rollback_of(
         mixed("3.1.20", "3.2.32")
             .without_leader()
             .etcd("m1", |etcd| etcd.unhealthy = None)
@@ -287,10 +290,10 @@ fn where_the_new_binary_took_the_quorum_away_the_first_that_is_put_back_brings_i
 }
 
 #[test]
-fn a_member_that_runs_and_does_not_answer_is_stopped_and_put_back() {
-    let mut there = mixed("3.1.20", "3.2.32");
-    there.view("m3").etcd = Seen::Unknown { why: "connection refused".to_owned() };
-    let plan = back(there).plan();
+fn unresponsive_member_is_stopped_and_rolled_back() {
+    let mut case = mixed("3.1.20", "3.2.32");
+    case.view("m3").etcd = Observed::Unknown { why: "connection refused".to_owned() };
+    let plan = rollback_of(case).plan();
     let first = plan.steps().find_map(member_of).unwrap();
     assert_eq!(first.member.as_str(), "m3");
     assert!(matches!(first.operations[..], [Operation::Stop { .. }, Operation::SwapBinary, Operation::Start { .. }]));
@@ -304,8 +307,8 @@ pub(super) fn member_of(step: &Step) -> Option<&crate::plan::model::MemberAction
 }
 
 #[test]
-fn where_there_is_nothing_to_go_back_to_a_member_that_is_down_is_started_all_the_same() {
-    let plan = back(kept(healthy("3.1.20"), "3.1.20").down("m1")).plan();
+fn stopped_member_is_started_even_with_nothing_to_roll_back() {
+    let plan = rollback_of(kept(healthy("3.1.20"), "3.1.20").down("m1")).plan();
     let changed: Vec<(&str, usize)> =
         plan.steps().filter_map(member_of).map(|action| (action.member.as_str(), action.operations.len())).collect();
     assert_eq!(changed, [("m1", 1)]);
@@ -313,71 +316,78 @@ fn where_there_is_nothing_to_go_back_to_a_member_that_is_down_is_started_all_the
 
 #[test]
 fn a_member_that_is_down_on_the_old_binary_is_only_started() {
-    let there = kept(healthy("3.1.20").to("3.2.32"), "3.1.20").runs("m3", "3.2.32").down("m1");
-    let plan = back(there).plan();
+    let case = kept(healthy("3.1.20").to("3.2.32"), "3.1.20").runs("m3", "3.2.32").down("m1");
+    let plan = rollback_of(case).plan();
     let changed: Vec<(&str, usize)> =
         plan.steps().filter_map(member_of).map(|action| (action.member.as_str(), action.operations.len())).collect();
     assert_eq!(changed, [("m1", 1), ("m3", 4)]);
 }
 
 #[test]
-fn a_patch_goes_back_whatever_the_cluster_version() {
-    let there = kept(healthy("3.2.32"), "3.2.30");
-    let plan = back(there.clone()).after_run("3.2.30", "3.2.32").plan();
+fn patch_rolls_back_regardless_of_the_cluster_version() {
+    let case = kept(healthy("3.2.32"), "3.2.30");
+    let plan = rollback_of(case.clone()).after_run("3.2.30", "3.2.32").plan();
     assert_eq!(plan.kind, Kind::Rollback);
     assert_eq!(plan.steps().filter_map(member_of).count(), 3);
     // Without state, the previous version 3.2.30 is unknown.
-    assert!(back(there.clone()).nothing().contains("-to VERSION"));
-    assert_eq!(back(there).to("3.2.30").plan().steps().filter_map(member_of).count(), 3);
+    assert!(rollback_of(case.clone()).nothing().contains("-to VERSION"));
+    assert_eq!(rollback_of(case).to("3.2.30").plan().steps().filter_map(member_of).count(), 3);
 }
 
 #[test]
-fn there_is_nothing_to_go_back_to() {
-    assert!(back(healthy("3.1.20")).nothing().contains("all members run 3.1.20"));
-    assert!(back(healthy("3.1.20")).after_run("3.1.20", "3.2.32").nothing().contains("already run 3.1.20"));
-    assert!(back(healthy("3.1.20")).to("3.1.20").nothing().contains("already run 3.1.20"));
+fn nothing_to_roll_back() {
+    assert!(rollback_of(healthy("3.1.20")).nothing().contains("all members run 3.1.20"));
+    assert!(rollback_of(healthy("3.1.20")).after_run("3.1.20", "3.2.32").nothing().contains("already run 3.1.20"));
+    assert!(rollback_of(healthy("3.1.20")).to("3.1.20").nothing().contains("already run 3.1.20"));
 }
 
 #[test]
 fn the_cluster_version_may_move_at_any_moment() {
-    let there = kept(NAMES.iter().fold(healthy("3.1.20"), |there, member| there.runs(member, "3.2.32")), "3.1.20");
-    assert_snapshot!(back(there.clone()).after_run("3.1.20", "3.2.32").refused(&["cluster-version-about-to-move"]));
+    let case = kept(NAMES.iter().fold(healthy("3.1.20"), |case, member| case.runs(member, "3.2.32")), "3.1.20");
+    assert_snapshot!(
+        rollback_of(case.clone()).after_run("3.1.20", "3.2.32").refused(&["cluster-version-about-to-move"])
+    );
     // The cluster version cannot advance while a member is down.
-    let plan = back(there.down("m1")).after_run("3.1.20", "3.2.32").plan();
+    let plan = rollback_of(case.down("m1")).after_run("3.1.20", "3.2.32").plan();
     assert_eq!(plan.steps().filter_map(member_of).count(), 3);
 }
 
 /// An undeclared member on the old version holds the cluster version back, so the hint must not suggest waiting.
 #[test]
 fn an_undeclared_member_that_keeps_the_cluster_version_is_named() {
-    let there = kept(NAMES.iter().fold(healthy("3.1.20"), |there, member| there.runs(member, "3.2.32")), "3.1.20");
-    let text = back(there.also_listed(|_| {})).after_run("3.1.20", "3.2.32").refused(&["member-declared"]);
+    let case = kept(NAMES.iter().fold(healthy("3.1.20"), |case, member| case.runs(member, "3.2.32")), "3.1.20");
+    let text = rollback_of(case.also_listed(|_| {})).after_run("3.1.20", "3.2.32").refused(&["member-declared"]);
     assert!(text.contains("m4"), "{text}");
 }
 
 /// Without the upgrade's state, a kept binary is compared with the running ones.
 #[test]
-fn a_kept_binary_that_nobody_vouches_for_is_told_of() {
-    let there = mixed("3.1.20", "3.2.32");
-    let warned = |there: Situation| {
-        let warnings = back(there).plan().warnings;
+fn unverified_kept_binary_causes_a_warning() {
+    let case = mixed("3.1.20", "3.2.32");
+    let warned = |case: Situation| {
+        let warnings = rollback_of(case).plan().warnings;
         warnings.iter().filter(|warning| warning.rule == "old-binary-kept").count()
     };
-    assert_eq!(warned(there.clone()), 0);
+    assert_eq!(warned(case.clone()), 0);
     let other = crate::units::Sha256::of(b"changed");
-    let changed = there.host("m1", |host| host.staged.values_mut().for_each(|digest| *digest = other));
+    let changed = case.host("m1", |host| host.staged.values_mut().for_each(|digest| *digest = other));
     assert_eq!(warned(changed.clone()), 1);
     assert!(
-        back(changed).after_run("3.1.20", "3.2.32").plan().warnings.iter().all(|note| note.rule != "old-binary-kept")
+        rollback_of(changed)
+            .after_run("3.1.20", "3.2.32")
+            .plan()
+            .warnings
+            .iter()
+            .all(|note| note.rule != "old-binary-kept")
     );
 }
 
 /// The members were upgraded by hand, so the release substitutes for the binary that was not kept.
 #[test]
 fn members_that_were_upgraded_by_hand_get_the_release() {
-    let there = mixed("3.1.20", "3.2.32").host("m1", |host| host.staged.clear());
-    back(there.clone()).refused(&["old-binary-kept"]);
-    let mut with_release = back(there);
+    let case = mixed("3.1.20", "3.2.32").host("m1", |host| host.staged.clear());
+    rollback_of(case.clone()).refused(&["old-binary-kept"]);
+    let mut with_release = rollback_of(case);
     with_release.releases = vec![pin("3.1.20", "amd64")];
     assert_snapshot!(with_release.planned());
     let plan = with_release.plan();
@@ -391,21 +401,21 @@ fn members_that_were_upgraded_by_hand_get_the_release() {
 
 /// The .sha256 file next to the binary records its digest when it was kept.
 #[test]
-fn a_kept_binary_that_was_changed_is_not_put_back_without_the_state_either() {
-    let there = mixed("3.1.20", "3.2.32").host("m1", |host| host.kept_as = host.staged.clone());
-    assert!(back(there.clone()).plan().warnings.iter().all(|note| note.rule != "old-binary-kept"));
+fn modified_kept_binary_is_refused_even_without_state() {
+    let case = mixed("3.1.20", "3.2.32").host("m1", |host| host.kept_as = host.staged.clone());
+    assert!(rollback_of(case.clone()).plan().warnings.iter().all(|note| note.rule != "old-binary-kept"));
     let other = crate::units::Sha256::of(b"changed");
-    let changed = there.host("m1", |host| host.staged.values_mut().for_each(|digest| *digest = other));
-    assert_snapshot!(back(changed).refused(&["old-binary-kept"]));
+    let changed = case.host("m1", |host| host.staged.values_mut().for_each(|digest| *digest = other));
+    assert_snapshot!(rollback_of(changed).refused(&["old-binary-kept"]));
 }
 
 /// The member's disk died while versions were mixed and it was re-added, so its point belongs to the removed member.
 #[test]
-fn a_point_of_a_member_that_was_replaced_before_the_last_was_taken_ends_the_way_back() {
+fn point_of_a_replaced_member_refuses_the_rollback() {
     let ids = |ids: [u64; 3]| ids.map(MemberId).into();
     let point = |member: &'static str, id: u64, listed: [u64; 3]| {
-        move |there: Situation| {
-            there.facts(member, |facts| {
+        move |case: Situation| {
+            case.facts(member, |facts| {
                 for point in &mut facts.data_dir.rollback_points {
                     (point.member_id, point.listed) = (Some(MemberId(id)), ids(listed));
                 }
@@ -413,30 +423,30 @@ fn a_point_of_a_member_that_was_replaced_before_the_last_was_taken_ends_the_way_
         }
     };
     // The point of m2 was taken last.
-    let there = point("m1", 1, [1, 2, 3])(point("m2", 2, [1, 2, 9])(completed("3.1.20", "3.2.32")));
-    let whole = point("m3", 9, [1, 2, 9])(there.clone());
-    back(whole).after_run("3.1.20", "3.2.32").by_points().plan();
-    let replaced = point("m3", 3, [1, 2, 3])(there);
-    assert_snapshot!(back(replaced).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]));
+    let case = point("m1", 1, [1, 2, 3])(point("m2", 2, [1, 2, 9])(completed("3.1.20", "3.2.32")));
+    let whole = point("m3", 9, [1, 2, 9])(case.clone());
+    rollback_of(whole).after_run("3.1.20", "3.2.32").by_points().plan();
+    let replaced = point("m3", 3, [1, 2, 3])(case);
+    assert_snapshot!(rollback_of(replaced).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]));
 }
 
 /// Rolling back past newer points abandons them. They must never substitute for points that a later upgrade did not
 /// take.
 #[test]
-fn points_of_what_was_given_up_are_never_put_back() {
-    let there = points(completed("3.1.20", "3.2.32"), "3.2.32", &[("m1", 31, 30_000), ("m3", 32, 30_100)]);
-    let there = points(there, "3.0.17", &[("m1", 11, 900)]);
-    let plan = back(there.clone()).to("3.1.20").by_points().plan();
+fn abandoned_points_are_never_used() {
+    let case = points(completed("3.1.20", "3.2.32"), "3.2.32", &[("m1", 31, 30_000), ("m3", 32, 30_100)]);
+    let case = points(case, "3.0.17", &[("m1", 11, 900)]);
+    let plan = rollback_of(case.clone()).to("3.1.20").by_points().plan();
     let given_up = |member: &str| &plan.replacement().unwrap().members[&name(member)].given_up;
     assert!(given_up("m2").is_empty());
-    let point = there.inventory.members[0].host.known().unwrap().member.as_ref().unwrap();
+    let point = case.inventory.members[0].host.known().unwrap().member.as_ref().unwrap();
     let later = point.data_dir.rollback_points.iter().find(|point| point.version == version("3.2.32")).unwrap();
     assert_eq!(*given_up("m1"), std::slice::from_ref(&later.path));
 
     let marked = completed("3.1.20", "3.2.32").facts("m3", |facts| {
         facts.data_dir.rollback_points[0].given_up = Some("20260103T000000Z-cccccccc".to_owned());
     });
-    assert_snapshot!(back(marked).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]));
+    assert_snapshot!(rollback_of(marked).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]));
 }
 
 proptest! {
@@ -447,8 +457,8 @@ proptest! {
         let names: Vec<String> = (1..=indexes.len()).map(|number| format!("m{number}")).collect();
         let taken: Vec<(&str, u32, u64)> =
             names.iter().zip(&indexes).enumerate().map(|(at, (name, index))| (name.as_str(), 10 + at as u32, *index)).collect();
-        let there = points(kept(of_members("3.2.32", indexes.len()), "3.1.20"), "3.1.20", &taken);
-        let plan = back(there).by_points().plan();
+        let case = points(kept(with_members("3.2.32", indexes.len()), "3.1.20"), "3.1.20", &taken);
+        let plan = rollback_of(case).by_points().plan();
         let replacement = plan.replacement().unwrap();
         prop_assert_eq!(replacement.first.len(), indexes.len() / 2 + 1);
         let longest = indexes.iter().max().unwrap();

@@ -8,7 +8,7 @@ use regex::Regex;
 use super::*;
 use crate::units::escape::is_hidden;
 use crate::view::testing::fixtures;
-use crate::view::testing::hostile::{HOSTILE, climb, hostile_everywhere};
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, two_rung_upgrade};
 
 /// The contents of a graph in either language.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -153,9 +153,9 @@ fn an_upgrade_as_dot() {
 
 #[test]
 fn every_plan_is_a_graph_of_its_steps() {
-    use fixtures::{creation, held_upgrade, mixed, nothing_to_do, upgrade, upgrade_with_settle, whole_rollback};
+    use fixtures::{creation, mixed, nothing_to_do, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
     for plan in
-        [upgrade(), held_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
+        [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
     {
         let read = check(&plan);
         let steps = plan.steps().count();
@@ -178,14 +178,14 @@ fn the_point_of_no_return_precedes_the_last_member() {
 
 #[test]
 fn later_rungs_have_their_own_frames() {
-    let read = check(&climb());
+    let read = check(&two_rung_upgrade());
     assert_eq!(read.frames.len(), 2);
     assert!(read.frames[1].starts_with("then 3.2.32 -> 3.3.27, rung 2 of 2"), "{:?}", read.frames);
 }
 
 #[test]
 fn a_long_upgrade_path_gets_shorter_labels() {
-    let mut plan = climb();
+    let mut plan = two_rung_upgrade();
     let rungs = plan.later.clone();
     let steps = |text: &str| text.matches("[\"").count();
     for detail in [Detail::All, Detail::WithoutGates] {

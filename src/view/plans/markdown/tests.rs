@@ -7,7 +7,7 @@ use pulldown_cmark::{Event, Options, Parser, Tag};
 use super::*;
 use crate::units::escape::is_hidden;
 use crate::view::testing::fixtures;
-use crate::view::testing::hostile::{HOSTILE, climb, hostile_everywhere};
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, two_rung_upgrade};
 
 fn parsed(markdown: &str) -> Vec<Event<'_>> {
     let options = Options::ENABLE_TABLES
@@ -89,8 +89,8 @@ fn nothing_to_do_for_a_pull_request() {
 
 #[test]
 fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
-    use fixtures::{creation, held_upgrade, mixed, upgrade, upgrade_with_settle, whole_rollback};
-    for plan in [upgrade(), held_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback()] {
+    use fixtures::{creation, mixed, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
+    for plan in [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback()] {
         let shown = check(&plan_markdown(&plan));
         let mut rest = shown.as_str();
         for step in plan.steps() {
@@ -112,13 +112,13 @@ fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
 
 #[test]
 fn later_rungs_are_marked_as_a_forecast() {
-    let shown = check(&plan_markdown(&climb()));
+    let shown = check(&plan_markdown(&two_rung_upgrade()));
     assert!(shown.contains("then 3.2.32 -> 3.3.27, rung 2 of 2") && shown.contains(FORESEEN), "{shown}");
 }
 
 #[test]
 fn a_long_upgrade_path_is_shortened_to_fit() {
-    let mut plan = climb();
+    let mut plan = two_rung_upgrade();
     let rungs = plan.later.clone();
     for (times, kept, left_out) in [(3, "Client impact", "Step details"), (5, "Step details", "")] {
         while render(&plan, Detail::All).chars().count() <= MAX_CHARACTERS * times / 3 {

@@ -1,0 +1,183 @@
+//! The drift baseline: what each member was started with when that was last accepted, which happens at the end of a
+//! run, on an `apply` with no changes, or on the very first check. A spec declares few options and nothing about an
+//! adopted unit, so other manual changes are detected by comparing with this baseline.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::drift::Input;
+use crate::drift::judge::{FindingText, Judged, one};
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::units::whole_second;
+use crate::units::{MemberName, Sha256, Version};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Baseline {
+    members: BTreeMap<MemberName, MemberBaseline>,
+    /// The latest run at the time the baseline was accepted. The baseline includes that run's changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    after_run: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct MemberBaseline {
+    /// When this was first observed, in RFC 3339 format (UTC).
+    pub(super) seen_at: String,
+    /// The digest of the unit file and its drop-ins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unit_sha256: Option<Sha256>,
+    /// The options that etcd knows, with their values.
+    options: BTreeMap<String, String>,
+    /// The environment of the process could not be read, so `options` lacks what is set there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    environment_unread: bool,
+    /// The version and digest of the running binary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    binary: Option<(Version, Sha256)>,
+    /// The member's peer URLs in the cluster's member list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    peer_urls: Vec<String>,
+}
+
+impl MemberBaseline {
+    /// Returns `None` unless the member responds, because half of the facts would be unknown.
+    fn observe(member: &SurveyedMember<'_>, seen_at: &str, knowledge: &Knowledge) -> Option<Self> {
+        let (facts, etcd) = (member.facts()?, member.etcd()?);
+        let service = member.host()?.service();
+        Some(Self {
+            seen_at: seen_at.to_owned(),
+            unit_sha256: service.and_then(|service| service.definition_sha256()),
+            options: options_of(facts, knowledge),
+            environment_unread: facts.environment_unread && facts.config_file.is_none(),
+            binary: member.running_sha256().map(|sha256| (etcd.server_version.clone(), sha256)),
+            peer_urls: peer_urls(member),
+        })
+    }
+
+    fn is_same(&self, other: &Self) -> bool {
+        let without_timestamp = |one: &Self| Self { seen_at: String::new(), ..one.clone() };
+        without_timestamp(self) == without_timestamp(other)
+    }
+}
+
+fn options_of(facts: &MemberFacts, knowledge: &Knowledge) -> BTreeMap<String, String> {
+    let is_known = |name: &str| knowledge.flag(name).is_some() && !facts.is_guessed(name);
+    let options = facts.options.iter().filter(|option| option.effective && is_known(&option.name));
+    options.map(|option| (option.name.clone(), option.value.clone())).collect()
+}
+
+fn peer_urls(member: &SurveyedMember<'_>) -> Vec<String> {
+    let listed = member.etcd().and_then(|etcd| etcd.members.iter().find(|listed| listed.id == etcd.member_id));
+    let mut urls = listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default();
+    urls.sort();
+    urls
+}
+
+impl Baseline {
+    /// Returns a baseline of the current observation. Members that cannot be observed keep their old entries.
+    #[must_use]
+    pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
+        let survey = Survey::from_inventory(inventory);
+        let observed = survey.members.iter().filter_map(|member| {
+            let now = MemberBaseline::observe(member, &inventory.taken_at, knowledge)?;
+            // Keep the time at which this state was first observed.
+            let before = self.members.get(&member.view.name).filter(|before| before.is_same(&now));
+            Some((member.view.name.clone(), before.cloned().unwrap_or(now)))
+        });
+        let mut members = self.members.clone();
+        members.extend(observed);
+        Self { members, after_run: self.after_run.clone() }
+    }
+
+    /// Records that the baseline was accepted after `run`.
+    #[must_use]
+    pub fn after(self, run: Option<String>) -> Self {
+        Self { after_run: run.or(self.after_run), ..self }
+    }
+
+    /// Returns whether the baseline was accepted after `run`.
+    #[must_use]
+    pub fn is_after_run(&self, run: &str) -> bool {
+        self.after_run.as_deref() == Some(run)
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `is_after_run`"]
+    pub fn knows_of(&self, run: &str) -> bool {
+        self.is_after_run(run)
+    }
+
+    /// Adds entries for new members only. Existing entries stay, because their current state has not been accepted.
+    #[must_use]
+    pub fn with_new_members(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
+        let mut next = Self::default().renewed(inventory, knowledge);
+        next.members.extend(self.members.clone());
+        next.after_run.clone_from(&self.after_run);
+        next
+    }
+
+    /// Returns the members whose entries differ in `next`.
+    pub fn changed<'a>(&'a self, next: &'a Self) -> impl Iterator<Item = &'a MemberName> {
+        let differs = |(name, before): (&'a MemberName, &MemberBaseline)| {
+            next.members.get(name).is_some_and(|now| !now.is_same(before)).then_some(name)
+        };
+        self.members.iter().filter_map(differs)
+    }
+}
+
+pub(super) const REVERT_OR_ACCEPT_HINT: &str =
+    "revert the change, or run `quorate apply` to accept it if it is intended";
+
+pub(super) fn known<'a>(input: &'a Input<'_>, member: &SurveyedMember<'_>) -> Result<&'a MemberBaseline, String> {
+    let as_left = input.memory.as_left.as_ref().and_then(|as_left| as_left.members.get(&member.view.name));
+    as_left.ok_or_else(|| "no baseline has been recorded yet".to_owned())
+}
+
+/// Compares the running binary's digest with the baseline, to detect another build of the same version.
+pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<FindingText>> {
+    let before = known(input, member).ok()?;
+    let (version, old) = before.binary.as_ref()?;
+    let now = member.running_sha256().filter(|_| member.etcd().is_some_and(|etcd| etcd.server_version == *version))?;
+    let declared = || format!("etcd {version} as of {}, sha256 {}", whole_second(&before.seen_at), old.short());
+    let found = (*old != now).then(|| FindingText::new(declared(), format!("the process runs sha256 {}", now.short())));
+    Some(found.into_iter().collect())
+}
+
+pub fn check_peer_urls(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
+    let before = known(input, member)?;
+    let now = peer_urls(member);
+    if before.peer_urls.is_empty() || now.is_empty() {
+        return Err("its peer URLs are unknown".to_owned());
+    }
+    one((before.peer_urls != now).then(|| {
+        let declared = format!("{}, as of {}", before.peer_urls.join(", "), whole_second(&before.seen_at));
+        FindingText::new(declared, now.join(", "))
+    }))
+}
+
+/// Compares a member's options with the baseline. Options that the spec declares are compared with the spec instead.
+pub fn options(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFacts) -> Judged {
+    let before = known(input, member)?;
+    let now = options_of(facts, input.knowledge);
+    let names: BTreeSet<&String> = before.options.keys().chain(now.keys()).collect();
+    let was_unread = |name: &str| {
+        before.environment_unread
+            && !before.options.contains_key(name)
+            && facts.option(name).is_some_and(|option| option.source == OptionSource::Environment)
+    };
+    let is_comparable = |name: &str| !facts.is_guessed(name) && !was_unread(name);
+    let undeclared =
+        names.into_iter().filter(|name| !input.cluster.settings.contains_key(*name) && is_comparable(name));
+    let describe = |name: &str, value: Option<&String>| match value {
+        Some(value) => format!("{name} = \"{value}\""),
+        None => format!("{name} is not set"),
+    };
+    let differing = undeclared.filter(|name| before.options.get(*name) != now.get(*name)).map(|name| {
+        let declared = format!("{}, as of {}", describe(name, before.options.get(name)), whole_second(&before.seen_at));
+        FindingText::new(declared, describe(name, now.get(name))).about(name).todo(REVERT_OR_ACCEPT_HINT)
+    });
+    Ok(differing.collect())
+}

@@ -1,0 +1,383 @@
+//! Observes one member and its host, and combines the observations of all members.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use crate::etcd::{Client, Dialer, Endpoint, HttpPort, TlsAccess};
+use crate::host::{Host, HostError};
+use crate::knowledge::Knowledge;
+use crate::observe::access::{self, Material, Materials, Target};
+use crate::observe::certificates;
+use crate::observe::etcd_query::{self, Depth};
+use crate::observe::facts;
+use crate::observe::file_cache::FileCache;
+use crate::observe::inventory::{
+    CertificateFacts, EtcdFacts, Failure, FailureKind, HostFacts, Inventory, MemberFacts, MemberView, NOT_THERE,
+    Observed, Unobserved,
+};
+use crate::observe::member::{self, Declared, Kind, Setup};
+use crate::observe::probe::{self, ProbeRequest};
+use crate::observe::probe_output::{File, ProbeOutput};
+use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
+use crate::units::{Advised, Hinted, MemberName, Version};
+
+/// Options for an observation.
+#[derive(Clone)]
+pub struct ObserveOptions<'a> {
+    pub knowledge: &'a Knowledge,
+    /// The time of the observation, for display and for checking the validity of certificates.
+    pub now: OffsetDateTime,
+    /// A token, new for each observation, that separates the probe's output from anything else that a login prints.
+    pub nonce: String,
+    /// File digests and versions from earlier observations.
+    pub seen_files: &'a FileCache,
+    /// The timeout of each round trip to a host.
+    pub probe_deadline: Duration,
+    /// The timeout of each request to etcd.
+    pub etcd_deadline: Duration,
+    /// Whether to request `HashKV` from all members at the same revision.
+    pub hashes: Toggle,
+}
+
+/// The result of observing a cluster.
+pub struct Observation {
+    pub inventory: Inventory,
+    /// Clients for the members whose client port is known, whether or not they respond.
+    pub clients: BTreeMap<MemberName, Client>,
+    /// The cache for the next observation.
+    pub seen_files: FileCache,
+}
+
+/// The result of observing one member.
+pub struct MemberObservation {
+    pub view: MemberView,
+    pub client: Option<Client>,
+    seen_files: FileCache,
+}
+
+/// Combines the observations of the members, given in any order, and runs the queries that need all of them.
+pub async fn combine_observations(
+    cluster: &Cluster,
+    mut observations: Vec<MemberObservation>,
+    options: &ObserveOptions<'_>,
+) -> Observation {
+    observations.sort_by_key(|observed| cluster.members.iter().position(|member| member.name == observed.view.name));
+    etcd_query::fill_learner_member_lists(responding(&mut observations).into_iter().map(|(_, facts)| facts));
+    etcd_query::settle_cluster_version(responding(&mut observations), options.knowledge).await;
+    if options.hashes == Toggle::On {
+        etcd_query::compare_hashes(responding(&mut observations), options.knowledge).await;
+    }
+    let mut observation = Observation {
+        inventory: Inventory {
+            places_here: Vec::new(),
+            cluster: cluster.name.clone(),
+            taken_at: options.now.format(&Rfc3339).unwrap_or_default(),
+            members: Vec::with_capacity(observations.len()),
+        },
+        clients: BTreeMap::new(),
+        seen_files: FileCache::default(),
+    };
+    for mut observed in observations {
+        if let Observed::Known(facts) = &mut observed.view.etcd {
+            let others = observation.inventory.members.iter().filter_map(|view| view.etcd.known());
+            facts.members = std::mem::take(&mut facts.members).shared_with(others.map(|other| &other.members));
+        }
+        observation.seen_files = observation.seen_files.with(&observed.seen_files);
+        if let Some(client) = observed.client {
+            observation.clients.insert(observed.view.name.clone(), client);
+        }
+        observation.inventory.members.push(observed.view);
+    }
+    if let Some(Pem::Inline(_)) = &cluster.client.cert {
+        dedup_client_certificate(&mut observation.inventory.members);
+    }
+    observation
+}
+
+/// Keeps an inline client certificate on the first member only, because it is the same for all members.
+fn dedup_client_certificate(members: &mut [MemberView]) {
+    let certificates = members.iter_mut().filter_map(|view| match &mut view.host {
+        Observed::Known(host) if host.client_certificate.is_some() => Some(&mut host.client_certificate),
+        _ => None,
+    });
+    certificates.skip(1).for_each(|duplicate| *duplicate = None);
+}
+
+/// Returns the members that respond, with their facts.
+fn responding(observations: &mut [MemberObservation]) -> Vec<(&Client, &mut EtcdFacts)> {
+    let answers = observations.iter_mut().filter_map(|observed| match (&observed.client, &mut observed.view.etcd) {
+        (Some(client), Observed::Known(facts)) => Some((client, facts)),
+        _ => None,
+    });
+    answers.collect()
+}
+
+/// Observes one member and its host, usually in two round trips, within the configured timeouts.
+pub async fn observe_member(
+    cluster: &Cluster,
+    member: &Member,
+    host: &Result<Host, String>,
+    options: &ObserveOptions<'_>,
+) -> MemberObservation {
+    let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
+        view: MemberView {
+            name: member.name.clone(),
+            host_label,
+            etcd: Observed::Unknown { why: format!("its host cannot be observed: {why}") },
+            host: Observed::Unknown { why },
+            failure,
+        },
+        client: None,
+        seen_files: FileCache::default(),
+    };
+    let host = match host {
+        Ok(host) => host,
+        Err(why) => return unknown(declared_label(member), Advised::of(why).into()),
+    };
+    let observed_host = match observe_host(cluster, member, host, options).await {
+        Ok(observed_host) => observed_host,
+        Err(error) => return unknown(host.label().to_owned(), error.into()),
+    };
+    tracing::debug!(member = %member.name, "probed the host");
+    let (client, etcd) = match &observed_host.endpoint {
+        Ok(endpoint) => {
+            let client = Client::new(endpoint.clone());
+            let etcd = observe_etcd(&client, &observed_host, member, options).await;
+            tracing::debug!(member = %member.name, "queried etcd");
+            (Some(client), etcd)
+        }
+        Err(unobserved) => (None, Err(unobserved.clone())),
+    };
+    let (etcd, failure) = match etcd {
+        Ok(facts) => (Observed::Known(facts), Failure::default()),
+        Err(Unobserved { why, failure }) => (Observed::Unknown { why }, failure),
+    };
+    let view = MemberView {
+        name: member.name.clone(),
+        host_label: host.label().to_owned(),
+        host: Observed::Known(observed_host.facts),
+        etcd,
+        failure,
+    };
+    MemberObservation { view, client, seen_files: observed_host.seen_files }
+}
+
+struct ObservedHost {
+    facts: HostFacts,
+    setup: Setup,
+    /// The version of the running process, if its binary reports one.
+    version: Option<Version>,
+    endpoint: Result<Endpoint, Unobserved>,
+    seen_files: FileCache,
+}
+
+async fn observe_host(
+    cluster: &Cluster,
+    member: &Member,
+    host: &Host,
+    options: &ObserveOptions<'_>,
+) -> Result<ObservedHost, Advised> {
+    let runtime = cluster.runtime_of(&member.name);
+    let declared = Declared { member, runtime: &runtime, knowledge: options.knowledge, settings: &cluster.settings };
+    let request = ProbeRequest::for_member(member, declared.runtime);
+    let first = [(Kind::Data, member::declared_data_dir(member, declared.runtime))];
+    let known = options.seen_files.arguments(&member.name, options.now);
+    let run = async |request: &ProbeRequest, paths: &[member::ProbePath]| {
+        let output = probe::run(host, request, paths, &known, &options.nonce, options.probe_deadline).await;
+        output.map_err(|error| error.advised()).map(|mut output| {
+            options.seen_files.complete(&member.name, options.now, &mut output);
+            output
+        })
+    };
+    let mut output = run(&request, &first).await?;
+    let mut setup = member::find(&output, &declared);
+    let mut facts = facts::host_facts(&output, &setup, &declared, options.now);
+    let mut needed = member::missing_paths(&output, &setup, &declared);
+    let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
+    if let Ok((_, _, materials)) = &wanted {
+        needed.extend(materials.paths().map(|path| (Kind::Secret, path.to_owned())));
+    }
+    if !needed.is_empty() {
+        output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &needed).await?);
+        setup = member::find(&output, &declared);
+        facts = facts::host_facts(&output, &setup, &declared, options.now);
+    }
+    let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
+    // Certificates that a config file names are only known at this point.
+    let unread = |path: &&str| output.file(Kind::Secret.as_str(), path).is_none();
+    let unread: Vec<member::ProbePath> = wanted
+        .iter()
+        .flat_map(|(_, _, materials)| materials.paths())
+        .filter(unread)
+        .map(|path| (Kind::Secret, path.to_owned()))
+        .collect();
+    if !unread.is_empty() {
+        output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &unread).await?);
+    }
+    facts.client_certificate = client_certificate(cluster, &output, options.now);
+    let endpoint = wanted
+        .map_err(not_asked)
+        .and_then(|(target, http, materials)| endpoint(&output, host, member, (&target, &http), &materials, options))
+        .map(|endpoint| Endpoint { login: access::login(&cluster.client), ..endpoint });
+    let version = running_version(&output, &setup);
+    let mut seen_files = FileCache::default();
+    seen_files.record(&member.name, options.now, &output, options.seen_files);
+    Ok(ObservedHost { facts, setup, version, endpoint, seen_files })
+}
+
+/// Returns the facts of the client certificate that the spec names. No member's options refer to it.
+fn client_certificate(cluster: &Cluster, output: &ProbeOutput, now: OffsetDateTime) -> Option<CertificateFacts> {
+    const OPTION: &str = "`cert` of the client block";
+    match cluster.client.cert.as_ref()? {
+        Pem::OnHost(path) => Some(certificates::facts(OPTION, path, output.file("secret", path), now)),
+        Pem::Inline(text) => {
+            let file = File { content: text.clone().into_bytes(), ..File::default() };
+            Some(certificates::facts(OPTION, "the spec", Some(&file), now))
+        }
+        Pem::Sealed(_) => None,
+    }
+}
+
+/// Returns the member's endpoint, its other possible HTTP endpoints, and the certificates for them (none without TLS).
+fn wanted_materials(
+    cluster: &Cluster,
+    member: &Member,
+    facts: &HostFacts,
+    setup: &Setup,
+    knowledge: &Knowledge,
+) -> Result<(Target, Vec<Target>, Materials), String> {
+    // A managed member without data is created from scratch, so leftovers of an earlier attempt are ignored.
+    let is_new =
+        |existing: &&MemberFacts| cluster.runtime.is_managed() && setup.pid.is_none() && !existing.data_dir.has_member;
+    let known = facts.member.as_ref().filter(|member| !is_new(member));
+    let target = access::target(known, &cluster.client_url(member), member, knowledge)?;
+    let http = access::http_targets(known, &cluster.settings, &target, member);
+    let materials = if http.iter().chain([&target]).any(|endpoint| endpoint.tls_server_name.is_some()) {
+        access::materials(known, (&cluster.client, &cluster.settings), &setup.base)?
+    } else {
+        Materials::default()
+    };
+    Ok((target, http, materials))
+}
+
+fn running_version(output: &ProbeOutput, setup: &Setup) -> Option<Version> {
+    let process = output.processes.iter().find(|process| Some(process.pid) == setup.pid)?;
+    member::etcd_version(output.versions.get(process.inode.as_ref()?)?)
+}
+
+fn endpoint(
+    output: &ProbeOutput,
+    host: &Host,
+    member: &Member,
+    (target, http): (&Target, &[Target]),
+    materials: &Materials,
+    options: &ObserveOptions<'_>,
+) -> Result<Endpoint, Unobserved> {
+    let pem = |material: &Option<Material>| match material {
+        None => Ok(None),
+        Some(Material::Inline(text)) => Ok(Some(text.clone())),
+        Some(Material::OnHost(path)) => match output.file("secret", path) {
+            Some(file) if !file.missing && !file.unreadable => match String::from_utf8(file.content.clone()) {
+                Ok(text) => Ok(Some(text)),
+                Err(_) => Err(not_asked(format!("{path} is not a PEM file"))),
+            },
+            Some(file) if file.missing => Err(Unobserved::not_asked(
+                FailureKind::FileMissing,
+                &format!("{path} {NOT_THERE}; it is needed to connect to etcd"),
+            )),
+            _ => Err(not_asked(format!(
+                "{path} cannot be read by the account that quorate uses on {}; it is needed to connect to etcd",
+                host.label()
+            ))),
+        },
+    };
+    let deadline = options.etcd_deadline;
+    let port = |target: &Target| {
+        let tls = match &target.tls_server_name {
+            None => None,
+            Some(name) => Some(TlsAccess {
+                ca_pem: pem(&materials.ca)?,
+                cert_pem: pem(&materials.cert)?,
+                key_pem: pem(&materials.key)?,
+                // This is optional: without it, the member is verified by its CA.
+                shown_pem: pem(&materials.shown).ok().flatten(),
+                server_name: name.clone(),
+            }),
+        };
+        let (host, address, port) = (host.clone(), target.address.clone(), target.port);
+        let dial: Dialer = Arc::new(move || {
+            let (host, address) = (host.clone(), address.clone());
+            Box::pin(async move { host.dial(&address, port, deadline).await.map_err(dial_error) })
+        });
+        Ok::<_, Unobserved>(HttpPort { label: format!("{} ({})", member.name, target.url), dial, tls })
+    };
+    let HttpPort { label, dial, tls } = port(target)?;
+    let http = http.iter().map(port).collect::<Result<_, _>>()?;
+    Ok(Endpoint { label, dial, tls, http, login: None, deadline })
+}
+
+fn not_asked(why: String) -> Unobserved {
+    Unobserved::not_asked(FailureKind::NotAsked, &why)
+}
+
+/// Drops the dialed address from the error, because the endpoint's label already shows it.
+fn dial_error(error: HostError) -> std::io::Error {
+    match error {
+        HostError::Dial { reason, .. } => std::io::Error::other(reason),
+        other => std::io::Error::other(other.advised().pack()),
+    }
+}
+
+async fn observe_etcd(
+    client: &Client,
+    observed_host: &ObservedHost,
+    member: &Member,
+    options: &ObserveOptions<'_>,
+) -> Result<EtcdFacts, Unobserved> {
+    // If the member's own process is not running, any response comes from a different process.
+    if observed_host.facts.member.is_some() && observed_host.setup.pid.is_none() {
+        return Err(Unobserved::no_answer(format!("{} is not running on its host", member.name)));
+    }
+    let depth = Depth { health: Toggle::On, contents: Toggle::On };
+    let mut facts =
+        match etcd_query::query_member(client, observed_host.version.as_ref(), depth, options.knowledge).await {
+            Ok(facts) => facts,
+            Err(unobserved) => return Err(suspended(&observed_host.facts).map_or(unobserved, Unobserved::from)),
+        };
+    let hidden =
+        observed_host.facts.member.as_ref().map(|member| member.data_dir.v2_hidden.as_slice()).unwrap_or_default();
+    if let Some(listed) = facts.v2_keys.filter(|_| !hidden.is_empty()) {
+        facts.v2_keys = Some(listed + client.v2_count_hidden(hidden).await?);
+    }
+    let listed = facts.members.iter().find(|listed| listed.id == facts.member_id);
+    let name = listed.map_or("", |listed| listed.name.as_str());
+    // If nothing on the host is known to be the member, accept only an etcd that reports the member's name.
+    if observed_host.facts.member.is_none() && name != member.name.as_str() {
+        return Err(Unobserved::no_answer(format!("{} responds, but it is a member named {name:?}", client.label())));
+    }
+    Ok(facts)
+}
+
+/// Explains why the member's process is unresponsive, if it is suspended.
+fn suspended(host: &HostFacts) -> Option<Advised> {
+    let process = host.processes.iter().find(|process| process.is_declared_member && process.suspended)?;
+    Some(Advised::new(
+        "its process was suspended by a signal, and does nothing until it is continued",
+        format!("find out why it was suspended, then run on its host: kill -CONT {}", process.pid),
+    ))
+}
+
+/// Returns the label for an unreachable host.
+fn declared_label(member: &Member) -> String {
+    match &member.connection {
+        Connection::Local { .. } => "local".to_owned(),
+        Connection::Ssh(ssh) => match &ssh.user {
+            Some(user) => format!("{user}@{}", ssh.destination),
+            None => ssh.destination.clone(),
+        },
+    }
+}

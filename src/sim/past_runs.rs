@@ -1,0 +1,45 @@
+//! The earlier runs, as the state directory stores them. A rollback reads them with the product's own function.
+
+use crate::journal::{Entry, JOURNAL_FORMAT, Line};
+use crate::plan::model::{Kind, Plan};
+use crate::plan::rollback::LastRun;
+use crate::session::changes;
+use crate::sim::replacement_files::run_id;
+use crate::units::ClusterName;
+
+/// Numbers all runs, and keeps the journals of upgrades if the trial needs them.
+#[derive(Debug, Default)]
+pub struct PastRuns {
+    number: u32,
+    keeps: bool,
+    runs: Vec<(String, Plan, Vec<Line>)>,
+    writes_to: Option<usize>,
+}
+
+impl PastRuns {
+    pub fn kept() -> Self {
+        Self { keeps: true, ..Self::default() }
+    }
+
+    pub fn start_run(&mut self, plan: &Plan) -> u32 {
+        self.number += 1;
+        self.writes_to = None;
+        if self.keeps && matches!(plan.kind, Kind::Upgrade | Kind::Downgrade) {
+            self.writes_to = Some(self.runs.len());
+            self.runs.push((run_id(self.number), plan.clone(), Vec::new()));
+        }
+        self.number
+    }
+
+    pub fn write(&mut self, entry: &Entry) {
+        let Some((_, _, lines)) = self.writes_to.and_then(|place| self.runs.get_mut(place)) else { return };
+        let seq = lines.len() as u64 + 1;
+        lines.push(Line { format: JOURNAL_FORMAT, seq, at: String::new(), entry: entry.clone() });
+    }
+
+    /// Returns the last upgrade that changed a member's binary.
+    pub fn last(&self, cluster: &ClusterName) -> Option<LastRun> {
+        let newest_first = self.runs.iter().rev().map(|(id, plan, lines)| (id.clone(), plan, lines.as_slice()));
+        changes(cluster, newest_first, None).into_iter().next()
+    }
+}

@@ -1,0 +1,270 @@
+//! The output of the commands that manage the state: listing, pruning and verifying backups, unlocking, and cleaning.
+
+use serde::Serialize;
+use serde_json::Value;
+use time::OffsetDateTime;
+
+use crate::session::BackupSummary;
+use crate::state::{Holder, LockSeen};
+use crate::units::{Bytes, one_line};
+use crate::view::output::{LockState, Output};
+use crate::view::records::backups::write_backup;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, format_duration};
+
+const LABEL: usize = 9;
+
+/// A stored backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct KeptBackup {
+    #[serde(flatten)]
+    pub backup: BackupSummary,
+    /// The reason to keep it regardless of the retention policy, if any.
+    pub needed: Option<String>,
+}
+
+#[must_use]
+pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style) -> String {
+    let mut page = Page::new(style);
+    for kept in backups {
+        write_backup(&mut page, &kept.backup);
+        if let Some(why) = &kept.needed {
+            page.row(2, &[cell(Tone::Faint, "kept", LABEL)], Tone::Plain, why);
+        }
+        page.blank();
+    }
+    for why in observed(broken) {
+        page.row(0, &[cell(Tone::Bad, "invalid:", 11)], Tone::Plain, &why);
+    }
+    page.text(0, Tone::Strong, &format!("{}.", count(backups.len(), "backup", "backups")));
+    page.finish()
+}
+
+#[must_use]
+pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
+    let broken: Vec<String> = observed(broken).collect();
+    Output::Backups { count: backups.len(), backups, broken }.to_value()
+}
+
+/// Returns each problem without its hint, which is meant for a backup that the user asked for.
+fn observed(broken: &[String]) -> impl Iterator<Item = String> {
+    broken.iter().map(|why| one_line(why))
+}
+
+/// The result of verifying a backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Verified {
+    pub id: String,
+    pub size: Bytes,
+    /// The problem, if verification failed.
+    pub problem: Option<String>,
+}
+
+#[must_use]
+pub fn verified_text(verified: &[Verified], style: Style) -> String {
+    let mut page = Page::new(style);
+    for one in verified {
+        let (tone, word, text) = match &one.problem {
+            None => (Tone::Good, "good", format!("{}, {}: all checksums match", one.id, one.size)),
+            Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
+        };
+        page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
+    }
+    let bad = verified.iter().filter(|one| one.problem.is_some()).count();
+    let (tone, last) = match bad {
+        0 => (Tone::Strong, format!("{} verified.", count(verified.len(), "backup", "backups"))),
+        bad => (
+            Tone::Bad,
+            format!(
+                "{} of {} failed verification and must not be relied on. Take a new one: quorate backup",
+                count(bad, "backup", "backups"),
+                verified.len()
+            ),
+        ),
+    };
+    page.text(0, tone, &last);
+    page.finish()
+}
+
+#[must_use]
+pub fn verified_json(verified: &[Verified]) -> Value {
+    let bad = verified.iter().filter(|one| one.problem.is_some()).count();
+    Output::BackupVerify { count: verified.len(), bad, backups: verified }.to_value()
+}
+
+/// What pruning did, or would do.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct PruneReport {
+    pub dry_run: bool,
+    pub removed: Vec<BackupSummary>,
+    pub kept: Vec<KeptBackup>,
+}
+
+#[must_use]
+pub fn prune_text(report: &PruneReport, style: Style) -> String {
+    let mut page = Page::new(style);
+    let line = |page: &mut Page, tone, word: &str, backup: &BackupSummary, why: &str| {
+        let text = format!("{}, {} from {}, {}{why}", backup.id, backup.taken_at, backup.member, backup.size);
+        page.row(0, &[cell(tone, word, 9)], Tone::Plain, &text);
+    };
+    let removed_label = if report.dry_run { "remove" } else { "removed" };
+    for backup in &report.removed {
+        line(&mut page, Tone::Warn, removed_label, backup, "");
+    }
+    for kept in &report.kept {
+        let why = kept.needed.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+        line(&mut page, Tone::Good, "keep", &kept.backup, &why);
+    }
+    let last = match (report.removed.len(), report.dry_run) {
+        (0, _) => "Nothing to prune.".to_owned(),
+        (number, true) => format!("{} would be removed. Nothing was changed.", count(number, "backup", "backups")),
+        (number, false) => format!("{} removed.", count(number, "backup", "backups")),
+    };
+    page.text(0, Tone::Strong, &last);
+    page.finish()
+}
+
+#[must_use]
+pub fn prune_json(report: &PruneReport) -> Value {
+    Output::BackupPrune { prune: report }.to_value()
+}
+
+/// A leftover on a host or on the controller.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Left {
+    /// `this machine`, or `m1 on HOST`.
+    pub place: String,
+    pub path: String,
+    pub size: Bytes,
+    pub kind: String,
+    /// The reason to keep it, if any.
+    pub kept: Option<String>,
+}
+
+/// What cleaning found and removed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CleanReport {
+    pub dry_run: bool,
+    pub found: Vec<Left>,
+    /// The hosts that could not be checked, and why.
+    pub unseen: Vec<String>,
+    pub removed: Vec<String>,
+    pub freed: Bytes,
+    /// What could not be removed, and why.
+    pub failed: Vec<String>,
+}
+
+/// Renders the leftovers before anything is removed.
+#[must_use]
+pub fn clean_text(report: &CleanReport, style: Style) -> String {
+    let mut page = Page::new(style);
+    let mut place = "";
+    for left in &report.found {
+        if left.place != place {
+            place = &left.place;
+            page.text(0, Tone::Strong, place);
+        }
+        let (tone, word) = if left.kept.is_some() { (Tone::Good, "keep") } else { (Tone::Warn, "remove") };
+        let why = left.kept.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+        let text = format!("{}, {}, {}{why}", left.path, left.kind, left.size);
+        page.row(2, &[cell(tone, word, 7)], Tone::Plain, &text);
+    }
+    for why in &report.unseen {
+        page.row(0, &[cell(Tone::Warn, "not checked:", 15)], Tone::Plain, why);
+    }
+    let to_remove: Vec<&Left> = report.found.iter().filter(|left| left.kept.is_none()).collect();
+    let size = Bytes(to_remove.iter().map(|left| left.size.0).sum());
+    let last = match to_remove.len() {
+        0 => "Nothing to remove.".to_owned(),
+        number => format!("{} to remove, {size}.", count(number, "item", "items")),
+    };
+    if !report.found.is_empty() || !report.unseen.is_empty() {
+        page.blank();
+    }
+    page.text(0, Tone::Strong, &last);
+    if report.dry_run && !to_remove.is_empty() {
+        page.text(0, Tone::Faint, "Nothing was changed.");
+    }
+    page.finish()
+}
+
+/// Renders the result of the removal.
+#[must_use]
+pub fn clean_done_text(report: &CleanReport, style: Style) -> String {
+    let mut page = Page::new(style);
+    for why in &report.failed {
+        page.row(0, &[cell(Tone::Bad, "not removed:", 13)], Tone::Plain, why);
+    }
+    let removed = count(report.removed.len(), "item", "items");
+    page.text(0, Tone::Strong, &format!("{removed} removed, {} freed.", report.freed));
+    page.finish()
+}
+
+#[must_use]
+pub fn clean_json(report: &CleanReport) -> Value {
+    Output::Clean { clean: report }.to_value()
+}
+
+/// Renders the note shown when taking over the lock of a holder that died.
+#[must_use]
+pub fn stale_lock_text(holder: &Holder, style: Style) -> String {
+    let mut page = Page::new(style);
+    let Holder { who, controller, command, pid, since, .. } = holder;
+    let run = holder.run.as_ref().map(|run| format!(", run {run}")).unwrap_or_default();
+    let text = format!(
+        "`quorate {command}` by {who} on {controller} (process {pid}, since {since}{run}) exited without unlocking \
+         the state. Its lock has been released, and any unfinished work will be planned again"
+    );
+    page.row(0, &[cell(Tone::Warn, "Note:", 6)], Tone::Plain, &text);
+    page.finish()
+}
+
+/// Renders the note shown when another run is changing the cluster.
+#[must_use]
+pub fn active_run_text(run: &str, style: Style) -> String {
+    let mut page = Page::new(style);
+    let text = format!("run {run} is in progress, so the cluster may be in an intermediate state");
+    page.row(0, &[cell(Tone::Warn, "Note:", 6)], Tone::Plain, &text);
+    page.finish()
+}
+
+/// Renders the lock state that `unlock` found.
+#[must_use]
+pub fn unlock_text(status: &LockSeen, now: OffsetDateTime, style: Style) -> String {
+    let mut page = Page::new(style);
+    match status {
+        LockSeen::Free => page.text(0, Tone::Strong, "The state is not locked, so there is nothing to unlock."),
+        LockSeen::Held(None) => page.text(0, Tone::Strong, "The state is locked, but the holder is not yet known."),
+        LockSeen::Held(Some(holder)) | LockSeen::Left(holder) => write_holder(&mut page, holder, now),
+    }
+    page.finish()
+}
+
+fn write_holder(page: &mut Page, holder: &Holder, now: OffsetDateTime) {
+    page.text(0, Tone::Strong, "State lock info:");
+    let since = holder.held_for(now).map(|held| format!(", {} ago", format_duration(held))).unwrap_or_default();
+    let rows = [
+        ("who", format!("{} on {}", holder.who, holder.controller)),
+        ("what", format!("quorate {}, process {}", holder.command, holder.pid)),
+        ("since", format!("{}{since}", holder.since)),
+        ("run", holder.run.clone().unwrap_or_else(|| "none".to_owned())),
+    ];
+    for (label, text) in rows {
+        page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, &text);
+    }
+}
+
+#[must_use]
+pub fn unlock_json(status: &LockSeen, unlocked: bool) -> Value {
+    let (state, holder) = match status {
+        LockSeen::Free => (LockState::Free, None),
+        LockSeen::Held(holder) => (LockState::Held, holder.as_ref()),
+        LockSeen::Left(holder) => (LockState::Left, Some(holder)),
+    };
+    Output::Unlock { state, holder, unlocked }.to_value()
+}
