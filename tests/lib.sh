@@ -34,7 +34,7 @@ trap 'exit 129' HUP
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-say() { echo "-- $*"; }
+log() { echo "-- $*"; }
 
 fail() {
   echo "FAILED at ${BASH_SOURCE[-1]##*/}:${BASH_LINENO[-2]}: $*"
@@ -58,9 +58,9 @@ need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
 
 assert_eq() { [[ $1 == "$2" ]] || fail "${3:-values differ}: expected '$2', got '$1'"; }
 # Collapses whitespace, because output may wrap between any two words.
-squeezed() { tr -s ' \n' ' ' <<<"$1"; }
+collapse_whitespace() { tr -s ' \n' ' ' <<<"$1"; }
 # has_text TEXT PART: ignores line wrapping, which depends on path lengths that vary between runs.
-has_text() { [[ $1 == *"$2"* || $(squeezed "$1") == *"$2"* ]]; }
+has_text() { [[ $1 == *"$2"* || $(collapse_whitespace "$1") == *"$2"* ]]; }
 assert_contains() { has_text "$1" "$2" || fail "'$2' not found in: $1"; }
 assert_not_contains() { ! has_text "$1" "$2" || fail "unexpected '$2' in: $1"; }
 assert_file() { [[ -e $1 ]] || fail "$1 does not exist"; }
@@ -80,11 +80,11 @@ run_expect() {
   [[ $status == "$expected" ]] ||
     fail "exit $status, expected $expected: $*"$'\n'"$(tail -n 40 "$WORK/OUT" "$WORK/ERR")"
   # A usage error prints no JSON.
-  [[ " $* " != *quorate*" -json "* || -z $OUT ]] || as_schemas_say "$WORK/OUT"
+  [[ " $* " != *quorate*" -json "* || -z $OUT ]] || assert_matches_schema "$WORK/OUT"
 }
 
-# as_schemas_say FILE...: validates JSON lines, saved plans and manifest.json against docs/reference/schema.
-as_schemas_say() { "$BUILD/examples/schema" "$@" || fail "JSON does not match its schema: $*"; }
+# assert_matches_schema FILE...: validates JSON lines, saved plans and manifest.json against docs/reference/schema.
+assert_matches_schema() { "$BUILD/examples/schema" "$@" || fail "JSON does not match its schema: $*"; }
 
 # wait_for SECONDS WHAT CMD...: retries CMD until it succeeds, and fails the test on timeout. SECONDS is for an idle
 # machine, and is tripled because tests run in parallel.
@@ -122,7 +122,7 @@ start_cluster() {
 start_sshd() {
   on_exit "$TESTS/sshd/stop" "$WORK/$1"
   "$TESTS/sshd/start" "$WORK/$1" "${@:2}"
-  quick_cipher "$WORK/$1/ssh_config"
+  use_fast_cipher "$WORK/$1/ssh_config"
 }
 
 # start_lab N [--tls]: boots the hosts h1..hN in $LAB_DIR (see tests/lab/up), and shuts them down at exit. Sets IN_NET
@@ -133,11 +133,11 @@ start_lab() {
   IN_NET=("$TESTS/lab/net")
   on_exit "$TESTS/lab/down"
   "$TESTS/lab/up" "$@"
-  quick_cipher "$LAB_DIR/ssh_config"
+  use_fast_cipher "$LAB_DIR/ssh_config"
 }
 # The default cipher is half of ssh's CPU cost, and the post-quantum key exchange is most of the rest. Benchmarks keep
 # the defaults, as users do.
-quick_cipher() {
+use_fast_cipher() {
   [[ ${QUORATE_PROFILE:-} == release ]] || printf '%s\n' 'Host *' '  Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com' \
     '  KexAlgorithms curve25519-sha256,ecdh-sha2-nistp256' >>"$1"
 }
@@ -169,7 +169,7 @@ start_writer() {
     --ready-file "$WORK/$name/ready" --stop-file "$WORK/$name/stop" --interval-ms 160 --read-interval-ms 320 "$@" \
     >"$WORK/$name/stdout" 2>"$WORK/$name/stderr" </dev/null &
   eval "writer_$name=$!"
-  on_exit end_process $!
+  on_exit stop_child $!
   wait_for 60 "the writer's first write" test -e "$WORK/$name/ready"
 }
 IN_NET=()
@@ -186,6 +186,6 @@ stop_writer() {
 }
 
 # Kills a process only if it is a child of this script, because the pid of an exited process may have been reused.
-end_process() {
+stop_child() {
   [[ $(sed -n 's/^PPid:\t//p' "/proc/$1/status" 2>/dev/null) != "$$" ]] || kill "$1" 2>/dev/null || true
 }

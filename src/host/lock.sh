@@ -11,19 +11,19 @@ PATH=${PATH:-/usr/bin:/bin}:/usr/sbin:/sbin:/usr/bin:/bin
 export PATH
 unset CDPATH
 umask 022
-folder=$1 name=$2 record=$3 tries=$4 patience=$5
-lock=$folder/$name.lock
+directory=$1 name=$2 record=$3 tries=$4 idle_timeout=$5
+lock=$directory/$name.lock
 own=''
 
 main() {
-    make_folder
-    touched=$({ : >>"$lock"; } 2>&1) || fail "$touched"
+    make_directory
+    touch_errors=$({ : >>"$lock"; } 2>&1) || fail "$touch_errors"
     if command -v flock >/dev/null 2>&1; then
         take_by_flock
     else
         take_by_link
     fi
-    trap give_back EXIT
+    trap release_lock EXIT
     trap 'exit 0' HUP INT TERM PIPE
     printf '%s\n' "$record" >"$lock" || fail "cannot write $lock"
     echo held
@@ -45,20 +45,20 @@ without_lock() {
 
 beat() {
     if [ -n "$clock" ]; then
-        without_lock timeout "$patience" sh -c 'read -r beat' >/dev/null 2>&1
+        without_lock timeout "$idle_timeout" sh -c 'read -r beat' >/dev/null 2>&1
     else
         read -r beat
     fi
 }
 
-make_folder() {
-    [ -d "$folder" ] || said=$(mkdir -p -- "$folder" 2>&1) || fail "$said"
+make_directory() {
+    [ -d "$directory" ] || output=$(mkdir -p -- "$directory" 2>&1) || fail "$output"
     # In another user's directory the lock file could be anything, including a link to another file.
-    [ -O "$folder" ] || [ "$(id -u)" = 0 ] || fail "$folder is owned by another user"
+    [ -O "$directory" ] || [ "$(id -u)" = 0 ] || fail "$directory is owned by another user"
     [ ! -L "$lock" ] || fail "$lock is a symbolic link"
 }
 
-give_back() {
+release_lock() {
     # Keep the directory, because another run may be about to create a lock in it.
     rm -f -- "$lock"
     [ -z "$own" ] || rm -f -- "$own"
@@ -75,7 +75,7 @@ taken() {
 }
 
 # Retries, because a holder that was just stopped may need a moment to exit.
-try_again_or_say_taken() {
+retry_or_report_taken() {
     tried=$((tried + 1))
     # This run already holds the lock under another name for this host, so waiting would not help.
     [ "$(head -n 1 -- "$lock" 2>/dev/null)" != "$record" ] || taken
@@ -86,14 +86,14 @@ try_again_or_say_taken() {
 take_by_flock() {
     tried=0
     while :; do
-        said=$({ : >>"$lock"; } 2>&1) || fail "$said"
+        output=$({ : >>"$lock"; } 2>&1) || fail "$output"
         exec 9>>"$lock"
-        until flock -n 9; do try_again_or_say_taken; done
+        until flock -n 9; do retry_or_report_taken; done
         # The previous holder removes the file on release. In that case this lock is on an unlinked file that no other
         # run can find.
         [ "$(stat -L -c %d:%i "/proc/$$/fd/9" 2>/dev/null)" != "$(stat -c %d:%i -- "$lock" 2>/dev/null)" ] || return 0
         exec 9>&-
-        try_again_or_say_taken
+        retry_or_report_taken
     done
 }
 
@@ -106,8 +106,8 @@ take_by_link() {
     [ -n "$own_start" ] || fail "cannot read /proc/$$/stat"
     while :; do
         find_highest
-        if [ "$highest" != 0 ] && lives "$(readlink -- "$lock.$highest")"; then
-            try_again_or_say_taken
+        if [ "$highest" != 0 ] && is_alive "$(readlink -- "$lock.$highest")"; then
+            retry_or_report_taken
             continue
         fi
         mine=$((highest + 1))
@@ -124,7 +124,7 @@ take_by_link() {
             fi
             rm -f -- "$lock.$mine"
         fi
-        try_again_or_say_taken
+        retry_or_report_taken
     done
 }
 
@@ -139,7 +139,7 @@ find_highest() {
     set -f
 }
 
-lives() { # PID:START
+is_alive() { # PID:START
     [ "$(start_of "${1%%:*}")" = "${1##*:}" ]
 }
 

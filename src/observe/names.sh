@@ -4,20 +4,20 @@ main() {
     nonce=$1
     shift
     command -v getent >/dev/null 2>&1 || exit 0
-    for asked in "$@"; do
+    for requested in "$@"; do
         # Each job writes one short line, so the lines do not interleave.
         {
-            case $asked in
-                name=*) found=$(look_up ahosts "${asked#*=}") ;;
-                *) found=$(look_up hosts "${asked#*=}") ;;
+            case $requested in
+                name=*) found=$(resolve_name ahosts "${requested#*=}") ;;
+                *) found=$(resolve_name hosts "${requested#*=}") ;;
             esac
-            printf '\n%s %s %s\n' "$nonce" "$asked" "$found"
+            printf '\n%s %s %s\n' "$nonce" "$requested" "$found"
         } &
     done
     wait
 }
 
-look_up() { # DATABASE KEY
+resolve_name() { # DATABASE KEY
     if command -v timeout >/dev/null 2>&1; then
         timeout 5 getent "$1" "$2"
     else

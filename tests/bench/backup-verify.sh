@@ -11,7 +11,7 @@ QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-keys=${1:-20000} turns=${2:-3} versions=("${@:3}")
+keys=${1:-20000} rounds=${2:-3} versions=("${@:3}")
 [[ ${#versions[@]} -gt 0 ]] || versions=(3.1.20 3.6.14)
 [[ $QUORATE_PROFILE != release ]] || (cd "$REPO" && cargo build --release --example writer --example schema --bin quorate 2>&1 | tail -n 1)
 etcdctl=(env ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --command-timeout 30s --dial-timeout 30s)
@@ -41,14 +41,14 @@ compact_every_second() {
 
 # measure VERSION COMPACTION SIZE: records the median duration in the manifests, from the snapshot to the last check.
 measure() {
-  local turn dir compactor times=()
+  local round dir compactor times=()
   if [[ $2 != none ]]; then
     compact_every_second &
     compactor=$!
-    on_exit end_process "$compactor"
+    on_exit stop_child "$compactor"
   fi
   start_writer bench "$(endpoints)" --api v3 --workers 1 --interval-ms 20
-  for ((turn = 0; turn < turns; turn++)); do
+  for ((round = 0; round < rounds; round++)); do
     run_expect 0 quorate backup -json -var "release=$1"
     dir=$(jq -r 'select(.type == "backup") | .backup.dir' "$WORK/OUT")
     times+=("$(jq .duration_ms "$dir/manifest.json")")
@@ -60,7 +60,7 @@ measure() {
   stop_writer bench >/dev/null
   took[$*]=$(printf '%s\n' "${times[@]}" | jq -s 'sort | .[length / 2 | floor]')
   stall[$*]=$(jq '.longest_stall_ms | round' "$WORK/bench/verdict")
-  say "$*: ${times[*]} ms; $(jq -r '.checks[-1] | "\(.what): \(.result)"' "$dir/manifest.json")"
+  log "$*: ${times[*]} ms; $(jq -r '.checks[-1] | "\(.what): \(.result)"' "$dir/manifest.json")"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "${versions[@]}"

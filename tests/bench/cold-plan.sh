@@ -12,7 +12,7 @@ QUORATE_PROFILE=release
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-turns=${1:-21}
+rounds=${1:-21}
 need_root
 (cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20
@@ -30,7 +30,7 @@ logins() {
 median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)], v[NR] }'; }
 took() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f\n", b - a }'; }
 
-for ((turn = 1; turn <= turns; turn++)); do
+for ((round = 1; round <= rounds; round++)); do
   begin=$EPOCHREALTIME
   logins
   took "$begin" >>"$WORK/logins"
@@ -39,4 +39,4 @@ for ((turn = 1; turn <= turns; turn++)); do
   took "$begin" >>"$WORK/plan"
 done
 printf 'plan on three cold hosts: %s s (median, slowest); three parallel logins: %s s; %s runs\n' \
-  "$(median <"$WORK/plan")" "$(median <"$WORK/logins")" "$turns"
+  "$(median <"$WORK/plan")" "$(median <"$WORK/logins")" "$rounds"

@@ -30,22 +30,22 @@ command -v strace >/dev/null || fail "needs strace"
 upgrade() { run_here apply -auto-approve -var release=3.2.32; }
 upgraded() {
   at_version 3.2.32
-  all_there "$HELD_V3"
+  assert_keys_present "$HELD_V3"
 }
 # A run that was killed before writing its marker files needs -points again.
 rollback() { run_here rollback -points -auto-approve -var release=3.2.32; }
 rolled_back() {
   at_version 3.1.20
-  members_hold_the_same v3
-  all_there "$HELD_V3"
+  assert_same_data v3
+  assert_keys_present "$HELD_V3"
 }
 restore_backup() { run_here restore -auto-approve -var release=3.1.20 "$BACKUP"; }
 restored() {
   at_version 3.1.20
-  as_of_backup "$HELD_V3" -
+  assert_matches_backup "$HELD_V3" -
 }
 # Checks that all initial keys are present, ignoring any later ones.
-all_there() {
+assert_keys_present() {
   local member missing
   for member in m1 m2 m3; do
     missing=$(jq -c --slurpfile held <(echo "$1") '$held[0] - .' <<<"$(own_v3 "$member")")
@@ -61,13 +61,13 @@ save() {
   rm -rf "$WORK/begin"
   cp -a "$SPEC" "$WORK/begin"
 }
-begin_again() {
+reset_cluster() {
   "$TESTS/cluster/stop" "$SPEC"
   rm -rf "$SPEC"
   cp -a "$WORK/begin" "$SPEC"
   local member
-  for member in m1 m2 m3; do start_by_hand "$member"; done
-  for member in m1 m2 m3; do wait_for 30 "$member responds" answers "$member"; done
+  for member in m1 m2 m3; do start_manually "$member"; done
+  for member in m1 m2 m3; do wait_for 30 "$member responds" responds "$member"; done
 }
 
 prepare() {
@@ -97,7 +97,7 @@ prepare() {
 run_here() {
   "${TRACE[@]}" "$QUORATE" -chdir="$SPEC" "$@" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!
-  on_exit end_process "$RUN"
+  on_exit stop_child "$RUN"
 }
 TRACE=()
 await_end() {
@@ -106,7 +106,7 @@ await_end() {
 }
 # finished POINT: runs the same command again and checks the result.
 finished() {
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
   TRACE=()
   "$command"
   await_end
@@ -118,7 +118,7 @@ finished() {
 at_each_sync() {
   local number
   for ((number = first; ; number += step)); do
-    begin_again
+    reset_cluster
     runs_before=$(journals)
     TRACE=(strace -qq -o /dev/null -e trace=fdatasync -e "inject=fdatasync:signal=SIGKILL:when=$number")
     "$command"
@@ -136,10 +136,10 @@ last_line() {
 
 # Runs the command without killing it. Sets $lines to the length of its journal, and writes each effect's intent line
 # and half its duration to $WORK/effects.
-undisturbed() {
+uninterrupted_run() {
   # From here on, kill quorate itself and not a tracer.
   TRACE=()
-  begin_again
+  reset_cluster
   "$command"
   await_end
   [[ $STATUS == 0 ]] || fail "the uninterrupted run failed: $(tail "$WORK/run")"
@@ -150,10 +150,10 @@ undisturbed() {
 
 # killed_after LINE SECONDS: kills the run SECONDS after it writes that journal line.
 killed_after() {
-  begin_again
+  reset_cluster
   runs_before=$(journals)
   "$command"
-  wait_for 90 "the journal exists" begun_or_ended "$runs_before"
+  wait_for 90 "the journal exists" started_or_exited "$runs_before"
   journal_reaches "$RUN" "$1"
   [[ $2 == 0 ]] || sleep "$2"
   kill -9 "$RUN" 2>/dev/null || true
@@ -184,7 +184,7 @@ in_the_middle_of_each_effect() {
 prepare
 syncs=0 lines_tried=0 effects=0
 at_each_sync
-undisturbed
+uninterrupted_run
 after_each_line
 in_the_middle_of_each_effect
 echo "$what: killed at $syncs journal syncs, after $lines_tried journal lines and during $effects effects; every rerun finished without data loss"

@@ -24,13 +24,13 @@ fill() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec large
 apply 3.1.20
-say "filling"
+log "filling"
 fill
 echo "note: database of m1: $(($(stat -c %s "$SPEC/members/m1/data/member/snap/db") / 1048576)) MB"
 start_writer large "$(endpoints)"
-began=$EPOCHREALTIME
+start_time=$EPOCHREALTIME
 apply 3.2.32
-echo "note: upgraded in $(awk -v a="$began" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }') s, including the final plan"
+echo "note: upgraded in $(awk -v a="$start_time" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }') s, including the final plan"
 stop_writer large
 jq -r 'select(.entry == "outcome" and .took_ms > 300) |
   "\(.took_ms) ms  \(.effect.effect) \(.effect.member // "") \(.effect.operation.type // "")"' "$(journal)"

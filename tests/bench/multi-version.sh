@@ -25,12 +25,12 @@ start_lab 3
 # rungs RUN: prints one line for each rung of the last apply, oldest first. The last gate is the wait for the cluster
 # version.
 rungs() {
-  local journal begun ended
+  local journal started_at ended
   for journal in "$SPEC"/.quorate/runs/*/journal.jsonl; do
-    begun=$(date -d "$(jq -r 'select(.entry == "run-started") | .at' "$journal")" +%s%3N)
+    started_at=$(date -d "$(jq -r 'select(.entry == "run-started") | .at' "$journal")" +%s%3N)
     ended=$(date -d "$(jq -r 'select(.entry == "run-ended") | .at' "$journal")" +%s%3N)
     jq -r --slurpfile verdict "$WORK/climb/verdict" --slurpfile plan "${journal%/*}/plan.json" -s \
-      --argjson begun "$begun" --argjson ended "$ended" --arg turn "$1" '
+      --argjson begun "$started_at" --argjson ended "$ended" --arg turn "$1" '
       def took(effect): [.[] | select(.entry == "outcome" and .effect.effect == effect) | .took_ms] | add // 0;
       ($ended - $begun) as $all
       | [$plan[0].rungs[].steps[] | select(.action.type == "finish") | .id] as $last
@@ -44,24 +44,24 @@ rungs() {
 }
 
 : >"$WORK/rows"
-for ((turn = 1; turn <= runs; turn++)); do
+for ((round = 1; round <= runs; round++)); do
   "$TESTS/lab/remove-etcd" >/dev/null 2>&1 || true
   for host in h1 h2 h3; do on_host "$host" rm -rf /usr/local/lib/quorate </dev/null; done
   lab_etcd "$from"
   # Flush the installation's pending writes to the shared disk, which would slow the members down.
   sync
-  use_lab_spec "climb$turn" adopt 'soak = "0s"' 'verify = "hash"' "${more[@]}"
+  use_lab_spec "climb$round" adopt 'soak = "0s"' 'verify = "hash"' "${more[@]}"
   # shellcheck disable=SC2153 # from etcd.env
   url=${ENDPOINTS%%,*}
   for _ in $(seq 20); do "${IN_NET[@]}" curl -fsS -m 5 -o "$WORK/health" "$url/health"; done
   start_writer climb "$ENDPOINTS" "${WRITER_TLS[@]}" --api "$api" --interval-ms 5
-  began=$EPOCHREALTIME
+  start_time=$EPOCHREALTIME
   run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var "release=$to"
-  took=$(awk -v a="$began" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }')
+  took=$(awk -v a="$start_time" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }')
   stop_writer climb
-  echo "run $turn: $from -> $to in $took s"
+  echo "run $round: $from -> $to in $took s"
   echo "$took" >>"$WORK/totals"
-  rungs "$turn" | tee -a "$WORK/rows"
+  rungs "$round" | tee -a "$WORK/rows"
 done
 
 echo

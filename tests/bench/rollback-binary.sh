@@ -18,23 +18,23 @@ runs=${1:-7}
 need_root
 (cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
 
-answer() { "${IN_NET[@]}" curl -fsS -m 1 "http://10.77.0.1${1#h}:2379/$2" 2>/dev/null; }
-runs_new() { answer "$1" version | grep 3.2.32; }
-back() { answer "$1" version | grep 3.1.20 && answer "$1" health | grep true; }
+http_get() { "${IN_NET[@]}" curl -fsS -m 1 "http://10.77.0.1${1#h}:2379/$2" 2>/dev/null; }
+runs_new() { http_get "$1" version | grep 3.2.32; }
+back() { http_get "$1" version | grep 3.1.20 && http_get "$1" health | grep true; }
 
-# Kills the current member's new binary, and sets $AWAY to its downtime in milliseconds.
+# Kills the current member's new binary, and sets $DOWNTIME to its downtime in milliseconds.
 one() {
   local host killed
   begin 3.2.32
   wait_in_run "a new binary is running" at outcome start
-  host=$(in_hand)
+  host=$(current_member)
   wait_in_run "$host is serving" runs_new "$host"
   # shellcheck disable=SC2016 # the host expands it
   killed=$(on_host "$host" 'kill -KILL $(systemctl show -p MainPID --value etcd.service) && date +%s%N')
   wait_for 60 "$host is back on its old binary" back "$host"
-  AWAY=$((($(date +%s%N) - killed) / 1000000))
+  DOWNTIME=$((($(date +%s%N) - killed) / 1000000))
   ended 1 "runs its old binary again"
-  assert_eq "$(put_back_members)" "$host" "rolled-back members"
+  assert_eq "$(rolled_back_members)" "$host" "rolled-back members"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -44,9 +44,9 @@ use_lab_spec killed adopt
 sed -i 's/soak = "1s"/soak = "30s"/' "$SPEC/cluster.hcl"
 # shellcheck disable=SC2153 # from etcd.env
 start_writer killed "$ENDPOINTS" "${WRITER_TLS[@]}"
-for ((turn = 1; turn <= runs; turn++)); do
+for ((round = 1; round <= runs; round++)); do
   one
-  echo "downtime $AWAY ms" | tee -a "$WORK/rows"
+  echo "downtime $DOWNTIME ms" | tee -a "$WORK/rows"
 done
 stop_writer killed
 cut -d' ' -f2 "$WORK/rows" | sort -n | awk '{ v[NR] = $1 }

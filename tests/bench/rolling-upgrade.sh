@@ -139,7 +139,7 @@ by_quorate() {
 
 # Plans first, as a user would, which also caches the release. Times each observation with fresh connections. The first
 # one hashes every binary, and the others use the cache.
-look() {
+time_observations() {
   local kind begin
   # The members have only just started.
   sleep 2
@@ -152,7 +152,7 @@ look() {
 }
 
 : >"$WORK/rows"
-for ((turn = 1; turn <= runs; turn++)); do
+for ((round = 1; round <= runs; round++)); do
   install
   under_writer script by_script
   echo "script $TOTAL $MOVED $STALL" | tee -a "$WORK/rows"
@@ -163,12 +163,12 @@ for ((turn = 1; turn <= runs; turn++)); do
   fi
   install
   spec hash
-  look
+  time_observations
   under_writer quorate by_quorate
   echo "quorate $TOTAL $MOVED $STALL $MEMORY" | tee -a "$WORK/rows"
   install
   spec restore
-  look
+  time_observations
   under_writer restore by_quorate
   echo "restore $TOTAL $MOVED $STALL $MEMORY" | tee -a "$WORK/rows"
 done

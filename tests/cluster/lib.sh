@@ -2,9 +2,9 @@
 # Shared helpers for the cluster scripts, to be sourced. A cluster is one directory, whose `members` file has a line for
 # each member: NAME PID CLIENT_PORT PEER_PORT.
 
-cluster_say() { echo "cluster: $*" >&2; }
+cluster_log() { echo "cluster: $*" >&2; }
 cluster_die() {
-  cluster_say "$*"
+  cluster_log "$*"
   exit 1
 }
 

@@ -10,9 +10,9 @@ lab_id=q$(printf '%s' "$lab_dir" | sha256sum | cut -c1-6)
 # shellcheck disable=SC2034 # used by the scripts that source this
 lab_cache=${QUORATE_LAB_CACHE:-${XDG_CACHE_HOME:-${HOME:?HOME is not set}/.cache}/quorate-lab}
 
-lab_say() { echo "lab: $*" >&2; }
+lab_log() { echo "lab: $*" >&2; }
 lab_die() {
-  lab_say "$*"
+  lab_log "$*"
   exit 1
 }
 
@@ -27,7 +27,7 @@ lab_needs_tools() {
     flock -w "$lab_install_seconds" 9 || lab_die "timed out after $lab_install_seconds s waiting for another lab to install packages"
     mapfile -t missing < <(lab_missing_packages)
     [[ ${#missing[@]} -gt 0 ]] || exit 0
-    lab_say "installing ${missing[*]}"
+    lab_log "installing ${missing[*]}"
     apt-get -qq update
     DEBIAN_FRONTEND=noninteractive apt-get -qq -o "DPkg::Lock::Timeout=$lab_install_seconds" \
       install -y --no-install-recommends "${missing[@]}" >/dev/null

@@ -11,17 +11,17 @@ begin() {
   "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "${CONTROLLER_ENV[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve \
     -verbose -var "release=$version" "$@" >"$WORK/apply" 2>&1 </dev/null &
   APPLY=$!
-  on_exit end_process "$APPLY"
+  on_exit stop_child "$APPLY"
   wait_for 90 "the run's journal" its_journal_or_end
   its_journal || fail "apply exited before its run started: $(cat "$WORK/apply")"
   JOURNAL=$(journal)
   # The pid of quorate itself, not of the wrapper that enters the lab's network.
   CONTROLLER=$(jq -r 'select(.entry == "run-started") | .pid' "$JOURNAL")
-  on_exit end_controller "$CONTROLLER"
+  on_exit kill_controller "$CONTROLLER"
 }
 CONTROLLER_ENV=()
 # A failed test does not need a graceful stop.
-end_controller() { [[ $(readlink "/proc/$1/exe") != "$QUORATE" ]] || kill -9 "$1"; }
+kill_controller() { [[ $(readlink "/proc/$1/exe") != "$QUORATE" ]] || kill -9 "$1"; }
 its_journal() { [[ $(journals) -gt $runs_before ]] && grep -q '"run-started"' "$(journal)"; }
 its_journal_or_end() { its_journal || ! kill -0 "$APPLY"; }
 
@@ -39,21 +39,21 @@ wait_in_run() {
   done
 }
 
-# hold_at ENTRY EFFECT [NUMBER]: waits for that journal line, and suspends the controller. Scripts that it has started
+# suspend_at ENTRY EFFECT [NUMBER]: waits for that journal line, and suspends the controller. Scripts that it has started
 # keep running.
-hold_at() {
+suspend_at() {
   journal_reaches "$APPLY" "${3:-1}" "$(entry_of "$1" "$2")"
   at "$@" || fail "apply exited before: $*: $(tail -n 30 "$WORK/apply")"
   kill -STOP "$CONTROLLER"
 }
-# hold_when_down NUMBER: suspends the controller just after the NUMBERth member's process exits. For clusters of plain
+# suspend_when_down NUMBER: suspends the controller just after the NUMBERth member's process exits. For clusters of plain
 # processes.
-hold_when_down() {
+suspend_when_down() {
   local member pid number=$1
   declare -A pids=()
   for member in m1 m2 m3; do pids[$member]=$(pid_of "$member"); done
-  hold_at intent stop "$number"
-  member=$(in_hand)
+  suspend_at intent stop "$number"
+  member=$(current_member)
   pid=${pids[$member]}
   resume
   # The copy, swap and start that follow take at least 100 ms.
@@ -66,13 +66,13 @@ resume() { kill -CONT "$CONTROLLER" 2>/dev/null || true; }
 ended() {
   local status=0 word
   wait "$APPLY" || status=$?
-  SAID=$(squeezed "$(cat "$WORK/apply")")
+  APPLY_OUTPUT=$(collapse_whitespace "$(cat "$WORK/apply")")
   [[ $status == "$1" ]] || fail "apply exited with $status, expected $1: $(tail -n 40 "$WORK/apply")"
-  for word in "${@:2}"; do assert_contains "$SAID" "$word"; done
+  for word in "${@:2}"; do assert_contains "$APPLY_OUTPUT" "$word"; done
 }
 
 # Print the members that the newest run stopped, in order, and those that it rolled back.
 stopped_members() { jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$JOURNAL" | xargs; }
-put_back_members() { jq -r 'select(.entry == "intent" and .effect.effect == "put-back") | .effect.member' "$JOURNAL" | xargs; }
+rolled_back_members() { jq -r 'select(.entry == "intent" and .effect.effect == "put-back") | .effect.member' "$JOURNAL" | xargs; }
 # Prints the current member, which is the last one that was stopped.
-in_hand() { stopped_members | awk '{ print $NF }'; }
+current_member() { stopped_members | awk '{ print $NF }'; }

@@ -2,8 +2,8 @@
 # Shared helpers for tests that interrupt a run, after which hosts start their members and clients write. Source it
 # after tests/specs/lib.sh.
 
-start_all() { for member in m1 m2 m3; do [[ -n $(pid_of "$member") ]] || start_by_hand "$member"; done; }
-kill_all() { for member in m1 m2 m3; do end_by_hand "$member" KILL; done; }
+start_all() { for member in m1 m2 m3; do [[ -n $(pid_of "$member") ]] || start_manually "$member"; done; }
+kill_all() { for member in m1 m2 m3; do stop_manually "$member" KILL; done; }
 put() { etcdctl3 --command-timeout=2s put "$1" "$1"; }
 has() { [[ $(etcdctl3 get "$1" --print-value-only) == "$1" ]]; }
 
@@ -15,7 +15,7 @@ killed_at() {
   journal_reaches "$RUN" "$number" "$pattern"
   kill -9 "$RUN"
   wait "$RUN" 2>/dev/null || true
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
 }
 
 # killed_when_marked ARGS...: runs quorate, and kills it once all members have their marker files but before any data is

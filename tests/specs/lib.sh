@@ -72,7 +72,7 @@ apply() {
   run_expect 0 quorate apply -auto-approve -var "release=$version" "$@"
   APPLIED=$OUT
   note_done "$version: "
-  nothing_left "$version"
+  assert_no_changes "$version"
 }
 
 # note_done [PREFIX]: checks that the last command printed its "Done in" line, and prints it as a note.
@@ -82,13 +82,13 @@ note_done() {
 }
 
 # Checks that the plan has no changes, and leaves its output in $OUT.
-nothing_left() {
+assert_no_changes() {
   run_expect 0 quorate plan -detailed-exitcode -var "release=$1"
   assert_contains "$OUT" "No changes."
 }
 
 # Succeeds once no host script is running. They outlive a killed controller.
-scripts_ended() { ! pgrep -f "sh -s -- [0-9a-f]{24} $SPEC/members" >/dev/null; }
+scripts_exited() { ! pgrep -f "sh -s -- [0-9a-f]{24} $SPEC/members" >/dev/null; }
 
 # refused VERSION RULE WORD...: checks that plan and apply exit with 1, print RULE and every WORD, and change no
 # process.
@@ -124,24 +124,24 @@ running() {
 pid_of() { running | awk -v exe="$SPEC/members/$1/etcd" '$2 == exe { print $1 }'; }
 
 # Starts a member of a process spec without quorate, using the current args and env files in its directory.
-start_by_hand() {
+start_manually() {
   local dir=$SPEC/members/$1 args variables
   mapfile -t args <"$dir/args"
   mapfile -t variables < <(grep -s = "$dir/env")
   (cd "$dir" && exec env "${variables[@]}" setsid --fork "$dir/etcd" "${args[@]}" >>"$dir/log" 2>&1 </dev/null)
 }
-end_by_hand() {
+stop_manually() {
   local pid
   pid=$(pid_of "$1")
   kill "-${2:-TERM}" "$pid"
   wait_for 20 "$1 has exited" test ! -e "/proc/$pid/exe"
 }
-answers() { curl -fsS -m 2 "$(endpoint "$1")/health" | grep true; }
+responds() { curl -fsS -m 2 "$(endpoint "$1")/health" | grep true; }
 # Sends a burst of health requests, as monitoring would over time.
-ask_for_health() {
+send_health_requests() {
   local member
   for _ in 1 2 3 4 5; do
-    for member in m1 m2 m3; do answers "$member" >/dev/null || fail "$member is not healthy"; done
+    for member in m1 m2 m3; do responds "$member" >/dev/null || fail "$member is not healthy"; done
   done
 }
 
@@ -208,10 +208,10 @@ in_background() {
   # Background jobs ignore SIGINT, so restore the default that an interactive run has.
   "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!
-  on_exit end_process "$RUN"
-  wait_for 90 "the run's journal" begun_or_ended "$before"
+  on_exit stop_child "$RUN"
+  wait_for 90 "the run's journal" started_or_exited "$before"
 }
-begun_or_ended() { [[ $(journals) -gt $1 ]] || ! kill -0 "$RUN" 2>/dev/null; }
+started_or_exited() { [[ $(journals) -gt $1 ]] || ! kill -0 "$RUN" 2>/dev/null; }
 # run_ended STATUS: waits for the background run and checks its exit status.
 run_ended() {
   local status=0

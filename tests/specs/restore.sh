@@ -7,7 +7,7 @@ backup_now() {
   run_expect 0 quorate backup -json -var "release=$1"
   BACKUP_DIR=$(jq -r 'select(.type == "backup") | .backup.dir' "$WORK/OUT")
   BACKUP=${BACKUP_DIR##*/}
-  as_schemas_say "$BACKUP_DIR/manifest.json"
+  assert_matches_schema "$BACKUP_DIR/manifest.json"
 }
 
 # restore VERSION [OPTION...]: restores $BACKUP. It must succeed and leave no changes pending.
@@ -16,11 +16,11 @@ restore() {
   run_expect 0 quorate restore -auto-approve -var "release=$1" "${@:2}" "$BACKUP"
   RESTORED=$OUT
   note_done "restore to $1: "
-  nothing_left "$1"
-  no_notes
+  assert_no_changes "$1"
+  no_markers
 }
 
-no_notes() {
+no_markers() {
   local found
   found=$(find "$SPEC/members" -maxdepth 2 \( -name '*.quorate-replacing*' -o -name '*.quorate-in-*' -o -name '*.quorate-restoring-*' \))
   assert_eq "$found" "" "files left next to the data"
@@ -53,8 +53,8 @@ write_after_v2() {
   for i in $(seq 20); do curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/after/$i"; done
 }
 
-# as_of_backup V3 V2: checks that each member has exactly this data. Pass `-` to skip an API.
-as_of_backup() {
+# assert_matches_backup V3 V2: checks that each member has exactly this data. Pass `-` to skip an API.
+assert_matches_backup() {
   local member
   for member in m1 m2 m3; do
     [[ $1 == - ]] || assert_eq "$(own_v3 "$member")" "$1" "v3 keys of $member"
@@ -63,7 +63,7 @@ as_of_backup() {
 }
 
 # Checks that the replaced data was kept next to the data directory.
-kept_aside() {
+assert_old_data_kept() {
   local member
   for member in m1 m2 m3; do
     [[ -n $(find "$SPEC/members/$member" -maxdepth 1 -path '*/data.quorate-replaced-*' -type d | head -n 1) ]] ||

@@ -2,17 +2,17 @@
 # Shared helpers for the rollback tests: a client that writes numbered keys and records when each was acknowledged, and
 # readers for each member's local data. Source it after tests/specs/lib.sh.
 
-# begin_sequence API: writes seq/000001, seq/000002, ... (v2 or v3) until end_sequence. Each acknowledged key adds a
+# start_sequence API: writes seq/000001, seq/000002, ... (v2 or v3) until stop_sequence. Each acknowledged key adds a
 # line "KEY NANOSECONDS" to $WORK/seq.
-begin_sequence() {
+start_sequence() {
   : >"$WORK/seq"
   rm -f "$WORK/seq.stop"
   sequence "$1" "$(endpoints)" &
   SEQUENCE=$!
-  on_exit end_process "$SEQUENCE"
+  on_exit stop_child "$SEQUENCE"
   wait_for 20 "the first numbered key" test -s "$WORK/seq"
 }
-end_sequence() {
+stop_sequence() {
   touch "$WORK/seq.stop"
   wait "$SEQUENCE" || fail "the sequence writer exited with $?"
 }
@@ -57,8 +57,8 @@ sequence_of() {
   esac | sort
 }
 
-# members_hold_the_same API: checks that all members have the same data. No client may be writing.
-members_hold_the_same() {
+# assert_same_data API: checks that all members have the same data. No client may be writing.
+assert_same_data() {
   local member
   for member in m1 m2 m3; do data_of "$member" "$1" >"$WORK/data.$member"; done
   for member in m2 m3; do
@@ -83,4 +83,4 @@ nothing_lost_before() {
   done
 }
 
-no_notes() { assert_eq "$(find "$SPEC/members" -name '*.quorate-replacing' -o -name '*.quorate-in-*')" "" "leftover marker files and staged copies"; }
+no_markers() { assert_eq "$(find "$SPEC/members" -name '*.quorate-replacing' -o -name '*.quorate-in-*')" "" "leftover marker files and staged copies"; }

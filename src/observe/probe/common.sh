@@ -23,12 +23,12 @@
 # - certificate files: only the certificates
 # - private keys: only when `secret` requests them
 
-most=262144
+max=262144
 nl='
 '
 
 # Prints a key and its words on one line. Drops the record if a value contains a line break.
-tell() {
+emit() {
     IFS=' '
     line_of_words=$*
     IFS=$nl
@@ -39,7 +39,7 @@ tell() {
 }
 
 # Succeeds if VALUE is a line of LIST. Arguments: LIST VALUE.
-seen() {
+in_list() {
     case $nl$1 in
         *"$nl$2$nl"*) return 0 ;;
         *) return 1 ;;
@@ -62,7 +62,7 @@ absolute() {
 # want KIND PATH: queues a path for inspection. Skips duplicates and limits the queue length.
 want() {
     [ "$wanted_count" -lt 64 ] || return 0
-    if ! seen "$wanted" "$1=$2"; then
+    if ! in_list "$wanted" "$1=$2"; then
         wanted=$wanted$1=$2$nl
         wanted_count=$((wanted_count + 1))
     fi
@@ -123,14 +123,14 @@ consider_variables() {
 
 # consider_config FILE BASE: finds path options in a config file, if each is a plain value on its own line.
 consider_config() {
-    words=$(head -c "$most" "$1" 2>/dev/null | grep -aE '^[[:space:]]*"?(data-dir|wal-dir|[a-z-]*-file)"?[[:space:]]*:' | head -n 32 | tr -d "\"' \t\r")
+    words=$(head -c "$max" "$1" 2>/dev/null | grep -aE '^[[:space:]]*"?(data-dir|wal-dir|[a-z-]*-file)"?[[:space:]]*:' | head -n 32 | tr -d "\"' \t\r")
     for word in $words; do
         consider "${word%%:*}" "${word#*:}" "$2"
     done
 }
 
 # Filters variables, one per line, down to those of etcd and the extra names in $1. Drops passwords and secrets.
-ours() {
+filter_variables() {
     grep -aE "^(ETCD_[A-Za-z0-9_]*$1)=" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*='
 }
 
@@ -148,7 +148,7 @@ find_systemd_version() {
 # escapes any character in both kinds of quotes, and before 254 one at the end of a comment continues the comment.
 assignments() { # FILE
     ! grep -aqsF "\\" "$1" || find_systemd_version
-    head -c "$most" "$1" 2>/dev/null | awk -v version="${systemd_version:-999}" '
+    head -c "$max" "$1" 2>/dev/null | awk -v version="${systemd_version:-999}" '
         function add(c) { value = value blanks (c == "\"" || c == "\\" ? "\\" c : c == "\n" ? "\001" : c); blanks = "" }
         function finish() {
             sub(/[ \t]+$/, "", key)
@@ -188,7 +188,7 @@ assignments() { # FILE
 }
 
 # Succeeds if the environment file FILE contains only comments and etcd or Go variables, and no secret.
-only_ours() {
+has_only_etcd_variables() {
     ! grep -aqiE 'password|secret' "$1" 2>/dev/null &&
         ! grep -aqvE "^[[:space:]]*([#;].*|(ETCD[A-Z]*_[A-Za-z0-9_]*|GO[A-Z]+$names)[[:space:]]*=.*)?\$" "$1" 2>/dev/null
 }
@@ -199,7 +199,7 @@ encode() {
 }
 
 # Prints a text record without starting a process. The text must have no zero bytes, and its empty lines are dropped.
-tell_text() { # KEY TEXT
+emit_text() { # KEY TEXT
     printf '@%s\n' "$1"
     # shellcheck disable=SC2086 # a line each, split on purpose
     [ -z "$2" ] || printf '>%s\n' $2

@@ -9,7 +9,7 @@ nearest() {
     done
 }
 
-tell_space() { # PATH DEVICE [KEY]; DEVICE is empty if unknown
+report_space() { # PATH DEVICE [KEY]; DEVICE is empty if unknown
     near=$1 device=$2
     if [ -z "$device" ]; then
         nearest "$1"
@@ -27,21 +27,21 @@ tell_space() { # PATH DEVICE [KEY]; DEVICE is empty if unknown
             [ -z "$device" ] || spaces=$spaces$device:$space$nl
             ;;
     esac
-    tell "${3:-space}" "$space $device"
+    emit "${3:-space}" "$space $device"
 }
 
 # Reports the rollback points next to a data directory, and the marker file that exists while its data is being
 # replaced.
-tell_points() {
+report_points() {
     if [ -f "$1.quorate-replacing" ]; then
-        head -c "$most" "$1.quorate-replacing" 2>/dev/null | encode replacing
-        [ -e "$1/member/quorate-put-in-place" ] || tell not-put-in-place
+        head -c "$max" "$1.quorate-replacing" 2>/dev/null | encode replacing
+        [ -e "$1/member/quorate-put-in-place" ] || emit not-put-in-place
         # A member that was started since then has written to its WAL or its database.
         set +f
         for part in "$1"/*.wal "$1"/*/*.wal "$1"/member/wal/* "$1"/member/snap/*; do
             # shellcheck disable=SC3013
             if [ -f "$part" ] && [ "$part" -nt "$1.quorate-replacing" ]; then
-                tell ran-since
+                emit ran-since
                 break
             fi
         done
@@ -50,32 +50,32 @@ tell_points() {
     points=
     for file in "$1".quorate-*; do
         case $file in
-            "$1".quorate-in-*) [ ! -d "$file" ] || tell laid-ready "${file##*.quorate-in-}" ;;
-            "$1".quorate-replaced-*) tell aside "${file##*.quorate-replaced-}" ;;
+            "$1".quorate-in-*) [ ! -d "$file" ] || emit laid-ready "${file##*.quorate-in-}" ;;
+            "$1".quorate-replaced-*) emit aside "${file##*.quorate-replaced-}" ;;
             *) [ ! -d "$file" ] || points=$file$nl$points ;;
         esac
     done
     for file in "$1"/member.quorate-replaced-*; do
-        [ ! -d "$file" ] || tell aside "${file##*.quorate-replaced-}"
+        [ ! -d "$file" ] || emit aside "${file##*.quorate-replaced-}"
     done
     for file in "$1"/member.quorate-in-*; do
-        [ ! -d "$file" ] || tell laid-ready "${file##*.quorate-in-}"
+        [ ! -d "$file" ] || emit laid-ready "${file##*.quorate-in-}"
     done
     set -f
-    count=0 notes=
+    count=0 markers=
     # Newest first, by name.
     for file in $points; do
         count=$((count + 1))
         [ "$count" -le 16 ] || break
-        notes=$notes$file.json$nl
+        markers=$markers$file.json$nl
     done
-    [ -n "$notes" ] || return 0
+    [ -n "$markers" ] || return 0
     # Each marker file is one short line. There may be many, so the shell reads them without starting a process.
     # shellcheck disable=SC2086 # a list of lines, split on purpose
-    sizes=$(stat -L -c '%s %n' $notes 2>/dev/null)
-    for file in $notes; do
-        note=$file file=${file%.json}
-        tell point "$file"
+    sizes=$(stat -L -c '%s %n' $markers 2>/dev/null)
+    for file in $markers; do
+        marker=$file file=${file%.json}
+        emit point "$file"
         changed='' files=0
         set +f
         for part in "$file"/*.wal "$file"/member/wal/* "$file"/member/snap/*; do
@@ -84,16 +84,16 @@ tell_points() {
             [ -z "$changed" ] || continue
             # A member has run on this copy, so it no longer matches that point in time. Every supported shell has -nt.
             # shellcheck disable=SC3013
-            if [ "$part" -nt "$note" ]; then changed=yes; fi
+            if [ "$part" -nt "$marker" ]; then changed=yes; fi
         done
         set -f
-        tell point-files "$files"
+        emit point-files "$files"
         for line in $sizes; do
-            [ "${line#* }" = "$note" ] || continue
+            [ "${line#* }" = "$marker" ] || continue
             text=
-            if [ "${line%% *}" -le 4096 ]; then IFS= read -r text 2>/dev/null <"$note"; fi
-            tell_text point-note "$text"
-            [ -z "$changed" ] || tell point-changed
+            if [ "${line%% *}" -le 4096 ]; then IFS= read -r text 2>/dev/null <"$marker"; fi
+            emit_text point-note "$text"
+            [ -z "$changed" ] || emit point-changed
             break
         done
     done
@@ -102,7 +102,7 @@ tell_points() {
 # Reports the head of the WAL, which identifies its member when that member is not running, and whether the cluster has
 # ever served. The WAL lists the initial members with their peer URLs in JSON from the start, but has client URLs only
 # once there was a leader.
-tell_log_head() {
+report_log_head() {
     set +f
     log='' logs=0
     for file in "$1"/*.wal "$1"/member/wal/*.wal; do
@@ -118,45 +118,45 @@ tell_log_head() {
     set +f
     ends=$(LC_ALL=C grep -ahozE '/0/version".[0-9]+[.][0-9]+' "$1"/*.wal "$1"/member/wal/*.wal 2>/dev/null | tr '\0' '\n' | tail -n 1)
     set -f
-    [ -z "$ends" ] || tell log-ends "${ends##*[!0-9.]}"
+    [ -z "$ends" ] || emit log-ends "${ends##*[!0-9.]}"
     if [ -n "$newest" ] || [ "$logs" -gt 1 ] ||
         head -c 1048576 "$log" 2>/dev/null | grep -aqE 'clientURLs|[^"]https?://'; then
-        tell has-served
+        emit has-served
     fi
 }
 
 # Reports v2 keys whose names start with _, which no listing shows. $1 has one such path per line.
-tell_hidden() {
-    for line in $1; do tell v2-hidden "${line#*/1}"; done
+report_hidden() {
+    for line in $1; do emit v2-hidden "${line#*/1}"; done
 }
 
 # Prints the distinct matches in the WAL on standard input, in order.
-words_of_log() { # EXPRESSION
+log_matches() { # EXPRESSION
     grep -aozE "$1" | tr '\0' '\n' | awk '!seen[$0]++ { print; if (++count == 65) exit }'
 }
 
 # The first cluster version is near the start of the first WAL file. etcd 3.x preallocates that file, and reading its
 # unwritten part would take longer than the rest of the probe.
-tell_first_log() { # FILE
+report_first_log() { # FILE
     hidden='(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' begins='' words=''
-    for line in $(head -c 1048576 "$1" 2>/dev/null | words_of_log "/0/version\".[0-9]+[.][0-9]+|$hidden"); do
+    for line in $(head -c 1048576 "$1" 2>/dev/null | log_matches "/0/version\".[0-9]+[.][0-9]+|$hidden"); do
         case $line in
             /0/*) begins=${begins:-$line} ;;
             *) words=$words$line$nl ;;
         esac
     done
     if [ -n "$(dd if="$1" bs=65536 skip=16 count=1 2>/dev/null | tr -d '\0')" ]; then
-        words=$(head -c 8388608 "$1" 2>/dev/null | words_of_log "$hidden")
+        words=$(head -c 8388608 "$1" 2>/dev/null | log_matches "$hidden")
     fi
-    tell_hidden "$words"
+    report_hidden "$words"
 }
 
 # Reports a mount point that /etc/fstab lists for this directory but that is not mounted, so its data is not visible.
-tell_unmounted() { # PATH
+report_unmounted() { # PATH
     place=$(FOLDER=$1/ awk 'NR == FNR { mounted[$5]; next }
         $2 ~ /^\/./ && $1 !~ /^#/ && !($2 in mounted) && index(ENVIRON["FOLDER"], $2 "/") == 1 { print $2; exit }' \
         /proc/self/mountinfo /etc/fstab 2>/dev/null)
-    [ -z "$place" ] || tell unmounted "$place"
+    [ -z "$place" ] || emit unmounted "$place"
 }
 
 # Uses the mount table, because a bind mount can have the same device as its parent directory.
@@ -164,19 +164,19 @@ is_mount_point() { # PATH, with links resolved
     WANTED=$1 awk '{ gsub(/\\040/, " ", $5) } $5 == ENVIRON["WANTED"] { found = 1; exit } END { exit !found }' /proc/self/mountinfo 2>/dev/null
 }
 
-tell_data() {
-    tell data "$1"
+report_data() {
+    emit data "$1"
     # One stat call covers the directory, its database and its WAL files.
     set +f
     facts=$(stat -L -c '%d|%a %u %U|%s %d:%i|%n' "$1" "$1/.." "$1/member/snap/db" "$1"/member/wal/*.wal "$1"/*.wal 2>/dev/null)
     set -f
-    folder='' above='' db='' log_size=0 has_log='' inodes=''
+    directory='' above='' db='' log_size=0 has_log='' inodes=''
     for line in $facts; do
         size=${line#*|*|}
         size=${size%%|*}
         inodes="$inodes ${size#* }" size=${size%% *}
         case ${line#*|*|*|} in
-            "$1") folder=$line ;;
+            "$1") directory=$line ;;
             "$1/..") above=${line%%|*} ;;
             "$1/member/snap/db") db=$size ;;
             # etcd 3.x preallocates WAL files at this size, so the size does not show how much was written.
@@ -186,22 +186,22 @@ tell_data() {
                 ;;
         esac
     done
-    [ -d "$1" ] || folder=
-    tell_space "$1" "${folder%%|*}"
+    [ -d "$1" ] || directory=
+    report_space "$1" "${directory%%|*}"
     # Copies go next to the data directory, which means another file system if the directory has its own.
-    [ -z "$folder" ] || [ "${above:-${folder%%|*}}" = "${folder%%|*}" ] || tell_space "$1/.." "$above" space-beside
+    [ -z "$directory" ] || [ "${above:-${directory%%|*}}" = "${directory%%|*}" ] || report_space "$1/.." "$above" space-beside
     # Quorate keeps copies and marker files next to the link's target. They may exist even when the data does not.
     real=$(cd -P -- "$1" 2>/dev/null && pwd -P) || real=$(readlink -f "$1" 2>/dev/null)
-    tell_points "${real:-$1}"
-    [ -d "$1/member" ] || tell_unmounted "$1"
+    report_points "${real:-$1}"
+    [ -d "$1/member" ] || report_unmounted "$1"
     [ -d "$1" ] || return 0
-    folder=${folder#*|}
-    tell folder "${folder%%|*}"
-    ! is_mount_point "${real:-$1}" || tell mount-point
-    [ ! -d "$1/member" ] || tell has-member
-    [ -z "$has_log" ] || tell has-log
-    tell inodes "${inodes# }"
-    [ -z "$db" ] || tell db "$db"
+    directory=${directory#*|}
+    emit folder "${directory%%|*}"
+    ! is_mount_point "${real:-$1}" || emit mount-point
+    [ ! -d "$1/member" ] || emit has-member
+    [ -z "$has_log" ] || emit has-log
+    emit inodes "${inodes# }"
+    [ -z "$db" ] || emit db "$db"
     set +f
     newest='' before=''
     for file in "$1"/member/snap/*.snap; do
@@ -215,21 +215,21 @@ tell_data() {
         whole=${size#*"$nl"}
         size=${size%%"$nl"*}
         [ "${size:-0}" -ge "${whole:-0}" ] || size=$whole
-        tell snap "$size" "${newest##*/}"
+        emit snap "$size" "${newest##*/}"
         # User keys of the v2 store are under /1, and its users and roles are under /2.
         if LC_ALL=C grep -aqE '"Path":"/(1|2/users|2/roles)/' "$newest" 2>/dev/null; then
-            tell snap-v2-keys
-            tell_hidden "$(LC_ALL=C grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
+            emit snap-v2-keys
+            report_hidden "$(LC_ALL=C grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
         fi
         # The snapshot contains the v2 store as JSON, starting with etcd's own keys.
         begins=$(head -c 1048576 "$newest" 2>/dev/null |
             LC_ALL=C grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
     else
         # Without a snapshot the WAL is complete, so it contains the whole v2 store.
-        [ "$log_size" = 0 ] || tell log-size "$log_size"
-        tell_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
+        [ "$log_size" = 0 ] || emit log-size "$log_size"
+        report_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
     fi
-    [ -z "$begins" ] || tell log-begins "${begins##*[!0-9.]}"
-    [ -n "$running" ] || tell_log_head "$1"
+    [ -z "$begins" ] || emit log-begins "${begins##*[!0-9.]}"
+    [ -n "$running" ] || report_log_head "$1"
     measured=$measured$1$nl
 }

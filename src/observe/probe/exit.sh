@@ -2,22 +2,22 @@
 
 # Reports how a stopped member exited, and the reason from its log. The log is read only after a failing exit status,
 # because it may have lines from an earlier exit.
-tell_end() {
+report_exit() {
     case $mode in
-        systemd) tell_end_of_unit ;;
-        process) tell_end_of_process ;;
+        systemd) report_unit_exit ;;
+        process) report_process_exit ;;
     esac
 }
 
 # Picks the line of standard input that explains why etcd exited: a fatal error, or the first line of a panic.
-last_words() { # FALLBACK; yes uses the last line if none matches
+report_exit_reason() { # FALLBACK; yes uses the last line if none matches
     awk -v otherwise="$1" '
-        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |no space left|^etcd: |flag provided/ { said = $0 }
+        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |no space left|^etcd: |flag provided/ { message = $0 }
         /[^ ]/ { last = $0 }
-        END { if (said == "" && otherwise == "yes") said = last; print substr(said, 1, 2000) }' | encode last-words
+        END { if (message == "" && otherwise == "yes") message = last; print substr(message, 1, 2000) }' | encode last-words
 }
 
-tell_end_of_process() {
+report_process_exit() {
     status=
     { IFS= read -r _ && IFS= read -r _ && IFS= read -r status; } 2>/dev/null <"$dir/$name/exit"
     case $status in
@@ -25,24 +25,24 @@ tell_end_of_process() {
     esac
     # The member was started manually since then, so nothing recorded how that process exited.
     if [ -n "$(find "$dir/$name/log" -newer "$dir/$name/exit" 2>/dev/null)" ]; then
-        tell ended unknown
-        tail -c 16384 "$dir/$name/log" 2>/dev/null | tail -n 60 | last_words no
+        emit ended unknown
+        tail -c 16384 "$dir/$name/log" 2>/dev/null | tail -n 60 | report_exit_reason no
         return 0
     fi
     # The shell reports a signal as a status above 128.
     if [ "$status" -gt 128 ]; then
-        tell ended signal "$((status - 128))"
+        emit ended signal "$((status - 128))"
     else
-        tell ended status "$status"
-        [ "$status" = 0 ] || tail -c 65536 "$dir/$name/log" 2>/dev/null | last_words yes
+        emit ended status "$status"
+        [ "$status" = 0 ] || tail -c 65536 "$dir/$name/log" 2>/dev/null | report_exit_reason yes
     fi
 }
 
-tell_end_of_unit() {
+report_unit_exit() {
     command -v systemctl >/dev/null 2>&1 || return 0
-    said=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id -- "$name" 2>/dev/null)
+    output=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id -- "$name" 2>/dev/null)
     how='' status='' start='' last_pid='' unit_id=''
-    for line in $said; do
+    for line in $output; do
         case $line in
             Result=oom-kill) how=memory ;;
             # The codes of waitid: 1 is exited, 2 is killed, 3 is killed with a core dump.
@@ -55,12 +55,12 @@ tell_end_of_unit() {
         esac
     done
     [ -n "$how" ] || return 0
-    tell ended "$how" "$status"
+    emit ended "$how" "$status"
     [ "$how" = status ] && [ "$status" != 0 ] || return 0
     # Read what it logged since that start. journalctl searches from the end, which can be slow if the journal is
     # damaged.
     command -v timeout >/dev/null 2>&1 || return 0
     # Invocation IDs came with systemd 232.
     if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi
-    timeout 2 journalctl -q --no-pager -o cat -n 300 "$@" 2>/dev/null | last_words yes
+    timeout 2 journalctl -q --no-pager -o cat -n 300 "$@" 2>/dev/null | report_exit_reason yes
 }

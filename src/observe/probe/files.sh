@@ -1,64 +1,64 @@
 # Reports binaries, configuration files and certificates.
 
-tell_binary() {
-    tell binary "$1"
+report_binary() {
+    emit binary "$1"
     if [ ! -e "$1" ]; then
         # If this account cannot search the directory, it is unknown whether the file exists.
         place=${1%/*}
         while [ -n "$place" ] && [ ! -d "$place" ]; do place=${place%/*}; done
-        [ -x "${place:-/}" ] || tell unseen
-        tell_space "$1" ''
+        [ -x "${place:-/}" ] || emit unseen
+        report_space "$1" ''
         return 0
     fi
     words=$(stat -L -c '%d:%i %s %a %u %U|%d:%i:%s:%y:%z' "$1" 2>/dev/null)
     inode=${words%% *}
-    tell_space "$1" "${inode%%:*}"
+    report_space "$1" "${inode%%:*}"
     print=${words#*|}
     words=${words%%|*}
-    tell file "$inode" "${words#* }"
+    emit file "$inode" "${words#* }"
     # The fingerprint is taken before the digest, so that a later probe can check whether the digest is still valid.
-    tell print "$print"
-    [ ! -L "$1" ] || tell link "$(readlink -f "$1")"
-    [ -w "${1%/*}/" ] || tell read-only
-    [ ! -e "${1%/*}/etcdctl" ] || tell with-etcdctl
-    ! denied -x "$1" || tell denied "$account"
+    emit print "$print"
+    [ ! -L "$1" ] || emit link "$(readlink -f "$1")"
+    [ -w "${1%/*}/" ] || emit read-only
+    [ ! -e "${1%/*}/etcdctl" ] || emit with-etcdctl
+    ! denied -x "$1" || emit denied "$account"
     [ -n "$inode" ] && [ -f "$1" ] || return 0
     want_digest "$inode" "$1" "$print"
     # A file that the member is running is known to be a binary, not a script.
-    if ! seen "$running" "$inode"; then
+    if ! in_list "$running" "$inode"; then
         [ "$(head -c 4 "$1" 2>/dev/null | tr -d '\0' | cut -c 2-4)" = ELF ] || return 0
     fi
-    tell elf
+    emit elf
     # Run --version only on etcd itself. A wrapper might start the member whatever its arguments are.
     named_etcd "$1" || is_etcd "$1" || return 0
-    if [ -x "$1" ] && ! seen "$asked" "$inode" && ! seen "$known_versions" "$print"; then
-        asked=$asked$inode$nl$1$nl
+    if [ -x "$1" ] && ! in_list "$requested" "$inode" && ! in_list "$known_versions" "$print"; then
+        requested=$requested$inode$nl$1$nl
     fi
 }
 
-tell_file() {
-    tell "$1" "$2"
+report_file() {
+    emit "$1" "$2"
     if [ ! -f "$2" ]; then
-        tell missing
+        emit missing
         return 0
     fi
-    tell file - "$(stat -L -c '%s %a %u %U %Y' "$2" 2>/dev/null)"
-    case $1 in cert | key | config) ! denied -r "$2" || tell denied "$account" ;; esac
+    emit file - "$(stat -L -c '%s %a %u %U %Y' "$2" 2>/dev/null)"
+    case $1 in cert | key | config) ! denied -r "$2" || emit denied "$account" ;; esac
     if [ ! -r "$2" ]; then
-        tell unreadable
+        emit unreadable
         return 0
     fi
-    case $1 in cert | key) tell_public_key "$1" "$2" ;; esac
+    case $1 in cert | key) report_public_key "$1" "$2" ;; esac
     [ "$1" != key ] || return 0
     case $1 in
-        cert) head -c "$most" "$2" 2>/dev/null | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
+        cert) head -c "$max" "$2" 2>/dev/null | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
         env)
-            words=$(assignments "$2" | ours "$names")
+            words=$(assignments "$2" | filter_variables "$names")
             printf '%s\n' "$words" | encode content
             consider_variables "$base"
-            only_ours "$2" && head -c "$most" "$2" 2>/dev/null | encode whole
+            has_only_etcd_variables "$2" && head -c "$max" "$2" 2>/dev/null | encode whole
             ;;
-        *) head -c "$most" "$2" 2>/dev/null | encode content ;;
+        *) head -c "$max" "$2" 2>/dev/null | encode content ;;
     esac
 }
 
@@ -83,9 +83,9 @@ denied() {
     [ "$account_ids" != none ] || return 1
     ids=$account_ids
     # shellcheck disable=SC2016 # for the inner shell
-    may='if [ "$1" "$2" ]; then echo yes; else echo no; fi'
-    verdict=$(setpriv --reuid="${ids%% *}" --regid="$gid" --groups="${ids##* }" sh -c "$may" sh "$1" "$2" 2>/dev/null) ||
-        verdict=$(runuser -u "$account" -- sh -c "$may" sh "$1" "$2" 2>/dev/null)
+    access_test='if [ "$1" "$2" ]; then echo yes; else echo no; fi'
+    verdict=$(setpriv --reuid="${ids%% *}" --regid="$gid" --groups="${ids##* }" sh -c "$access_test" sh "$1" "$2" 2>/dev/null) ||
+        verdict=$(runuser -u "$account" -- sh -c "$access_test" sh "$1" "$2" 2>/dev/null)
     [ "$verdict" = no ]
 }
 
@@ -102,21 +102,21 @@ group_id() {
 }
 
 # Reports the digest of the public key of a certificate or private key. Reports nothing if openssl is missing.
-tell_public_key() {
+report_public_key() {
     case $1 in
         cert) public=$(openssl x509 -in "$2" -noout -pubkey 2>/dev/null) ;;
         key) public=$(openssl pkey -in "$2" -passin pass: -pubout 2>/dev/null) ;;
     esac
     [ -n "$public" ] || return 0
     sum=$(printf '%s\n' "$public" | sha256sum)
-    tell public-key "${sum%% *}"
+    emit public-key "${sum%% *}"
 }
 
 want_digest() { # INODE PATH PRINT
-    if ! seen "$digested_inodes" "$1"; then
+    if ! in_list "$digested_inodes" "$1"; then
         digested_inodes=$digested_inodes$1$nl
-        [ -z "$3" ] || tell print-of "$1" "$3"
-        seen "$known_digests" "$3" || digested=$digested$1$nl$2$nl
+        [ -z "$3" ] || emit print-of "$1" "$3"
+        in_list "$known_digests" "$3" || digested=$digested$1$nl$2$nl
     fi
 }
 
@@ -138,24 +138,24 @@ version() {
 }
 
 # Runs the slowest checks in parallel. Each job writes one short line, so the lines do not interleave.
-heavy() {
+run_slow_checks() {
     # shellcheck disable=SC2086 # lists of lines, split on purpose
     (
         set -- $digested
         while [ $# -ge 2 ]; do
-            { tell sha256 "$1" "$(digest "$2")"; } &
+            { emit sha256 "$1" "$(digest "$2")"; } &
             shift 2
         done
-        set -- $asked
+        set -- $requested
         while [ $# -ge 2 ]; do
-            { tell version "$1" "$(version "$2")"; } &
+            { emit version "$1" "$(version "$2")"; } &
             shift 2
         done
         for file in $measured; do
             {
                 # -H measures the target of a link.
                 size=$(du -skH "$file" 2>/dev/null)
-                tell size "${size%%[!0-9]*}" "$file"
+                emit size "${size%%[!0-9]*}" "$file"
             } &
         done
         readable=${unit_files:+yes}
@@ -168,7 +168,7 @@ heavy() {
                     *"$nl"?*) sum=$(cat $unit_files | sha256sum) ;;
                     *) sum=$(sha256sum <"${unit_files%"$nl"}") ;;
                 esac
-                tell unit-sha256 "${sum%% *}"
+                emit unit-sha256 "${sum%% *}"
             } &
         fi
         wait
@@ -176,20 +176,20 @@ heavy() {
 }
 
 # Reports the listening ports (state 0A) in hexadecimal, as the kernel prints them.
-tell_listening() {
+report_listening() {
     # shellcheck disable=SC2046 # a word each, split on purpose
-    tell listening $(awk '$4 == "0A" { n = split($2, part, ":"); print part[n] }' /proc/net/tcp /proc/net/tcp6 2>/dev/null | sort -u | head -n 1024)
+    emit listening $(awk '$4 == "0A" { n = split($2, part, ":"); print part[n] }' /proc/net/tcp /proc/net/tcp6 2>/dev/null | sort -u | head -n 1024)
 }
 
 # Searches for traces of a member when the declared unit does not exist: unit files that start etcd, and directories
 # with member data. The search covers only local disks, and has depth and time limits.
-tell_elsewhere() {
+report_member_traces() {
     set +f
     # The command follows ExecStart= or is on a continuation line.
     for file in $(grep -alsE '^([[:space:]]*ExecStart[[:space:]]*=|[[:space:]]).*(/etcd(([0-9]|[-_.][v0-9]|[-_]server)[^/[:space:]]*)?([[:space:]:\"]|$)|--?(listen-peer-urls|initial-cluster)[[:space:]=])' \
         /etc/systemd/system/*.service /run/systemd/system/*.service /usr/local/lib/systemd/system/*.service \
         /usr/lib/systemd/system/*.service /etc/systemd/system/*.service.d/*.conf | head -n 16); do
-        tell unit-elsewhere "$file"
+        emit unit-elsewhere "$file"
     done
     set -f
     places=/$nl
@@ -211,8 +211,8 @@ tell_elsewhere() {
         -type d -path '*/diff/*/member/snap' -print 2>/dev/null)
     places=$places$nl$layers
     # Status 1 only means an unreadable directory. A higher status means a timeout, or that timeout(1) is missing.
-    [ "$searched" -le 1 ] || tell search-unfinished
+    [ "$searched" -le 1 ] || emit search-unfinished
     for file in $(printf '%s\n' "$places" | sed 's|/member/[^/]*$||' | sort -u | head -n 16); do
-        tell data-elsewhere "$file"
+        emit data-elsewhere "$file"
     done
 }

@@ -1,29 +1,29 @@
 # Reports the host itself, and runs the probe.
 
 # Reports the holder of the lock, if it is still alive. That cannot be determined without flock(1).
-tell_lock() {
+report_lock() {
     [ -f "$lock" ] && [ ! -L "$lock" ] || return 0
     (flock -s -n 9 || [ $? != 1 ]) 9<"$lock" 2>/dev/null && return 0
-    IFS= read -r line 2>/dev/null <"$lock" && tell held "$line"
+    IFS= read -r line 2>/dev/null <"$lock" && emit held "$line"
 }
 
-tell_store() {
+report_store() {
     nearest "$store"
     above_store=$near
     devices=$(stat -L -c '%d' /var/tmp "$above_store" 2>/dev/null)
     case $devices in *"$nl"*) ;; *) devices=$nl ;; esac
     # A v2 backup is created here before it is downloaded.
-    tell scratch /var/tmp
-    tell_space /var/tmp "${devices%%"$nl"*}"
-    tell store "$store"
-    tell_space "$above_store" "${devices#*"$nl"}"
-    [ -w "$above_store" ] || tell read-only
+    emit scratch /var/tmp
+    report_space /var/tmp "${devices%%"$nl"*}"
+    emit store "$store"
+    report_space "$above_store" "${devices#*"$nl"}"
+    [ -w "$above_store" ] || emit read-only
     set +f
     staged=
     for file in "$store"/*/etcd; do
         [ ! -f "$file" ] || staged=$staged$file$nl
     done
-    notes='' count=0
+    markers='' count=0
     # In the process runtime, the file name contains the member name.
     for file in "$store"/*/settings.*.json; do
         case $mode:${file##*/} in
@@ -31,20 +31,20 @@ tell_store() {
             *) continue ;;
         esac
         count=$((count + 1))
-        if [ "$count" -le 64 ] && [ -f "$file" ]; then notes=$notes$file$nl; fi
+        if [ "$count" -le 64 ] && [ -f "$file" ]; then markers=$markers$file$nl; fi
     done
     set -f
-    if [ -n "$notes" ]; then
+    if [ -n "$markers" ]; then
         # shellcheck disable=SC2086 # a list of lines, split on purpose
-        for line in $(stat -L -c '%s %n' $notes 2>/dev/null); do
+        for line in $(stat -L -c '%s %n' $markers 2>/dev/null); do
             file=${line#* }
             # Each file is one line. The shell reads a short one without starting a process.
             if [ "${line%% *}" -le 8192 ]; then
                 text=
                 IFS= read -r text 2>/dev/null <"$file"
-                tell_text "kept-settings $file" "$text"
+                emit_text "kept-settings $file" "$text"
             else
-                head -c "$most" "$file" 2>/dev/null | encode "kept-settings $file"
+                head -c "$max" "$file" 2>/dev/null | encode "kept-settings $file"
             fi
         done
     fi
@@ -58,15 +58,15 @@ tell_store() {
         fact_of "$file"
         [ -n "$found" ] || continue
         version=${file%/etcd}
-        tell staged "${found%%|*}" "${version##*/}"
-        noted=
-        { read -r noted _ <"$file.sha256"; } 2>/dev/null
-        [ "${#noted}" != 64 ] || tell kept-as "${version##*/}" "$noted"
+        emit staged "${found%%|*}" "${version##*/}"
+        recorded=
+        { read -r recorded _ <"$file.sha256"; } 2>/dev/null
+        [ "${#recorded}" != 64 ] || emit kept-as "${version##*/}" "$recorded"
         want_digest "${found%%|*}" "$file" "${found#*|}"
     done
 }
 
-tell_host() {
+report_host() {
     system='' machine=''
     { IFS= read -r system </proc/sys/kernel/ostype && IFS= read -r machine </proc/sys/kernel/arch; } 2>/dev/null || {
         system=$(uname -s)
@@ -78,36 +78,36 @@ tell_host() {
         i?86) goarch=386 ;;
         *) goarch=$machine ;;
     esac
-    tell machine "$system" "$machine"
+    emit machine "$system" "$machine"
     hostname=
     IFS= read -r hostname 2>/dev/null </proc/sys/kernel/hostname
-    tell hostname "$hostname"
-    [ "$(id -u 2>/dev/null)" = 0 ] || tell unprivileged
-    [ ! -d /run/systemd/system ] || tell systemd
+    emit hostname "$hostname"
+    [ "$(id -u 2>/dev/null)" = 0 ] || emit unprivileged
+    [ ! -d /run/systemd/system ] || emit systemd
 }
 
-answer_wanted() {
+report_wanted() {
     todo=$wanted
-    answered=
+    reported=
     rounds=0
     # A config file names more paths, so the queue can grow while it is processed.
     while [ -n "$todo" ] && [ "$rounds" -lt 3 ]; do
         rounds=$((rounds + 1))
         for item in $todo; do
             case $item in
-                data=*) tell_data "${item#*=}" ;;
-                binary=*) tell_binary "${item#*=}" ;;
+                data=*) report_data "${item#*=}" ;;
+                binary=*) report_binary "${item#*=}" ;;
                 config=*)
-                    tell_file config "${item#*=}"
+                    report_file config "${item#*=}"
                     consider_config "${item#*=}" "$base"
                     ;;
-                *) tell_file "${item%%=*}" "${item#*=}" ;;
+                *) report_file "${item%%=*}" "${item#*=}" ;;
             esac
-            answered=$answered$item$nl
+            reported=$reported$item$nl
         done
         todo=
         for item in $wanted; do
-            seen "$answered" "$item" || todo=$todo$item$nl
+            in_list "$reported" "$item" || todo=$todo$item$nl
         done
     done
 }
@@ -123,7 +123,7 @@ main() {
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     running='' running_words='' spaces=''
-    digested='' digested_inodes='' asked='' measured='' goarch='' known_digests='' known_versions=''
+    digested='' digested_inodes='' requested='' measured='' goarch='' known_digests='' known_versions=''
     account='' account_group='' account_groups='' account_ids='' gid=''
     if [ "$mode" = look ]; then
         [ "$name" = - ] || account=$name
@@ -140,26 +140,26 @@ main() {
     done
     printf '\n@begin %s 1\n' "$nonce"
     for tool in base64 sha256sum stat readlink grep head tr; do
-        command -v "$tool" >/dev/null 2>&1 || tell lacks "$tool"
+        command -v "$tool" >/dev/null 2>&1 || emit lacks "$tool"
     done
-    tell_host
+    report_host
     case $mode in
-        systemd) tell_unit ;;
-        process) tell_managed ;;
+        systemd) report_unit ;;
+        process) report_managed ;;
     esac
     if [ "$mode" != look ]; then
-        tell_processes
-        tell_store
-        tell_lock
+        report_processes
+        report_store
+        report_lock
         # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
-            tell_listening
-            tell_end
-            case $mode:$nl$told in systemd:*"${nl}LoadState=not-found$nl"*) tell_elsewhere ;; esac
+            report_listening
+            report_exit
+            case $mode:$nl$unit_state in systemd:*"${nl}LoadState=not-found$nl"*) report_member_traces ;; esac
         }
     fi
-    answer_wanted
-    heavy
+    report_wanted
+    run_slow_checks
     printf '@end %s\n' "$nonce"
 }
 

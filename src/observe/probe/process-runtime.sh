@@ -2,42 +2,42 @@
 
 # Reports other members with data in the same directory, when the declared member is missing. Prints NAME TOKEN, where
 # the cluster token distinguishes members of other clusters.
-tell_beside() {
+report_siblings() {
     set +f
-    beside=0
+    sibling_count=0
     for file in "$dir"/*/args; do
         other=${file%/args}
         [ -d "$other/data/member" ] || continue
-        beside=$((beside + 1))
-        [ "$beside" -le 16 ] || break
+        sibling_count=$((sibling_count + 1))
+        [ "$sibling_count" -le 16 ] || break
         token=$(sed -n '/^--initial-cluster-token=/{s///p;q;}' "$file" 2>/dev/null)
-        [ -z "$token" ] || tell beside "${other##*/} $token"
+        [ -z "$token" ] || emit beside "${other##*/} $token"
     done
     set -f
 }
 
-tell_managed() {
+report_managed() {
     home=$dir/$name
     if [ ! -d "$home" ]; then
-        tell_beside
+        report_siblings
         return 0
     fi
-    tell managed "$home"
+    emit managed "$home"
     base=$home
     want binary "$home/etcd"
     want data "$home/data"
     if [ -f "$home/args" ]; then
-        head -c "$most" "$home/args" 2>/dev/null | encode args
-        words=$(head -c "$most" "$home/args" 2>/dev/null)
+        head -c "$max" "$home/args" 2>/dev/null | encode args
+        words=$(head -c "$max" "$home/args" 2>/dev/null)
         consider_words "$home"
     fi
     # The environment for the next start, one variable per line. The member gets no other etcd variables.
     if [ -f "$home/env" ]; then
-        words=$(head -c "$most" "$home/env" 2>/dev/null | grep -a '^ETCD_')
+        words=$(head -c "$max" "$home/env" 2>/dev/null | grep -a '^ETCD_')
         if [ -n "$words" ]; then
             consider_variables "$home"
             printf '%s\n' "$words" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode managed-env
-            ! only_ours "$home/env" || head -c "$most" "$home/env" 2>/dev/null | encode managed-env-whole
+            ! has_only_etcd_variables "$home/env" || head -c "$max" "$home/env" 2>/dev/null | encode managed-env-whole
         fi
     fi
     if [ -f "$home/pid" ]; then
@@ -45,7 +45,7 @@ tell_managed() {
         case $file_pid in
             '' | *[!0-9]*) file_pid= ;;
             *)
-                tell pid-file "$file_pid"
+                emit pid-file "$file_pid"
                 [ -d "/proc/$file_pid" ] || file_pid=
                 ;;
         esac

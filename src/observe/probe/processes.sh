@@ -1,7 +1,7 @@
 # Finds the etcd processes on the host.
 
 # Sets $words to the command line of $pid, one word per line. Reads it at most once.
-words_of_process() {
+read_cmdline() {
     [ -z "$have_words" ] || return 0
     have_words=yes
     # The unit check has already read it.
@@ -9,7 +9,7 @@ words_of_process() {
         words=${running_words%"$nl"}
         return 0
     fi
-    words=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | head -c "$most")
+    words=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | head -c "$max")
 }
 
 # link_of NAME: sets $found to the target of /proc/$pid/NAME, or to empty if it is unknown.
@@ -45,18 +45,18 @@ fact_of() {
 }
 
 # Runs each query once for all pids, because starting a process costs more than the query itself.
-ask_of_all() { # PID...
-    asked_links='' asked_facts='' asked_environs=''
+query_processes() { # PID...
+    link_paths='' stat_paths='' environ_paths=''
     for pid in "$@"; do
-        asked_links=$asked_links/proc/$pid/exe$nl/proc/$pid/cwd$nl
-        asked_facts=$asked_facts/proc/$pid$nl/proc/$pid/exe$nl
-        asked_environs=$asked_environs/proc/$pid/environ$nl
+        link_paths=$link_paths/proc/$pid/exe$nl/proc/$pid/cwd$nl
+        stat_paths=$stat_paths/proc/$pid$nl/proc/$pid/exe$nl
+        environ_paths=$environ_paths/proc/$pid/environ$nl
     done
     # shellcheck disable=SC2012,SC2086 # names below /proc are numbers; lists of lines, split on purpose
-    links=$(ls -ld $asked_links 2>/dev/null)
+    links=$(ls -ld $link_paths 2>/dev/null)
     # A line break in a name makes the output ambiguous: a link appears twice, or a line has an unexpected form. In that
     # case each link is read separately.
-    told_links=
+    listed_links=
     for line in $links; do
         link=${line#*' /proc/'}
         link=${link%%' -> '*}
@@ -64,16 +64,16 @@ ask_of_all() { # PID...
             l*' /proc/'[0-9]*'/'[ce][wx][de]' -> '* | l*' /proc/'[0-9]*'/'[ce][wx][de]) ;;
             *) link='' ;;
         esac
-        if [ -z "$link" ] || seen "$told_links" "$link"; then
+        if [ -z "$link" ] || in_list "$listed_links" "$link"; then
             links=
             break
         fi
-        told_links=$told_links$link$nl
+        listed_links=$listed_links$link$nl
     done
     # shellcheck disable=SC2086
-    facts=$(stat -L -c '%n|%U %u|%d:%i|%d:%i:%s:%y:%z' $asked_facts 2>/dev/null)
+    facts=$(stat -L -c '%n|%U %u|%d:%i|%d:%i:%s:%y:%z' $stat_paths 2>/dev/null)
     # shellcheck disable=SC2086
-    with_options=$(grep -alsz '^ETCD_' $asked_environs 2>/dev/null)$nl
+    with_options=$(grep -alsz '^ETCD_' $environ_paths 2>/dev/null)$nl
 }
 
 # named_etcd PATH: succeeds if the file name identifies etcd itself, not a wrapper.
@@ -87,7 +87,7 @@ named_etcd() {
 # is_etcd FILE: succeeds if the content identifies etcd, whatever the file name.
 is_etcd() { LC_ALL=C grep -aqF 'etcdmain.startEtcd' "$1" 2>/dev/null; }
 
-tell_process() {
+report_process() {
     pid=$1
     stat=
     IFS= read -r stat 2>/dev/null <"/proc/$pid/stat" || return 0
@@ -105,38 +105,38 @@ tell_process() {
     cwd=$found
     # Report only etcd itself and the process that the unit or pid file names, not an editor that has a file called etcd
     # open.
-    looks='etcd' words='' have_words=''
+    process_kind='etcd' words='' have_words=''
     case ${exe% (deleted)} in
         # A shell that supervises etcd has its name among the arguments.
         */sh | */dash | */bash | */busybox)
             [ "$pid" = "$main_pid" ] || [ "$pid" = "$file_pid" ] || return 0
-            looks='other'
+            process_kind='other'
             ;;
         *)
             if ! named_etcd "${exe% (deleted)}"; then
-                words_of_process
+                read_cmdline
                 first=
                 for first in $words; do break; done
                 if ! named_etcd "$first"; then
                     [ "$pid" = "$main_pid" ] || [ "$pid" = "$file_pid" ] || return 0
-                    is_etcd "/proc/$pid/exe" || looks='other'
+                    is_etcd "/proc/$pid/exe" || process_kind='other'
                 fi
             fi
             ;;
     esac
     # One record for the process and one for its executable.
     fact_of "/proc/$pid"
-    tell process "$pid" "$started" "${found%%|*}"
-    [ "$state" != T ] || tell suspended
-    [ "$looks" != etcd ] || tell is-etcd
+    emit process "$pid" "$started" "${found%%|*}"
+    [ "$state" != T ] || emit suspended
+    [ "$process_kind" != etcd ] || emit is-etcd
     fact_of "/proc/$pid/exe"
     inode=${found#*|}
     print=${inode##*|}
     inode=${inode%|*}
     if [ -n "$exe" ]; then
-        tell exe "${inode:--}" "$exe"
+        emit exe "${inode:--}" "$exe"
     fi
-    tell cwd "$cwd"
+    emit cwd "$cwd"
     group=
     while IFS= read -r line; do
         case $line in
@@ -144,23 +144,23 @@ tell_process() {
             *:name=systemd:* | 0::*) group=${group:-${line#*:*:}} ;;
         esac
     done 2>/dev/null <"/proc/$pid/cgroup"
-    tell cgroup "$group"
+    emit cgroup "$group"
     # Its command line is needed below.
-    case $pid in "$main_pid" | "$file_pid") words_of_process ;; esac
+    case $pid in "$main_pid" | "$file_pid") read_cmdline ;; esac
     environ='denied'
     if [ -r "/proc/$pid/environ" ]; then
         environ='read'
-        if seen "$with_options" "/proc/$pid/environ"; then
+        if in_list "$with_options" "/proc/$pid/environ"; then
             environ='read-options'
-            head -c "$most" "/proc/$pid/environ" 2>/dev/null | grep -az '^ETCD_' | grep -azviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode environ
+            head -c "$max" "/proc/$pid/environ" 2>/dev/null | grep -az '^ETCD_' | grep -azviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode environ
         fi
     fi
-    tell environ-is "${environ%% *}"
+    emit environ-is "${environ%% *}"
     # Read the command line last. It is empty if the process has exited meanwhile, which invalidates the records above.
-    if [ -n "$words" ] && [ "${#words}" -lt "$((most - 1))" ]; then
+    if [ -n "$words" ] && [ "${#words}" -lt "$((max - 1))" ]; then
         encode cmdline 2>/dev/null <"/proc/$pid/cmdline"
     else
-        head -c "$most" "/proc/$pid/cmdline" 2>/dev/null | encode cmdline
+        head -c "$max" "/proc/$pid/cmdline" 2>/dev/null | encode cmdline
     fi
     is_ours=no
     case $mode in
@@ -176,50 +176,50 @@ tell_process() {
             want_digest "$inode" "/proc/$pid/exe" "$print"
             running=$running$inode$nl
         fi
-        words_of_process
+        read_cmdline
         consider_words "$cwd"
         for first in $words; do
-            case $looks:$first in etcd:/*) want binary "$first" ;; esac
+            case $process_kind:$first in etcd:/*) want binary "$first" ;; esac
             break
         done
-        case $looks:$exe in
+        case $process_kind:$exe in
             *' (deleted)') ;;
             etcd:/*) want binary "$exe" ;;
         esac
         if [ "$environ" = 'read-options' ]; then
-            words=$(head -c "$most" "/proc/$pid/environ" 2>/dev/null | tr '\0' '\n' | grep -a '^ETCD_')
+            words=$(head -c "$max" "/proc/$pid/environ" 2>/dev/null | tr '\0' '\n' | grep -a '^ETCD_')
             consider_variables "$cwd"
         fi
         [ -z "$base" ] && base=$cwd
         # The config file may have changed since the start, so only the process's open files show where the data is.
-        case $looks:$nl$wanted in etcd:*"${nl}config="*) tell_started "$started" && tell_open_data ;; esac
+        case $process_kind:$nl$wanted in etcd:*"${nl}config="*) report_started "$started" && report_open_data ;; esac
     fi
 }
 
 # Reports the start time of $pid in Unix seconds. The kernel counts hundredths of a second since boot.
-tell_started() { # TICKS
+report_started() { # TICKS
     while IFS=' ' read -r word value _; do
-        [ "$word" != btime ] || tell started-at "$((value + $1 / 100))"
+        [ "$word" != btime ] || emit started-at "$((value + $1 / 100))"
     done 2>/dev/null </proc/stat
     return 0
 }
 
 # Reports the inode and path of the database and of one WAL file that $pid has open.
-tell_open_data() {
+report_open_data() {
     # shellcheck disable=SC2012 # names below /proc are numbers
     for line in $(ls -l "/proc/$pid/fd" 2>/dev/null | awk '/[.]wal$/ { last = $0 } /\/member\/snap\/db$/ { print } END { print last }'); do
         link=${line%% -> *}
-        inode=$(stat -L -c '%d:%i' "/proc/$pid/fd/${link##* }" 2>/dev/null) && tell open-data "$inode" "${line#* -> }"
+        inode=$(stat -L -c '%d:%i' "/proc/$pid/fd/${link##* }" 2>/dev/null) && emit open-data "$inode" "${line#* -> }"
     done
 }
 
-tell_processes() {
+report_processes() {
     pids=
     set +f
     # Use one ls for all processes. A readlink for each would cost more than the rest of the probe.
     # shellcheck disable=SC2012 # names below /proc are numbers
     exes=$(ls -ld /proc/[0-9]*/exe 2>/dev/null)
-    # A superset of the processes whose argv[0] is etcd. tell_process checks each one.
+    # A superset of the processes whose argv[0] is etcd. report_process checks each one.
     lines=$(grep -alszE '^(.*/)?etcd(([0-9]|[-_.][v0-9]|[-_]server)[^/]*)?$' /proc/[0-9]*/cmdline 2>/dev/null)
     set -f
     for line in $exes; do
@@ -232,12 +232,12 @@ tell_processes() {
     done
     for line in $lines; do
         line=${line#/proc/}
-        seen "$pids" "${line%/cmdline}" || pids=$pids${line%/cmdline}$nl
+        in_list "$pids" "${line%/cmdline}" || pids=$pids${line%/cmdline}$nl
     done
     for pid in $main_pid $file_pid; do
-        seen "$pids" "$pid" || pids=$pids$pid$nl
+        in_list "$pids" "$pid" || pids=$pids$pid$nl
     done
-    told_pids='' count=0 more=''
+    reported_pids='' count=0 more=''
     for pid in $pids; do
         [ "$pid" != "$$" ] || continue
         count=$((count + 1))
@@ -245,11 +245,11 @@ tell_processes() {
             more=yes
             break
         fi
-        told_pids=$told_pids$pid$nl
+        reported_pids=$reported_pids$pid$nl
     done
-    [ -n "$told_pids" ] || return 0
+    [ -n "$reported_pids" ] || return 0
     # shellcheck disable=SC2086 # a list of lines, split on purpose
-    ask_of_all $told_pids
-    for pid in $told_pids; do tell_process "$pid"; done
-    [ -z "$more" ] || tell more-processes
+    query_processes $reported_pids
+    for pid in $reported_pids; do report_process "$pid"; done
+    [ -z "$more" ] || emit more-processes
 }

@@ -1,55 +1,55 @@
 # Reports the member's systemd unit.
 
-# Appends to $told the active units that systemd stops together with the member's unit, and their dependents in turn.
-find_along() { # UNITS
-    asked=$1 seen=$nl
-    while [ -n "$asked" ]; do
+# Appends to $unit_state the active units that systemd stops together with the member's unit, and their dependents in turn.
+find_dependents() { # UNITS
+    requested=$1 visited=$nl
+    while [ -n "$requested" ]; do
         stopped=
-        for other in $asked; do
+        for other in $requested; do
             case $other in *.service | *.socket | *.timer | *.path) ;; *) continue ;; esac
-            case $seen in *"$nl$other$nl"*) continue ;; esac
-            seen=$seen$other$nl
+            case $visited in *"$nl$other$nl"*) continue ;; esac
+            visited=$visited$other$nl
             systemctl --quiet is-active -- "$other" || continue
             stopped=$stopped$other$nl
-            told=${told}TakesAlong=$other$nl
+            unit_state=${unit_state}TakesAlong=$other$nl
         done
         [ -n "$stopped" ] || break
         # shellcheck disable=SC2086 # a list of lines, split on purpose
-        asked=$(systemctl show --no-pager -p RequiredBy -p BoundBy -p ConsistsOf -- $stopped 2>/dev/null | sed 's/^[A-Za-z]*=//' | tr ' ' '\n')
+        requested=$(systemctl show --no-pager -p RequiredBy -p BoundBy -p ConsistsOf -- $stopped 2>/dev/null | sed 's/^[A-Za-z]*=//' | tr ' ' '\n')
     done
 }
 
 # systemd does not report a drop-in directory that was created after its last reload. It lists each file name once,
 # because drop-ins with the same name shadow each other.
 find_unread_drop_ins() {
-    unit_id=$nl$told
+    unit_id=$nl$unit_state
     unit_id=${unit_id#*"${nl}Id="}
     unit_id=${unit_id%%"$nl"*}
     set +f
     for file in "/etc/systemd/system/$unit_id".d/*.conf "/run/systemd/system/$unit_id".d/*.conf; do
         case $files in *"/${file##*/}$nl"*) continue ;; esac
-        [ ! -s "$file" ] || told=${told}UnreadDropIn=yes$nl
+        [ ! -s "$file" ] || unit_state=${unit_state}UnreadDropIn=yes$nl
     done
     set -f
 }
 
 # Before version 233, systemd expands the specifiers in a command when it runs the command, and shows them unexpanded. This adds the
-# values that do not follow from the unit's name to $told.
+# values that do not follow from the unit's name to $unit_state.
 find_specifiers() {
     find_systemd_version
     [ "$systemd_version" -lt 233 ] || return 0
-    told="${told}Specifier=H $hostname${nl}Specifier=v $(uname -r)$nl"
-    told="${told}Specifier=m $(head -n 1 /etc/machine-id 2>/dev/null)$nl"
-    told="${told}Specifier=h $(getent passwd "${account:-root}" 2>/dev/null | cut -d : -f 6)$nl"
+    unit_state="${unit_state}Specifier=H $hostname${nl}Specifier=v $(uname -r)$nl"
+    unit_state="${unit_state}Specifier=m $(head -n 1 /etc/machine-id 2>/dev/null)$nl"
+    unit_state="${unit_state}Specifier=h $(getent passwd "${account:-root}" 2>/dev/null | cut -d : -f 6)$nl"
 }
 
 # The unit's own variables, one a line. Older versions of systemctl print a value that has a space without quotes, with \x20, or as
 # [unprintable], so its output is used only where the bus cannot be reached.
-tell_variables() {
+report_variables() {
     listed=$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service Environment 2>/dev/null)
     case $listed in
         'as '*)
-            printf '%s\n' "$listed" | grep -aoE '"([^"\\]|\\.)*"' | sed 's/^"//' | ours "$names" | encode bus-variables
+            printf '%s\n' "$listed" | grep -aoE '"([^"\\]|\\.)*"' | sed 's/^"//' | filter_variables "$names" | encode bus-variables
             return 0
             ;;
     esac
@@ -60,10 +60,10 @@ tell_variables() {
                    else if (c == "\"") quoted = !quoted
                    else if (c == " " && !quoted) { print out; out = "" }
                    else out = out c }
-               print out }' | ours "$names" | encode variables
+               print out }' | filter_variables "$names" | encode variables
 }
 
-tell_unit() {
+report_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
         -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStopUSec -p User \
@@ -72,10 +72,10 @@ tell_unit() {
     [ -n "$show" ] || return 0
     names=
     files=
-    told=
+    unit_state=
     environment=
     exec_words=
-    hanging=
+    direct_dependents=
     for line in $show; do
         case $line in
             Environment=) continue ;;
@@ -85,13 +85,13 @@ tell_unit() {
                 ;;
             RequiredBy=* | BoundBy=* | ConsistsOf=*)
                 split "${line#*=}"
-                hanging=$hanging$words
+                direct_dependents=$direct_dependents$words
                 continue
                 ;;
             # Keep only these properties, because an environment value could span several lines.
             Id=* | LoadState=* | ActiveState=* | SubState=* | UnitFileState=* | MainPID=* | NeedDaemonReload=* | Type=* | Restart=* | \
                 FragmentPath=* | DropInPaths=* | TimeoutStopUSec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
-                ExecStart=* | EnvironmentFile*=*) told=$told$line$nl ;;
+                ExecStart=* | EnvironmentFile*=*) unit_state=$unit_state$line$nl ;;
             *) continue ;;
         esac
         case $line in
@@ -136,20 +136,20 @@ tell_unit() {
                 ;;
         esac
     done
-    [ -z "$hanging" ] || find_along "$hanging"
+    [ -z "$direct_dependents" ] || find_dependents "$direct_dependents"
     [ -z "$files" ] || find_unread_drop_ins
     case $exec_words in *%*) find_specifiers ;; esac
-    tell_text unit "$told"
+    emit_text unit "$unit_state"
     unit_files=$files
     for file in $files; do
-        grep -aqiE 'password|secret' "$file" 2>/dev/null || head -c "$most" "$file" 2>/dev/null | encode "unit-file $file"
+        grep -aqiE 'password|secret' "$file" 2>/dev/null || head -c "$max" "$file" 2>/dev/null | encode "unit-file $file"
     done
     [ -n "$base" ] || base=/
     # `systemctl show` joins arguments with spaces. If the running process has the same words, none contains a space,
     # and the bus query, which would double the time, can be skipped.
     [ -z "$main_pid" ] || running_words=$(tr '\0' '\n' 2>/dev/null <"/proc/$main_pid/cmdline")$nl
     if [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
-        tell_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"
+        emit_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"
     fi
-    [ -z "$environment" ] || tell_variables
+    [ -z "$environment" ] || report_variables
 }

@@ -5,21 +5,21 @@ main() {
     run=$1
     shift
     for point in "$@"; do
-        note=$point.json
+        marker=$point.json
         text=
-        { IFS= read -r text <"$note"; } 2>/dev/null
+        { IFS= read -r text <"$marker"; } 2>/dev/null
         case $text in
             *'"given_up":'*) ;;
             *'}')
-                said=$({ printf '%s\n' "${text%\}},\"given_up\":\"$run\"}" >"$note.part" && flush "$note.part" && mv -f -- "$note.part" "$note"; } 2>&1) || {
-                    rm -f -- "$note.part"
-                    refuse_failed "writing $note" "$said"
+                output=$({ printf '%s\n' "${text%\}},\"given_up\":\"$run\"}" >"$marker.part" && flush "$marker.part" && mv -f -- "$marker.part" "$marker"; } 2>&1) || {
+                    rm -f -- "$marker.part"
+                    refuse_failed "writing $marker" "$output"
                 }
                 ;;
             # A copy without a marker file is not a rollback point.
             *) ;;
         esac
     done
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

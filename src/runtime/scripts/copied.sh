@@ -6,8 +6,8 @@ main() {
     suffix=$1
     shift
     copied=0
-    for folder in "$@"; do
-        real=$(readlink -f -- "$folder" 2>/dev/null) || continue
+    for directory in "$@"; do
+        real=$(readlink -f -- "$directory" 2>/dev/null) || continue
         for copy in "$real.part.quorate-$suffix" "$real.quorate-$suffix" \
             "$real/member.part.quorate-$suffix" "$real/member.quorate-$suffix"; do
             [ -d "$copy" ] || continue
@@ -17,7 +17,7 @@ main() {
             copied=$((copied + ${size:-0}))
         done
     done
-    tell copied "$copied"
-    done_with ok
+    emit copied "$copied"
+    finish ok
 }
 main "$@" </dev/null

@@ -3,7 +3,7 @@
 # The copy gets its final name only when it is complete. MARKER is a short JSON text that is stored next to the copy,
 # never in it.
 main() {
-    data=$1 wal=$2 suffix=$3 note=$4
+    data=$1 wal=$2 suffix=$3 marker=$4
     real=$(cd -P -- "$data" 2>/dev/null && pwd) || refuse missing "$data does not exist"
     [ -d "$real/member" ] || refuse missing "$data has no member subdirectory, so etcd has never run there"
     real_wal=
@@ -14,7 +14,7 @@ main() {
         esac
     fi
     now
-    began=$now
+    start_time=$now
     # cp preserves links, so their targets would be missing from the copy.
     links=$(find "$real" ${real_wal:+"$real_wal"} -type l 2>/dev/null)
     [ -z "$links" ] || refuse link-inside "$links"
@@ -25,19 +25,19 @@ main() {
     # Check after copying, to also catch a process that opened the data meanwhile. A copy of data in use is
     # inconsistent.
     if is_busy "$real" "$real_wal"; then
-        name_holder
+        describe_holder
         rm -rf -- "$real.quorate-$suffix" "$real.quorate-$suffix.json"
         [ -z "$real_wal" ] || rm -rf -- "$real_wal.quorate-$suffix"
-        refuse busy "$who has open files under $real"
+        refuse busy "$holder_name has open files under $real"
     fi
-    write_note
+    write_marker
     now
-    tell took "$((now - began))"
-    tell copied "$copied"
-    tell path "$real.quorate-$suffix"
-    [ -z "$real_wal" ] || tell wal-path "$real_wal.quorate-$suffix"
-    tell size "$size"
-    done_with ok
+    emit took "$((now - start_time))"
+    emit copied "$copied"
+    emit path "$real.quorate-$suffix"
+    [ -z "$real_wal" ] || emit wal-path "$real_wal.quorate-$suffix"
+    emit size "$size"
+    finish ok
 }
 
 # Lists the name, size and time of every file, to check whether a copy still matches the original. busybox cp preserves
@@ -56,18 +56,18 @@ copy() { # DIR SUFFIX
     if [ -d "$target" ]; then
         [ "$(listing "$1")" != "$(listing "$target")" ] || return 0
         # This run made the copy at an earlier stop, and the member has run since.
-        said=$({ mv -- "$target" "$part" && rm -rf -- "$part"; } 2>&1) || refuse_failed "removing the outdated $target" "$said"
+        output=$({ mv -- "$target" "$part" && rm -rf -- "$part"; } 2>&1) || refuse_failed "removing the outdated $target" "$output"
     fi
     [ ! -e "$target" ] || refuse exists "$target"
-    free_of "${1%/*}/"
-    said=$(cp_here "$1" "$part" 2>&1) || {
+    read_free_space "${1%/*}/"
+    output=$(cp_here "$1" "$part" 2>&1) || {
         rm -rf -- "$part"
         [ "$need" -lt "$free" ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to it"
-        refuse_failed "copying $1 to $part" "$said"
+        refuse_failed "copying $1 to $part" "$output"
     }
-    said=$(mv -- "$part" "$target" 2>&1) || {
+    output=$(mv -- "$part" "$target" 2>&1) || {
         rm -rf -- "$part"
-        refuse_failed "renaming $part" "$said"
+        refuse_failed "renaming $part" "$output"
     }
     copied=yes
 }
@@ -109,14 +109,14 @@ cp_past_cache() { # FROM TO
     dd if="$1/$newest" of="$2/$newest" iflag=direct conv=sparse bs=1M status=none && touch -r "$1/$newest" -- "$2/$newest"
 }
 
-write_note() {
+write_marker() {
     file=$real.quorate-$suffix.json
     count_files "$real.quorate-$suffix" ${real_wal:+"$real_wal.quorate-$suffix"}
-    note="${note%\}},\"files\":$files}"
+    marker="${marker%\}},\"files\":$files}"
     [ "$copied" = yes ] || [ ! -f "$file" ] || return 0
-    said=$({ printf '%s\n' "$note" >"$file.part" && mv -f -- "$file.part" "$file"; } 2>&1) || {
+    output=$({ printf '%s\n' "$marker" >"$file.part" && mv -f -- "$file.part" "$file"; } 2>&1) || {
         rm -f -- "$file.part"
-        refuse_failed "writing $file" "$said"
+        refuse_failed "writing $file" "$output"
     }
 }
 main "$@" </dev/null

@@ -7,26 +7,26 @@ main() {
     digest "$source"
     wanted=$digest
     [ -n "$wanted" ] || refuse missing "$source does not exist"
-    refuse_what_is_there
-    made=$({ mkdir -p -- "$dir" "${data%/*}/" && mkdir -p -- "$data" && chmod 0700 -- "$dir" "$data"; } 2>&1) ||
-        refuse_failed "creating $dir and $data" "$made"
+    refuse_existing
+    errors=$({ mkdir -p -- "$dir" "${data%/*}/" && mkdir -p -- "$data" && chmod 0700 -- "$dir" "$data"; } 2>&1) ||
+        refuse_failed "creating $dir and $data" "$errors"
     # Write the arguments first, because they identify which member owns the directory.
     write env "$env"
     write args "$args"
     part=$dir/.etcd.quorate-part
-    made=$({ cp -- "$source" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$dir/etcd"; } 2>&1) || {
+    errors=$({ cp -- "$source" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$dir/etcd"; } 2>&1) || {
         rm -f -- "$part"
-        refuse_failed "copying $source to $dir/etcd" "$made"
+        refuse_failed "copying $source to $dir/etcd" "$errors"
     }
-    done_with ok
+    finish ok
 }
 
-refuse_what_is_there() {
+refuse_existing() {
     if [ -e "$data" ]; then
         [ -d "$data" ] || refuse exists "$data is not a directory"
         # Every new ext4 file system has lost+found, which etcd ignores.
-        inside=$(find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3)
-        [ -z "$inside" ] || refuse exists "$data is not empty: $inside"
+        contents=$(find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3)
+        [ -z "$contents" ] || refuse exists "$data is not empty: $contents"
     fi
     [ -e "$dir" ] || return 0
     [ -d "$dir" ] || refuse exists "$dir is not a directory"
@@ -63,9 +63,9 @@ refuse_what_is_there() {
 }
 
 write() { # NAME TEXT
-    made=$({ printf '%s\n' "$2" >"$dir/$1.part" && mv -f -- "$dir/$1.part" "$dir/$1"; } 2>&1) || {
+    errors=$({ printf '%s\n' "$2" >"$dir/$1.part" && mv -f -- "$dir/$1.part" "$dir/$1"; } 2>&1) || {
         rm -f -- "$dir/$1.part"
-        refuse_failed "writing $dir/$1" "$made"
+        refuse_failed "writing $dir/$1" "$errors"
     }
 }
 main "$@" </dev/null

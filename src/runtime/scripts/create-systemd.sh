@@ -6,37 +6,37 @@ main() {
     unit=$1 file=$2 text=$3 user=$4 data=$5 bin=$6
     shift 6
     command -v systemctl >/dev/null 2>&1 || refuse missing 'systemctl is not installed'
-    refuse_what_is_there "$@"
+    refuse_existing "$@"
     make_user
-    made=$(umask 022 && mkdir -p -- "${data%/*}/" "$bin" 2>&1) || refuse_failed "creating ${data%/*} and $bin" "$made"
-    made=$({ mkdir -p -- "$data" && chown -- "$user:" "$data" && chmod 0700 -- "$data"; } 2>&1) ||
-        refuse_failed "creating $data" "$made"
+    errors=$(umask 022 && mkdir -p -- "${data%/*}/" "$bin" 2>&1) || refuse_failed "creating ${data%/*} and $bin" "$errors"
+    errors=$({ mkdir -p -- "$data" && chown -- "$user:" "$data" && chmod 0700 -- "$data"; } 2>&1) ||
+        refuse_failed "creating $data" "$errors"
     while [ $# -ge 2 ]; do
         install_program "$1" "$2"
         shift 2
     done
-    made=$({ printf '%s\n' "$text" >"$file.quorate-part" && chmod 0644 "$file.quorate-part" && flush "$file.quorate-part" &&
+    errors=$({ printf '%s\n' "$text" >"$file.quorate-part" && chmod 0644 "$file.quorate-part" && flush "$file.quorate-part" &&
         mv -f -- "$file.quorate-part" "$file"; } 2>&1) || {
         rm -f -- "$file.quorate-part"
-        refuse_failed "writing $file" "$made"
+        refuse_failed "writing $file" "$errors"
     }
     if command -v restorecon >/dev/null 2>&1; then
         restorecon -R -- "$file" "$data" "$bin" >/dev/null 2>&1
     fi
-    made=$({ systemctl daemon-reload && systemctl enable -- "$unit"; } 2>&1) || refuse failed "enabling $unit: $made"
+    errors=$({ systemctl daemon-reload && systemctl enable -- "$unit"; } 2>&1) || refuse failed "enabling $unit: $errors"
     unit_props "$unit"
-    tell file-state "$prop_file"
-    done_with ok
+    emit file-state "$prop_file"
+    finish ok
 }
 
 # Every new ext4 file system has lost+found, which etcd ignores.
-inside_of_data() {
+list_data_dir() {
     find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3
 }
 
-refuse_what_is_there() {
+refuse_existing() {
     ours=no
-    if [ -f "$file" ] && same_creation "$(cat -- "$file" 2>/dev/null)" "$text" && [ -z "$(inside_of_data)" ]; then
+    if [ -f "$file" ] && same_creation "$(cat -- "$file" 2>/dev/null)" "$text" && [ -z "$(list_data_dir)" ]; then
         ours=yes
         # Stop a unit that is in a restart loop. A running unit is never stopped, and is refused below.
         case $(systemctl show --no-pager -p ActiveState -- "$unit" 2>/dev/null) in
@@ -64,8 +64,8 @@ refuse_what_is_there() {
     fi
     if [ -e "$data" ]; then
         [ -d "$data" ] || refuse exists "$data is not a directory"
-        inside=$(inside_of_data)
-        [ -z "$inside" ] || refuse exists "$data is not empty: $inside"
+        contents=$(list_data_dir)
+        [ -z "$contents" ] || refuse exists "$data is not empty: $contents"
     fi
     while [ $# -ge 2 ]; do
         digest "$2"
@@ -89,22 +89,22 @@ make_user() {
     shell=/usr/sbin/nologin
     [ -x "$shell" ] || shell=/sbin/nologin
     if command -v useradd >/dev/null 2>&1; then
-        made=$(useradd --system --user-group --no-create-home --home-dir "$data" --shell "$shell" -- "$user" 2>&1)
+        errors=$(useradd --system --user-group --no-create-home --home-dir "$data" --shell "$shell" -- "$user" 2>&1)
     elif command -v adduser >/dev/null 2>&1; then
-        made=$(adduser -S -D -H -h "$data" -s "$shell" "$user" 2>&1)
+        errors=$(adduser -S -D -H -h "$data" -s "$shell" "$user" 2>&1)
     else
         refuse missing "cannot create the user $user: neither useradd nor adduser is installed"
-    fi || refuse_failed "creating the user $user" "$made"
-    tell user made
+    fi || refuse_failed "creating the user $user" "$errors"
+    emit user made
 }
 
 install_program() { # NAME SOURCE
     part=$bin/.$1.quorate-part
     [ "$ours" = yes ] || [ ! -f "$bin/$1" ] || return 0
     rm -f -- "$part"
-    made=$({ cp -- "$2" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$bin/$1"; } 2>&1) || {
+    errors=$({ cp -- "$2" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$bin/$1"; } 2>&1) || {
         rm -f -- "$part"
-        refuse_failed "copying $2 to $bin/$1" "$made"
+        refuse_failed "copying $2 to $bin/$1" "$errors"
     }
 }
 main "$@" </dev/null

@@ -3,11 +3,11 @@ main() {
     for file in "$@"; do
         if [ -f "$file" ]; then
             digest "$file"
-            tell file "${digest:-unreadable}"
+            emit file "${digest:-unreadable}"
         else
-            tell file missing
+            emit file missing
         fi
     done
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

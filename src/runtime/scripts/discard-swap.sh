@@ -1,6 +1,6 @@
 # Removes a binary that `prepare-swap` staged but that will not be installed. Arguments: PATH.
 main() {
-    said=$(rm -f -- "${1%/*}/.${1##*/}.quorate-new" 2>&1) || refuse_failed "removing the staged file next to $1" "$said"
-    done_with ok
+    output=$(rm -f -- "${1%/*}/.${1##*/}.quorate-new" 2>&1) || refuse_failed "removing the staged file next to $1" "$output"
+    finish ok
 }
 main "$@" </dev/null

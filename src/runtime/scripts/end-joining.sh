@@ -3,10 +3,10 @@
 main() {
     drop_in=$(joining_drop_in "$1")
     if [ -e "$drop_in" ]; then
-        said=$(rm -f -- "$drop_in" 2>&1) || refuse_failed "removing $drop_in" "$said"
+        output=$(rm -f -- "$drop_in" 2>&1) || refuse_failed "removing $drop_in" "$output"
         rmdir -- "${drop_in%/*}" 2>/dev/null
-        said=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $said"
+        output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
     fi
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

@@ -5,10 +5,10 @@ main() {
         [ -f "$file" ] || continue
         digest "$file"
         if [ "$digest" = "$1" ]; then
-            tell path "$file"
+            emit path "$file"
             break
         fi
     done
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

@@ -3,12 +3,12 @@
 # Runs after the member is up again, so that no client waits for it. Syncs only these files, because syncing the whole
 # file system could make etcd wait for unrelated writes.
 main() {
-    for folder in "$@"; do
-        [ -d "$folder" ] || refuse missing "$folder does not exist"
-        find "$folder" -exec sync -- {} + 2>/dev/null || sync
-        [ ! -f "$folder.json" ] || flush "$folder.json"
-        flush "${folder%/*}/"
+    for directory in "$@"; do
+        [ -d "$directory" ] || refuse missing "$directory does not exist"
+        find "$directory" -exec sync -- {} + 2>/dev/null || sync
+        [ ! -f "$directory.json" ] || flush "$directory.json"
+        flush "${directory%/*}/"
     done
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

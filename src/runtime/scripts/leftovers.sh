@@ -26,7 +26,7 @@ main() {
         set +f
     done
     set -f
-    done_with ok
+    finish ok
 }
 
 list() {
@@ -43,6 +43,6 @@ list() {
     if [ "$kind" = release ] && is_run_from "$1"; then
         kind=used
     fi
-    tell left "$kind $(du -sk -- "$1" 2>/dev/null | awk '{ print $1 + 0; exit }') $1"
+    emit left "$kind $(du -sk -- "$1" 2>/dev/null | awk '{ print $1 + 0; exit }') $1"
 }
 main "$@" </dev/null

@@ -17,29 +17,29 @@ nl='
 '
 
 # Prints one response line, a key and a value. It starts on a new line whatever was printed before.
-tell() {
+emit() {
     printf '\n%s %s %s\n' "$nonce" "$1" "$2"
 }
 
 # Prints each line of standard input as a response line, truncated to 500 bytes.
-tell_lines() {
+emit_lines() {
     cut -b 1-500 | sed "s/^/$nonce $1 /"
 }
 
-done_with() {
-    tell end "$1"
+finish() {
+    emit end "$1"
     exit 0
 }
 
 # Prints the last lines of a log. If a panic message is further up, prints it before its stack trace.
 newest_lines() { # MAX-LINES
-    awk -v most="$1" '
-        { line[NR % most] = $0 }
+    awk -v max="$1" '
+        { line[NR % max] = $0 }
         /^panic: |^fatal error: / { why = $0; at = NR }
         END {
-            from = NR > most ? NR - most + 1 : 1
+            from = NR > max ? NR - max + 1 : 1
             if (at && at < from) { print why; from++ }
-            for (i = from; i <= NR; i++) print line[i % most]
+            for (i = from; i <= NR; i++) print line[i % max]
         }'
 }
 
@@ -49,20 +49,20 @@ newest_lines() { # MAX-LINES
 log_lines='
     function add(text, old, kind) {
         line[++n] = substr(text, 1, 500)
-        if (n <= most) return
-        old = line[n - most]
-        delete line[n - most]
+        if (n <= max) return
+        old = line[n - max]
+        delete line[n - max]
         if (old !~ / [WEC] [|] |"level":"(warn|error|dpanic|panic|fatal)"|^panic: |^fatal error: /) return
         kind = old
         gsub(/[0-9]+/, "", kind)
         if (of_kind[kind]++ >= 20) return
-        if (kept < most) worse[++kept] = old
+        if (kept < max) worse[++kept] = old
         else lost++
     }
     function show(before, i) {
         for (i = 1; i <= kept; i++) print before worse[i]
         if (lost) print before "- - W | " lost " older warnings and errors are in the log"
-        for (i = n > most ? n - most + 1 : 1; i <= n; i++) print before line[i]
+        for (i = n > max ? n - max + 1 : 1; i <= n; i++) print before line[i]
     }'
 
 # Succeeds if both texts have the same initial cluster token. An interrupted creation can then resume, even if its spec
@@ -75,9 +75,9 @@ same_creation() { # TEXT TEXT
 
 # Exits with a refusal. Takes a code word for quorate and a message for the user.
 refuse() {
-    tell refused "$1"
-    printf '%s\n' "$2" | tail -n 8 | tell_lines seen
-    done_with refused
+    emit refused "$1"
+    printf '%s\n' "$2" | tail -n 8 | emit_lines seen
+    finish refused
 }
 
 # Refuses after a failed file operation, and picks the code word from the system's error message.
@@ -100,11 +100,11 @@ now() {
 }
 
 # Sleeps for a fraction of a second, or for a whole second if sleep does not support fractions.
-rest() {
+short_sleep() {
     sleep "0.$1" 2>/dev/null || sleep 1
 }
 
-bounded() { # SECONDS COMMAND...
+with_timeout() { # SECONDS COMMAND...
     if command -v timeout >/dev/null 2>&1; then
         timeout "$@"
     else
@@ -127,7 +127,7 @@ fingerprint() {
 
 # Sets $first_print and $second_print to the fingerprints of two files, following links. Uses one process if there are
 # no links.
-prints() {
+fingerprint_pair() {
     if [ -L "$1" ] || [ -L "$2" ]; then
         fingerprint "$(readlink -f -- "$1")"
         first_print=$fingerprint
@@ -146,13 +146,13 @@ flush() {
 }
 
 # Sets $state and $started (clock ticks since boot) for a process. Fails if it is gone or a zombie.
-look_at() {
+read_process() {
     started=
     state=
     { IFS= read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
-    rest_of=${stat##*) }
+    stat_fields=${stat##*) }
     # shellcheck disable=SC2086 # fields, split on purpose
-    set -- $rest_of
+    set -- $stat_fields
     state=$1
     started=${20}
     case $state in
@@ -161,13 +161,13 @@ look_at() {
 }
 
 # Reports a process that did not stop on request, and whether it is suspended and so cannot handle signals.
-tell_alive() { # PID
-    tell alive "$1"
-    if look_at "$1" && [ "$state" = T ]; then tell suspended yes; fi
+report_alive() { # PID
+    emit alive "$1"
+    if read_process "$1" && [ "$state" = T ]; then emit suspended yes; fi
 }
 
 # Sets $exe to a process's executable without the " (deleted)" suffix, and $replaced to whether it had that suffix.
-look_at_exe() {
+read_exe() {
     exe=$(readlink "/proc/$1/exe" 2>/dev/null) || exe=
     replaced=no
     case $exe in
@@ -181,10 +181,10 @@ look_at_exe() {
 # Sets $holder to a process that has open files under one of the directories, according to /proc.
 find_holder() {
     holder=
-    for folder in "$@"; do
-        [ -n "$folder" ] || continue
+    for directory in "$@"; do
+        [ -n "$directory" ] || continue
         set +f
-        holder=$(ls -l /proc/[0-9]*/fd 2>/dev/null | FOLDER=$folder/ awk '
+        holder=$(ls -l /proc/[0-9]*/fd 2>/dev/null | FOLDER=$directory/ awk '
             /^\/proc\/[0-9]+\/fd:$/ { split($0, part, "/"); pid = part[3]; next }
             { at = index($0, " -> "); if (at && index(substr($0, at + 4), ENVIRON["FOLDER"]) == 1) { print pid; exit } }')
         set -f
@@ -193,12 +193,12 @@ find_holder() {
     return 1
 }
 
-# Sets $who to a description of $holder for the user, including its systemd unit if it has one.
-name_holder() {
-    look_at_exe "$holder"
-    who="process $holder ($exe)"
-    of=$(sed -n 's|^.*/\([^/]*\.service\).*$|\1|p' "/proc/$holder/cgroup" 2>/dev/null | tail -n 1)
-    [ -z "$of" ] || who="$who in $of"
+# Sets $holder_name to a description of $holder for the user, including its systemd unit if it has one.
+describe_holder() {
+    read_exe "$holder"
+    holder_name="process $holder ($exe)"
+    holder_unit=$(sed -n 's|^.*/\([^/]*\.service\).*$|\1|p' "/proc/$holder/cgroup" 2>/dev/null | tail -n 1)
+    [ -z "$holder_unit" ] || holder_name="$holder_name in $holder_unit"
 }
 
 # Succeeds and sets $holder if a process is using a data directory. etcd locks member/snap/db and its WAL files.
@@ -215,7 +215,7 @@ is_busy() { # DATA [WAL]
 }
 
 # Sets $free (in KB) and $file_system for the file system that contains a path.
-free_of() {
+read_free_space() {
     free=$(stat -f -c '%a %S %T' -- "$1" 2>/dev/null) || free='0 0 unknown'
     file_system=${free##* }
     free=${free% *}
@@ -226,8 +226,8 @@ free_of() {
 count_files() { # DIR...
     files=0
     set +f
-    for folder in "$@"; do
-        for part in "$folder"/*.wal "$folder"/member/wal/* "$folder"/member/snap/*; do
+    for directory in "$@"; do
+        for part in "$directory"/*.wal "$directory"/member/wal/* "$directory"/member/snap/*; do
             [ ! -f "$part" ] || files=$((files + 1))
         done
     done
@@ -236,15 +236,15 @@ count_files() { # DIR...
 
 # Checks just before a stop that there is enough disk space, because a member cannot restart on a full disk. Arguments:
 # DATA WAL PURPOSE, where PURPOSE is `start`, `copy`, or empty to skip the check.
-check_room() {
+check_disk_space() {
     [ -n "$3" ] || return 0
     # The directory was moved or mounted over while the member kept running, so the next start would not find it.
     [ -d "$1/member" ] || refuse missing "the member is running, but $1 no longer contains its data; the member was not stopped"
-    for folder in "$1" ${2:+"$2"}; do
-        real=$(cd -P -- "$folder" 2>/dev/null && pwd) || continue
+    for directory in "$1" ${2:+"$2"}; do
+        real=$(cd -P -- "$directory" 2>/dev/null && pwd) || continue
         # etcd allocates its WAL in 64 MB files, and may need a new one.
         need=65536
-        free_of "$real/"
+        read_free_space "$real/"
         [ "$free" -ge "$need" ] || refuse no-space "$need KB are needed in $real, but only $free KB are free; the member was not stopped"
         [ "$3" = copy ] || continue
         size=$(du -sk -- "$real" 2>/dev/null)
@@ -252,7 +252,7 @@ check_room() {
         # If the directory is its own file system, the copy goes to a different one.
         [ "$(stat -L -c %d -- "$real" "$real/.." 2>/dev/null | sort -u | wc -l)" -eq 1 ] || need=0
         need=$((need + ${size:-0}))
-        free_of "$real/../"
+        read_free_space "$real/../"
         [ "$free" -ge "$need" ] || refuse no-space "$need KB are needed next to $real, but only $free KB are free; the member was not stopped"
         # Each copied file needs an inode, and etcd needs a few more. Some file systems have no inode limit and report 0
         # of 0.
@@ -266,30 +266,30 @@ check_room() {
 # Sets $digest to a digest of the names and contents of all files in the given directories. openssl is five times faster
 # than sha256sum, and its output differs only in layout.
 digest_of_copy() {
-    digest=$(for folder in "$@"; do
+    digest=$(for directory in "$@"; do
         # An unreadable directory must not hash like an empty one.
-        (cd -- "$folder" && {
+        (cd -- "$directory" && {
             find . -type f -exec openssl dgst -sha256 -r -- {} + || find . -type f -exec sha256sum -- {} +
         }) 2>/dev/null | sed 's/^\([0-9a-f]*\) [ *]/\1 /' | sort -k 2
-        [ -r "$folder" ] || echo unreadable
+        [ -r "$directory" ] || echo unreadable
     done | sha256sum)
     digest=${digest%% *}
 }
 
 # Reports a process. Arguments: PID WANT-DIGEST.
-tell_process() {
-    tell pid "$1"
-    tell started "$started"
-    look_at_exe "$1"
-    tell exe "$exe"
-    tell replaced "$replaced"
+report_process() {
+    emit pid "$1"
+    emit started "$started"
+    read_exe "$1"
+    emit exe "$exe"
+    emit replaced "$replaced"
     # /proc/PID/exe reads the running binary, even after the file was replaced.
     if [ "$2" = yes ]; then
         digest "/proc/$1/exe"
-        tell digest "$digest"
+        emit digest "$digest"
     fi
     now
     # $started is in hundredths of a second since boot, because USER_HZ is 100 on every platform that etcd is released
     # for.
-    tell uptime "$((now - started))"
+    emit uptime "$((now - started))"
 }

@@ -22,16 +22,16 @@ is_plain() {
 is_run_from() {
     case $binary_real in "$1"/*) return 0 ;; esac
     set +f
-    runs=$(ls -l /proc/[0-9]*/exe 2>/dev/null | FOLDER="-> $1/" awk 'index($0, ENVIRON["FOLDER"]) { print "yes"; exit }')
+    in_use=$(ls -l /proc/[0-9]*/exe 2>/dev/null | FOLDER="-> $1/" awk 'index($0, ENVIRON["FOLDER"]) { print "yes"; exit }')
     set -f
-    [ -n "$runs" ]
+    [ -n "$in_use" ]
 }
 
 # Succeeds and sets $kind if quorate created this path.
 is_ours() {
     kind=
     [ ! -L "$1" ] || return 1
-    folder=${1%/*} name=${1##*/}
+    directory=${1%/*} name=${1##*/}
     is_plain_end "$1" || return 1
     case $1 in
         "$store"/*/*)
@@ -46,7 +46,7 @@ is_ours() {
         "$data".quorate-* | "$data".part.quorate-*) kind=beside ;;
         "${binary%/*}/.${binary##*/}.quorate-new" | "${binary%/*}/.${binary##*/}.quorate-part") kind=part ;;
         /var/tmp/quorate-backup.*)
-            [ -d "$1" ] && [ "$folder" = /var/tmp ] || return 1
+            [ -d "$1" ] && [ "$directory" = /var/tmp ] || return 1
             kind=part
             ;;
         *)

@@ -15,7 +15,7 @@ find_package() { # PATH
 
 find_dpkg_package() { # PATH PATH PATH
     command -v dpkg-query >/dev/null 2>&1 || return 1
-    listed=$(bounded 10 dpkg-query -S -- "$@" 2>/dev/null)
+    listed=$(with_timeout 10 dpkg-query -S -- "$@" 2>/dev/null)
     diverter=
     IFS=$nl
     for line in $listed; do
@@ -39,7 +39,7 @@ find_dpkg_package() { # PATH PATH PATH
 # rpm resolves the directories of a path itself.
 find_rpm_package() { # PATH
     command -v rpm >/dev/null 2>&1 || return 1
-    listed=$(bounded 10 rpm -qf --queryformat '%{NAME}\n' -- "$1" 2>/dev/null) || return 1
+    listed=$(with_timeout 10 rpm -qf --queryformat '%{NAME}\n' -- "$1" 2>/dev/null) || return 1
     package=${listed%%"$nl"*} manager=rpm
     if grep -hsE '^exclude(pkgs)?[[:space:]]*=' /etc/dnf/dnf.conf /etc/yum.conf | tr '=, \t' '\n' |
         grep -qxF -e "$package" -e "$package*"; then

@@ -14,8 +14,8 @@ is_in_pid_file() { # DIR
     case $file_pid in
         '' | *[!0-9]*) ;;
         *)
-            if look_at "$file_pid" && [ "$started" = "$file_started" ]; then
-                look_at_exe "$file_pid"
+            if read_process "$file_pid" && [ "$started" = "$file_started" ]; then
+                read_exe "$file_pid"
                 if [ "$exe" = "$1/etcd" ]; then
                     pid=$file_pid
                     return 0
@@ -37,9 +37,9 @@ is_in_proc() { # DIR
     for candidate in $candidates; do
         # Skip a `--version` call by another quorate run.
         if tr '\0' '\n' 2>/dev/null <"/proc/$candidate/cmdline" | grep -qx -e --version; then continue; fi
-        if look_at "$candidate"; then
+        if read_process "$candidate"; then
             pid=$candidate
-            look_at_exe "$pid"
+            read_exe "$pid"
             return 0
         fi
     done
@@ -47,7 +47,7 @@ is_in_proc() { # DIR
 }
 
 # Reports how the member's last process exited, as recorded by its supervisor.
-tell_last_exit() { # DIR
+report_last_exit() { # DIR
     exit_pid='' exit_started='' exit_code=''
     { read -r exit_pid && read -r exit_started && read -r exit_code; } 2>/dev/null <"$1/exit"
     case $exit_code in
@@ -55,8 +55,8 @@ tell_last_exit() { # DIR
     esac
     # The shell reports a signal as a status above 128.
     if [ "$exit_code" -gt 128 ]; then
-        tell exit-signal "$((exit_code - 128))"
+        emit exit-signal "$((exit_code - 128))"
     else
-        tell exit-code "$exit_code"
+        emit exit-code "$exit_code"
     fi
 }

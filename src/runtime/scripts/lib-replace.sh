@@ -1,7 +1,7 @@
 # Helpers for the scripts that replace a member's data. `plan/model/replace.rs` describes the names next to the data
 # directory.
 
-# Sets $real to the data directory with links resolved, even if it is currently missing, and $note to the path of its
+# Sets $real to the data directory with links resolved, even if it is currently missing, and $marker to the path of its
 # marker file.
 data_dir() { # DATA
     real=$(readlink -f -- "$1" 2>/dev/null) || real=
@@ -9,7 +9,7 @@ data_dir() { # DATA
         parent=$(cd -P -- "${1%/*}/" 2>/dev/null && pwd) || refuse missing "the parent directory of $1 does not exist"
         real=${parent%/}/${1##*/}
     fi
-    note=$real.quorate-replacing
+    marker=$real.quorate-replacing
 }
 
 is_mount_point() { # PATH
@@ -45,7 +45,7 @@ unit_of_wal() { # WAL
 
 refuse_if_busy() { # DATA WAL
     if is_busy "$@"; then
-        name_holder
-        refuse busy "$who has open files under $1"
+        describe_holder
+        refuse busy "$holder_name has open files under $1"
     fi
 }

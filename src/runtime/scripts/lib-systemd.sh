@@ -3,7 +3,7 @@
 # Reads a unit's properties in one call and sets the prop_* variables.
 unit_props() { # UNIT
     prop_load='' prop_active='' prop_sub='' prop_main='' prop_exec='' prop_code='' prop_status='' prop_result=''
-    prop_id='' prop_namespace='' prop_restarts='' prop_reload='' prop_file='' prop_group='' prop_type='' prop_began='' prop_hangs=''
+    prop_id='' prop_namespace='' prop_restarts='' prop_reload='' prop_file='' prop_group='' prop_type='' prop_started='' prop_dependents=''
     props=$(systemctl show --no-pager -p Id -p LogNamespace -p LoadState -p ActiveState -p SubState -p MainPID -p ExecMainPID \
         -p ExecMainCode -p ExecMainStatus -p Result -p NRestarts -p NeedDaemonReload -p UnitFileState -p ControlGroup \
         -p Type -p ExecMainStartTimestampMonotonic -p RequiredBy -p BoundBy -p ConsistsOf -- "$1" 2>&1)
@@ -31,8 +31,8 @@ unit_props() { # UNIT
             UnitFileState=*) prop_file=$value ;;
             ControlGroup=*) prop_group=$value ;;
             Type=*) prop_type=$value ;;
-            ExecMainStartTimestampMonotonic=*) prop_began=$value ;;
-            RequiredBy=* | BoundBy=* | ConsistsOf=*) prop_hangs=$prop_hangs$value ;;
+            ExecMainStartTimestampMonotonic=*) prop_started=$value ;;
+            RequiredBy=* | BoundBy=* | ConsistsOf=*) prop_dependents=$prop_dependents$value ;;
         esac
     done
     unset IFS
@@ -47,7 +47,7 @@ unit_props() { # UNIT
 # Waits until the journal has everything logged so far. `--sync` needs systemd 228, so older versions get a short pause
 # instead.
 sync_journal() {
-    journalctl --sync >/dev/null 2>&1 || rest 2
+    journalctl --sync >/dev/null 2>&1 || short_sleep 2
 }
 
 # Sets $log_file and $log_size if a unit logs to a file, whose name systemctl show does not report. Most units do not,
@@ -55,8 +55,8 @@ sync_journal() {
 find_log_file() { # UNIT
     log_file='' log_size=0 files=''
     set +f
-    for folder in /etc /run /usr/local/lib /usr/lib; do
-        for file in "$folder/systemd/system/${1%%[@.]*}"*.service "$folder/systemd/system/${1%%[@.]*}"*.service.d/*.conf; do
+    for directory in /etc /run /usr/local/lib /usr/lib; do
+        for file in "$directory/systemd/system/${1%%[@.]*}"*.service "$directory/systemd/system/${1%%[@.]*}"*.service.d/*.conf; do
             [ ! -f "$file" ] || files=$files$file$nl
         done
     done
@@ -64,9 +64,9 @@ find_log_file() { # UNIT
     IFS=$nl
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     grep -aqsE '^[[:space:]]*Standard(Output|Error)[[:space:]]*=[[:space:]]*(append|file|truncate):' /dev/null $files
-    writes=$?
+    grep_status=$?
     unset IFS
-    [ "$writes" = 0 ] || return 0
+    [ "$grep_status" = 0 ] || return 0
     log_file=$(systemctl cat --no-pager -- "$1" 2>/dev/null | awk '
         function value() { sub(/^[^=]*=[ \t]*/, ""); sub(/[ \t]+$/, ""); return $0 }
         /^[ \t]*StandardOutput[ \t]*=/ { out = value() }
@@ -80,37 +80,37 @@ find_log_file() { # UNIT
 }
 
 # Reports the newest lines of the log file after a byte offset.
-tell_log_file() { # OFFSET MAX-LINES
+report_log_file() { # OFFSET MAX-LINES
     [ -f "$log_file" ] || return 0
-    now_has=$(($(wc -c <"$log_file")))
+    current_size=$(($(wc -c <"$log_file")))
     from=$1
     # A file that shrank was truncated or replaced, so all of it is new.
-    [ "$from" -le "$now_has" ] || from=0
+    [ "$from" -le "$current_size" ] || from=0
     tail -c "+$((from + 1))" "$log_file" | tail -c 67108864 |
-        awk -v most="$2" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
+        awk -v max="$2" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
 }
 
-# Sets $along to the active units that systemd stops together with this one, one per line: those that require it or are
+# Sets $dependents to the active units that systemd stops together with this one, one per line: those that require it or are
 # part of it, and their dependents in turn.
-find_along() { # UNIT
-    along='' asked=$1
-    while [ -n "$asked" ]; do
+find_dependents() { # UNIT
+    dependents='' requested=$1
+    while [ -n "$requested" ]; do
         IFS=$nl
         # shellcheck disable=SC2046,SC2086 # lists of lines, split on purpose
-        set -- $(systemctl show --no-pager -p RequiredBy -p BoundBy -p ConsistsOf -- $asked 2>/dev/null | sed 's/^[A-Za-z]*=//' |
+        set -- $(systemctl show --no-pager -p RequiredBy -p BoundBy -p ConsistsOf -- $requested 2>/dev/null | sed 's/^[A-Za-z]*=//' |
             tr ' ' '\n' | grep -E '\.(service|socket|timer|path)$' | sort -u)
         unset IFS
-        asked=
-        for hangs in "$@"; do
-            case $nl$along in *"$nl$hangs$nl"*) continue ;; esac
-            runs_or_is_to "$hangs" || continue
-            along=$along$hangs$nl asked=$asked$hangs$nl
+        requested=
+        for dependent in "$@"; do
+            case $nl$dependents in *"$nl$dependent$nl"*) continue ;; esac
+            is_active_or_queued "$dependent" || continue
+            dependents=$dependents$dependent$nl requested=$requested$dependent$nl
         done
     done
 }
 
 # A unit whose start job is waiting for etcd is not active yet, but stopping etcd cancels that job.
-runs_or_is_to() { # UNIT
+is_active_or_queued() { # UNIT
     case $(systemctl show --no-pager -p ActiveState -p Job -- "$1" 2>/dev/null) in
         *ActiveState=deactivating*) return 1 ;;
         *ActiveState=activ* | *ActiveState=reloading* | *Job=[1-9]*) return 0 ;;
@@ -120,21 +120,21 @@ runs_or_is_to() { # UNIT
 
 # Prints the path of the file that lists the stopped dependents until the unit is up again. After a reboot, systemd
 # starts them itself.
-along_file() { # UNIT
+dependents_file() { # UNIT
     printf '/run/quorate-stopped-with-%s' "$1"
 }
 
-tell_unit() {
-    tell active "$prop_active"
-    tell sub "$prop_sub"
-    tell result "$prop_result"
-    tell restarts "${prop_restarts:-0}"
-    tell reload "$prop_reload"
-    tell file-state "$prop_file"
+report_unit() {
+    emit active "$prop_active"
+    emit sub "$prop_sub"
+    emit result "$prop_result"
+    emit restarts "${prop_restarts:-0}"
+    emit reload "$prop_reload"
+    emit file-state "$prop_file"
     # ExecMainCode is the CLD_ value of waitid: 1 exited, 2 killed, 3 dumped core, and 0 while running.
     case $prop_code in
-        1) tell exit-code "$prop_status" ;;
-        2 | 3) tell exit-signal "$prop_status" ;;
+        1) emit exit-code "$prop_status" ;;
+        2 | 3) emit exit-signal "$prop_status" ;;
     esac
 }
 

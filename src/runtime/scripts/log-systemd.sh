@@ -4,7 +4,7 @@
 # A cursor is a journal position and the size of the unit's log file, if it has one. The first position is a timestamp,
 # @SECONDS, because asking a large journal for its cursor takes 100 ms or more.
 main() {
-    unit=$1 place=$2 most=$3
+    unit=$1 place=$2 max=$3
     command -v journalctl >/dev/null 2>&1 || refuse missing 'journalctl is not installed'
     find_log_file "$unit"
     if [ -z "$place" ]; then
@@ -14,8 +14,8 @@ main() {
             *.*[!0-9]*) at=${at%%.*} ;;
             *.?????????) at=${at%???} ;;
         esac
-        tell cursor "@$at $log_size"
-        done_with ok
+        emit cursor "@$at $log_size"
+        finish ok
     fi
     # The journal knows a unit only by its real name, not by an alias. If the unit has a log namespace, the default
     # journal has only systemd's messages about it.
@@ -36,9 +36,9 @@ main() {
     # One awk extracts the next cursor and the newest lines, truncated. Do not use -n, because with --since some
     # versions of journalctl then show the oldest lines.
     {
-        bounded 20 journalctl ${namespace:+"--namespace=$namespace"} -q --no-pager -a -o verbose -u "${own:-$unit}" "$since" 2>&1
+        with_timeout 20 journalctl ${namespace:+"--namespace=$namespace"} -q --no-pager -a -o verbose -u "${own:-$unit}" "$since" 2>&1
         printf '%s\n' "$nonce-status $?"
-    } | awk -v nonce="$nonce" -v most="$most" -v place="$place" -v bytes="$log_size" "$log_lines"'
+    } | awk -v nonce="$nonce" -v max="$max" -v place="$place" -v bytes="$log_size" "$log_lines"'
         index($0, nonce "-status ") == 1 { status = substr($0, length(nonce) + 9) + 0; next }
         # An entry starts with its time and cursor, followed by one field per line in any order.
         /^[^ ].* \[s=[^]]*\]$/ { end_entry(); cursor = $0; sub(/.* \[/, "", cursor); sub(/\]$/, "", cursor); next }
@@ -49,7 +49,7 @@ main() {
         /^    [A-Z_0-9]+=/ { in_message = 0; next }
         # The rest of a multi-line message. Other fields, such as a command line, can also span lines.
         in_message { sub(/^ +/, ""); part[++parts] = $0; next }
-        { said = $0 }
+        { message = $0 }
         # When etcd logs directly to the journal, the level and package are separate fields. With any other transport
         # they are in the message.
         function end_entry(at, level) {
@@ -61,14 +61,14 @@ main() {
             end_entry()
             # Some versions silently exit with 1 when there are no entries.
             if (status && !(status == 1 && n == 0)) {
-                print "\n" nonce " refused failed\n" nonce " seen journalctl: " said
+                print "\n" nonce " refused failed\n" nonce " seen journalctl: " message
                 exit 1
             }
             # journalctl prints no cursor if nothing new was logged.
             print "\n" nonce " cursor " (cursor == "" ? place : cursor) " " bytes
             show(nonce " log ")
-        }' || done_with refused
-    tell_log_file "$bytes" "$most"
-    done_with ok
+        }' || finish refused
+    report_log_file "$bytes" "$max"
+    finish ok
 }
 main "$@" </dev/null

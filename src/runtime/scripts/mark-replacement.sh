@@ -5,16 +5,16 @@
 main() {
     data_dir "$1"
     unit_of_wal "$2"
-    [ -z "$unit" ] || write_note "$unit.quorate-replacing" "$3"
-    write_note "$note" "$3"
-    tell path "$note"
-    done_with ok
+    [ -z "$unit" ] || write_marker "$unit.quorate-replacing" "$3"
+    write_marker "$marker" "$3"
+    emit path "$marker"
+    finish ok
 }
 
-write_note() { # FILE CONTENT
-    said=$({ printf '%s\n' "$2" >"$1.part" && flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || {
+write_marker() { # FILE CONTENT
+    output=$({ printf '%s\n' "$2" >"$1.part" && flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || {
         rm -f -- "$1.part"
-        refuse_failed "writing $1" "$said"
+        refuse_failed "writing $1" "$output"
     }
     flush "${1%/*}/"
 }

@@ -13,12 +13,12 @@ main() {
         found=$(grep -aoE '"Path":"/(1|2/users|2/roles)/[^"]+' "$newest" 2>/dev/null | head -n 1)
         case $found in
             '') ;;
-            */2/users/*) tell v2-keys "user ${found#*/2/users/}" ;;
-            */2/roles/*) tell v2-keys "role ${found#*/2/roles/}" ;;
-            *) tell v2-keys "${found#*/1}" ;;
+            */2/users/*) emit v2-keys "user ${found#*/2/users/}" ;;
+            */2/roles/*) emit v2-keys "role ${found#*/2/roles/}" ;;
+            *) emit v2-keys "${found#*/1}" ;;
         esac
-        tell snap "${newest##*/}"
+        emit snap "${newest##*/}"
     fi
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

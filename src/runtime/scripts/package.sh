@@ -1,10 +1,10 @@
 # Reports the package that owns a file, and changes nothing. Arguments: PATH.
 main() {
     find_package "$1"
-    tell package "$package"
-    tell path "$package_path"
-    tell manager "$manager"
-    tell protected "$protected"
-    done_with ok
+    emit package "$package"
+    emit path "$package_path"
+    emit manager "$manager"
+    emit protected "$protected"
+    finish ok
 }
 main "$@" </dev/null

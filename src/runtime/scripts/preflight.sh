@@ -42,11 +42,11 @@ main() {
             ran_as=$user
         fi
     fi
-    tell ran-as "$ran_as"
+    emit ran-as "$ran_as"
     cd / || refuse failed 'cannot enter /'
-    said=$(bounded 20 "$@" 2>&1 </dev/null)
-    tell code "$?"
-    printf '%s\n' "$said" | head -n 40 | tell_lines said
-    done_with ok
+    output=$(with_timeout 20 "$@" 2>&1 </dev/null)
+    emit code "$?"
+    printf '%s\n' "$output" | head -n 40 | emit_lines said
+    finish ok
 }
 main "$@" </dev/null

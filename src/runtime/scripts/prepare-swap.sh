@@ -9,24 +9,24 @@
 #                  if given, the fingerprints of PATH and SOURCE when they were hashed. Unchanged files are not reread
 main() {
     path=$1 source=$2 link=$3 old=$4 new=$5 store=$6 version=$7 known_path=$8 known_source=$9
-    fresh=${path%/*}/.${path##*/}.quorate-new
+    staged_file=${path%/*}/.${path##*/}.quorate-new
     [ -e "$path" ] || refuse missing "$path does not exist"
     [ -f "$path" ] || refuse failed "$path is not a file"
-    if [ -e "$fresh" ] || [ -L "$fresh" ]; then rm -f -- "$fresh" 2>/dev/null; fi
+    if [ -e "$staged_file" ] || [ -L "$staged_file" ]; then rm -f -- "$staged_file" 2>/dev/null; fi
     kind='file'
     if [ -L "$path" ]; then
         kind='link'
-        tell target "$(readlink -- "$path")"
+        emit target "$(readlink -- "$path")"
     fi
-    tell kind "$kind"
+    emit kind "$kind"
     file=$path
     [ "$kind" = file ] || file=$(readlink -f -- "$path")
     fingerprint "$file"
     digest_known "$file" "$known_path" "$old"
     if [ "$digest" = "$new" ]; then
-        tell old-print "$fingerprint"
-        tell state already
-        done_with ok
+        emit old-print "$fingerprint"
+        emit state already
+        finish ok
     fi
     [ "$digest" = "$old" ] || refuse digest "$path has digest ${digest:-unreadable}"
     # Sync in the background, because it takes longer than everything below.
@@ -37,36 +37,36 @@ main() {
     fi
     if [ -n "$store" ]; then
         known=$digest
-        keep "$file" "$old" "$store" "$version"
-        tell kept "$kept"
+        save_binary "$file" "$old" "$store" "$version"
+        emit kept "$saved"
     fi
-    proved=no
+    verified=no
     if [ "$kind" = link ]; then
         [ -f "$link" ] || [ -f "${path%/*}/$link" ] || refuse missing "$link does not exist"
-        said=$(ln -s -- "$link" "$fresh" 2>&1) || refuse_failed "creating $fresh" "$said"
-        prove "$(readlink -f -- "$fresh")"
+        output=$(ln -s -- "$link" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
+        verify_source "$(readlink -f -- "$staged_file")"
     else
         prepare_file
     fi
-    [ "$proved" = yes ] || digest "$fresh"
-    [ "$digest" = "$new" ] || give_up digest "$fresh has the unexpected digest ${digest:-unreadable}"
+    [ "$verified" = yes ] || digest "$staged_file"
+    [ "$digest" = "$new" ] || abort digest "$staged_file has the unexpected digest ${digest:-unreadable}"
     [ -z "$flushing" ] || wait "$flushing"
     # Take the fingerprints last, because creating a hard link changes a file's ctime.
-    prints "$path" "$fresh"
-    tell old-print "$first_print"
-    tell new-print "$second_print"
-    tell package "$(owner_package "$path")"
-    tell state ready
-    done_with ok
+    fingerprint_pair "$path" "$staged_file"
+    emit old-print "$first_print"
+    emit new-print "$second_print"
+    emit package "$(owner_package "$path")"
+    emit state ready
+    finish ok
 }
 
-give_up() {
-    rm -f -- "$fresh" 2>/dev/null
+abort() {
+    rm -f -- "$staged_file" 2>/dev/null
     refuse "$@"
 }
 
-give_up_failed() {
-    rm -f -- "$fresh" 2>/dev/null
+abort_failed() {
+    rm -f -- "$staged_file" 2>/dev/null
     refuse_failed "$@"
 }
 
@@ -75,27 +75,27 @@ prepare_file() {
     caps=$(getcap -- "$path" 2>/dev/null)
     [ -z "$caps" ] || refuse capabilities "$caps"
     [ -f "$source" ] || refuse missing "$source does not exist"
-    if alike; then
-        prove "$source"
-        if ln -- "$source" "$fresh" 2>/dev/null; then return 0; fi
-        proved=no
+    if has_same_attributes; then
+        verify_source "$source"
+        if ln -- "$source" "$staged_file" 2>/dev/null; then return 0; fi
+        verified=no
     fi
     # Copy the old file's owner, mode, ACL and SELinux label first, then write the new content. Not every cp supports
     # --attributes-only.
-    cp -a --attributes-only -- "$path" "$fresh" 2>/dev/null || {
-        rm -f -- "$fresh"
-        said=$(cp -a -- "$path" "$fresh" 2>&1) || give_up_failed "copying $path to $fresh" "$said"
+    cp -a --attributes-only -- "$path" "$staged_file" 2>/dev/null || {
+        rm -f -- "$staged_file"
+        output=$(cp -a -- "$path" "$staged_file" 2>&1) || abort_failed "copying $path to $staged_file" "$output"
     }
-    said=$({ cat -- "$source" >"$fresh"; } 2>&1) || give_up_failed "writing $fresh" "$said"
-    flush "$fresh"
+    output=$({ cat -- "$source" >"$staged_file"; } 2>&1) || abort_failed "writing $staged_file" "$output"
+    flush "$staged_file"
     was=$(stat -c '%u:%g:%a' -- "$path")
-    is=$(stat -c '%u:%g:%a' -- "$fresh")
-    [ "$was" = "$is" ] || give_up permission "$fresh has owner, group and mode $is instead of $was"
+    is=$(stat -c '%u:%g:%a' -- "$staged_file")
+    [ "$was" = "$is" ] || abort permission "$staged_file has owner, group and mode $is instead of $was"
 }
 
 # Succeeds if a hard link to SOURCE can replace a copy: the owner, group and mode match the old file, and neither file
 # has an ACL or a label (ls would mark it). If SOURCE is on another file system, ln fails later.
-alike() {
+has_same_attributes() {
     [ ! -L "$source" ] || return 1
     # shellcheck disable=SC2012 # the paths are given, and only the first columns are read
     rows=$(ls -ldn -- "$path" "$source" 2>/dev/null)
@@ -109,10 +109,10 @@ alike() {
 }
 
 # Sets $digest for SOURCE, without reading it if its fingerprint is unchanged.
-prove() { # FILE
+verify_source() { # FILE
     fingerprint "$1"
     digest_known "$1" "$known_source" "$new"
-    proved=yes
+    verified=yes
 }
 
 # Sets $digest, without reading the file if its fingerprint is unchanged since it was hashed.

@@ -8,26 +8,26 @@ main() {
     for path in "$@"; do
         remove "$path"
     done
-    done_with ok
+    finish ok
 }
 
 remove() {
-    [ -e "$1" ] || { tell gone "$1"; return; }
-    is_ours "$1" || { tell kept "$1 (not created by quorate)"; return; }
+    [ -e "$1" ] || { emit gone "$1"; return; }
+    is_ours "$1" || { emit kept "$1 (not created by quorate)"; return; }
     case $kind in
         release)
             if is_run_from "$1"; then
-                tell kept "$1 (a process is running from it)"
+                emit kept "$1 (a process is running from it)"
                 return
             fi
             ;;
         beside)
             if [ -e "$data.quorate-replacing" ]; then
-                tell kept "$1 (the data is being replaced)"
+                emit kept "$1 (the data is being replaced)"
                 return
             fi
             if find_holder "$1"; then
-                tell kept "$1 (process $holder has it open)"
+                emit kept "$1 (process $holder has it open)"
                 return
             fi
             ;;
@@ -39,10 +39,10 @@ remove() {
             "$data".*) gone=$data.part.quorate-removed-$$ ;;
             *) gone=$wal.part.quorate-removed-$$ ;;
         esac
-        said=$(mv -- "$1" "$gone" 2>&1) || { tell kept "$1 ($said)"; return; }
+        output=$(mv -- "$1" "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
     fi
-    said=$(rm -rf -- "$gone" 2>&1) || { tell kept "$1 ($said)"; return; }
+    output=$(rm -rf -- "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
     [ "$kind" != beside ] || rm -f -- "$1.json" 2>/dev/null
-    tell gone "$1"
+    emit gone "$1"
 }
 main "$@" </dev/null

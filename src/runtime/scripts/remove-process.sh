@@ -2,7 +2,7 @@
 #
 # The member must be stopped. Only known files are removed, and any others are reported.
 main() {
-    [ -e "$1" ] || done_with ok
+    [ -e "$1" ] || finish ok
     dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse failed "$1 is not a directory"
     [ ! -L "$1" ] || refuse failed "$1 is a symbolic link"
     [ -f "$dir/args" ] || refuse failed "$dir has no args file, so quorate did not create it"
@@ -10,19 +10,19 @@ main() {
         refuse busy "process $pid is running $dir/etcd"
     fi
     if is_busy "$dir/data" ''; then
-        name_holder
-        refuse busy "$who has open files under $dir/data"
+        describe_holder
+        refuse busy "$holder_name has open files under $dir/data"
     fi
     set +f
     # Remove args last, so that an interrupted removal can be retried.
-    said=$(rm -rf -- "$dir/data" "$dir"/data.quorate-* "$dir"/data.part.quorate-* "$dir/log" "$dir/pid" "$dir/pid.part" \
+    output=$(rm -rf -- "$dir/data" "$dir"/data.quorate-* "$dir"/data.part.quorate-* "$dir/log" "$dir/pid" "$dir/pid.part" \
         "$dir/exit" "$dir/exit.part" "$dir/etcd" "$dir/.etcd.quorate-new" "$dir/.etcd.quorate-part" "$dir/env" 2>&1) ||
-        refuse_failed "removing the contents of $dir" "$said"
+        refuse_failed "removing the contents of $dir" "$output"
     set -f
     left=$(cd -- "$dir" && find . ! -name . ! -path ./args -prune | head -n 5)
     [ -z "$left" ] || refuse exists "$dir still contains: $left"
-    said=$(rm -f -- "$dir/args" 2>&1 && rmdir -- "$dir" 2>&1) || refuse_failed "removing $dir" "$said"
-    tell removed "$dir"
-    done_with ok
+    output=$(rm -f -- "$dir/args" 2>&1 && rmdir -- "$dir" 2>&1) || refuse_failed "removing $dir" "$output"
+    emit removed "$dir"
+    finish ok
 }
 main "$@" </dev/null

@@ -7,26 +7,26 @@
 main() {
     data=$1 wal=$2 id=$3
     data_dir "$data"
-    [ -f "$note" ] || refuse not-prepared "the marker file $note does not exist, and data is never replaced without it"
+    [ -f "$marker" ] || refuse not-prepared "the marker file $marker does not exist, and data is never replaced without it"
     refuse_if_busy "$real" "$wal"
     replaced=no
     # Replace the WAL first. Until it is in place, the data directory is not either, so the member cannot start.
     unit_of_wal "$wal"
-    [ -z "$unit" ] || look_first
+    [ -z "$unit" ] || check_staged
     unit_of_data
-    look_first
+    check_staged
     mark
     unit_of_wal "$wal"
     [ -z "$unit" ] || replace
     unit_of_data
     replace
-    tell aside "$aside"
-    tell replaced "$replaced"
-    done_with ok
+    emit aside "$aside"
+    emit replaced "$replaced"
+    finish ok
 }
 
 # Checks that a directory is either staged or already replaced. Both must pass before anything is moved.
-look_first() {
+check_staged() {
     [ ! -d "$unit.quorate-in-$id" ] || return 0
     [ -d "$unit" ] && [ -d "$unit.quorate-replaced-$id" ] && return 0
     refuse not-prepared "$unit.quorate-in-$id does not exist"
@@ -38,7 +38,7 @@ mark() {
     member=$unit.quorate-in-$id
     [ -n "$inner" ] || member=$member/member
     [ -d "$member/snap" ] || return 0
-    said=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing to $member" "$said"
+    output=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing to $member" "$output"
     flush "$member"
 }
 
@@ -49,14 +49,14 @@ replace() {
         # A member has run on data that was installed earlier, so move that aside too.
         number=2
         while [ -e "$aside.$number" ]; do number=$((number + 1)); done
-        said=$(mv -- "$unit" "$aside.$number" 2>&1) || refuse_failed "moving $unit aside" "$said"
+        output=$(mv -- "$unit" "$aside.$number" 2>&1) || refuse_failed "moving $unit aside" "$output"
     elif [ -e "$unit" ]; then
-        said=$(mv -- "$unit" "$aside" 2>&1) || refuse_failed "moving $unit aside" "$said"
+        output=$(mv -- "$unit" "$aside" 2>&1) || refuse_failed "moving $unit aside" "$output"
     elif [ ! -e "$aside" ]; then
         # There was no data. An empty directory records that.
-        said=$(mkdir -- "$aside" 2>&1) || refuse_failed "creating $aside" "$said"
+        output=$(mkdir -- "$aside" 2>&1) || refuse_failed "creating $aside" "$output"
     fi
-    said=$(mv -- "$unit.quorate-in-$id" "$unit" 2>&1) || refuse_failed "moving $unit.quorate-in-$id to $unit" "$said"
+    output=$(mv -- "$unit.quorate-in-$id" "$unit" 2>&1) || refuse_failed "moving $unit.quorate-in-$id to $unit" "$output"
     flush "${unit%/*}/"
     replaced=yes
 }

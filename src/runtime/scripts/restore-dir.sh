@@ -12,8 +12,8 @@ main() {
     fi
     unit_of_data
     if [ -d "$unit.quorate-in-$id" ]; then
-        tell state already
-        done_with ok
+        emit state already
+        finish ok
     fi
     if [ ! -d "$real" ] && [ -n "$user" ]; then
         id -u -- "$user" >/dev/null 2>&1 || refuse missing "the user $user does not exist"
@@ -21,11 +21,11 @@ main() {
     clear_leftovers
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
     [ "${free:-0}" -gt "$need" ] || refuse no-space "the restore needs $need KB next to $unit, but only $free KB are free"
-    room=$unit.quorate-restoring-$id
-    said=$(mkdir -- "$room" 2>&1) || refuse_failed "creating $room" "$said"
-    tell state made
-    tell room "$room"
-    done_with ok
+    work_dir=$unit.quorate-restoring-$id
+    output=$(mkdir -- "$work_dir" 2>&1) || refuse_failed "creating $work_dir" "$output"
+    emit state made
+    emit room "$work_dir"
+    finish ok
 }
 
 # Removes unfinished restores. While a marker file exists, the staged data belongs to it and is kept.
@@ -34,7 +34,7 @@ clear_leftovers() {
     for left in "$unit".quorate-restoring-*; do
         [ ! -d "$left" ] || rm -rf -- "$left"
     done
-    if [ ! -e "$note" ]; then
+    if [ ! -e "$marker" ]; then
         for left in "$unit".quorate-in-* "$unit".part.quorate-in-*; do
             [ ! -d "$left" ] || rm -rf -- "$left"
         done

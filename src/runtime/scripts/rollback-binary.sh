@@ -4,37 +4,37 @@
 # The member is down, so this must work even if PATH is missing or the disk is full. It refuses only a file at PATH that
 # matches neither OLD nor NEW, because that file was changed externally.
 main() {
-    path=$1 kept=$2 link=$3 old=$4 new=$5
-    fresh=${path%/*}/.${path##*/}.quorate-new
+    path=$1 saved=$2 link=$3 old=$4 new=$5
+    staged_file=${path%/*}/.${path##*/}.quorate-new
     # The staged binary is no longer needed, so free its disk space.
-    rm -f -- "$fresh" 2>/dev/null
+    rm -f -- "$staged_file" 2>/dev/null
     [ ! -d "$path" ] || refuse failed "$path is a directory"
     if [ -e "$path" ]; then
         digest "$path"
         if [ "$digest" = "$old" ]; then
-            tell state already
-            done_with ok
+            emit state already
+            finish ok
         fi
         [ "$digest" = "$new" ] || refuse digest "$path has digest ${digest:-unreadable}"
     fi
-    digest "$kept"
-    [ "$digest" = "$old" ] || refuse digest "the saved binary $kept has digest ${digest:-unreadable}"
+    digest "$saved"
+    [ "$digest" = "$old" ] || refuse digest "the saved binary $saved has digest ${digest:-unreadable}"
     if [ -L "$path" ] || { [ -n "$link" ] && [ ! -e "$path" ]; }; then
-        lead_back
+        restore_link
     else
-        same_file || copy_of_kept || any_file
+        link_saved || copy_saved || link_saved_anyway
     fi
-    said=$(mv -f -- "$fresh" "$path" 2>&1) || {
-        rm -f -- "$fresh"
-        refuse_failed "renaming $fresh to $path" "$said"
+    output=$(mv -f -- "$staged_file" "$path" 2>&1) || {
+        rm -f -- "$staged_file"
+        refuse_failed "renaming $staged_file to $path" "$output"
     }
-    tell state swapped
-    done_with ok
+    emit state swapped
+    finish ok
 }
 
 # Links to the former target if it is still the old binary, and otherwise to the saved binary.
-lead_back() {
-    to=$kept
+restore_link() {
+    to=$saved
     if [ -n "$link" ]; then
         case $link in
             /*) digest "$link" ;;
@@ -42,50 +42,50 @@ lead_back() {
         esac
         [ "$digest" != "$old" ] || to=$link
     fi
-    said=$(ln -s -- "$to" "$fresh" 2>&1) || refuse_failed "creating $fresh" "$said"
+    output=$(ln -s -- "$to" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
 }
 
 # Hard-links the saved binary, which needs no disk space. Applies only if PATH is missing or has the same attributes.
-same_file() {
+link_saved() {
     if [ -e "$path" ]; then
-        [ "$(belongings "$path")" = "$(belongings "$kept")" ] || return 1
+        [ "$(file_attributes "$path")" = "$(file_attributes "$saved")" ] || return 1
     fi
-    ln -- "$kept" "$fresh" 2>/dev/null
+    ln -- "$saved" "$staged_file" 2>/dev/null
 }
 
 # Prints the owner, group, mode and label.
-belongings() {
+file_attributes() {
     stat -c '%u:%g:%a:%C' -- "$1" 2>/dev/null || stat -c '%u:%g:%a' -- "$1"
 }
 
 # Copies the attributes of the current file, then the content of the saved binary.
-copy_of_kept() {
+copy_saved() {
     if [ -e "$path" ]; then
         # Not every cp supports --attributes-only.
-        said=$({
-            { cp -a --attributes-only -- "$path" "$fresh" 2>/dev/null || cp -a -- "$path" "$fresh"; } &&
-                cat -- "$kept" >"$fresh"
+        output=$({
+            { cp -a --attributes-only -- "$path" "$staged_file" 2>/dev/null || cp -a -- "$path" "$staged_file"; } &&
+                cat -- "$saved" >"$staged_file"
         } 2>&1)
     else
-        said=$(cp -p -- "$kept" "$fresh" 2>&1)
+        output=$(cp -p -- "$saved" "$staged_file" 2>&1)
     fi && {
-        digest "$fresh"
-        said="$fresh has the unexpected digest ${digest:-unreadable}"
+        digest "$staged_file"
+        output="$staged_file has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$old" ]
     } && {
-        flush "$fresh"
+        flush "$staged_file"
         return 0
     }
-    rm -f -- "$fresh"
+    rm -f -- "$staged_file"
     return 1
 }
 
 # The last resort: hard-links the saved binary if it is world-executable. A different file owner is better than a member
 # that stays down.
-any_file() {
-    case $(stat -c %a -- "$kept") in
-        *[57]) ln -- "$kept" "$fresh" 2>/dev/null && return 0 ;;
+link_saved_anyway() {
+    case $(stat -c %a -- "$saved") in
+        *[57]) ln -- "$saved" "$staged_file" 2>/dev/null && return 0 ;;
     esac
-    refuse_failed "restoring $kept to $path" "$said"
+    refuse_failed "restoring $saved to $path" "$output"
 }
 main "$@" </dev/null

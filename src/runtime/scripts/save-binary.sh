@@ -2,9 +2,9 @@
 main() {
     [ -f "$1" ] || refuse missing "$1 does not exist"
     known=
-    keep "$@"
-    tell path "$kept"
-    tell copied "$copied"
-    done_with ok
+    save_binary "$@"
+    emit path "$saved"
+    emit copied "$copied"
+    finish ok
 }
 main "$@" </dev/null

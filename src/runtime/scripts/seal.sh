@@ -4,21 +4,21 @@
 main() {
     # Run at the lowest priority, so that etcd is not slowed down.
     renice -n 19 -p "$$" >/dev/null 2>&1
-    note=$1.json
+    marker=$1.json
     text=
-    { IFS= read -r text <"$note"; } 2>/dev/null
-    [ -n "$text" ] || refuse missing "$note is missing or empty"
+    { IFS= read -r text <"$marker"; } 2>/dev/null
+    [ -n "$text" ] || refuse missing "$marker is missing or empty"
     case $text in
         *'"sha256":'*) ;;
         *'}')
             digest_of_copy "$@"
             [ -n "$digest" ] || refuse failed "cannot read the files in $1"
-            said=$({ printf '%s\n' "${text%\}},\"sha256\":\"$digest\"}" >"$note.part" && flush "$note.part" && mv -f -- "$note.part" "$note"; } 2>&1) || {
-                rm -f -- "$note.part"
-                refuse_failed "writing $note" "$said"
+            output=$({ printf '%s\n' "${text%\}},\"sha256\":\"$digest\"}" >"$marker.part" && flush "$marker.part" && mv -f -- "$marker.part" "$marker"; } 2>&1) || {
+                rm -f -- "$marker.part"
+                refuse_failed "writing $marker" "$output"
             }
             ;;
     esac
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

@@ -13,21 +13,21 @@ main() {
     size=0
     copied=no
     unit_of_data
-    forget_others
-    lay "$point$inner"
+    remove_stale_copies
+    stage "$point$inner"
     unit_of_wal "$wal"
     if [ -n "$unit" ]; then
         [ -d "$point_wal" ] || refuse missing "the rollback point has no copy of the WAL directory $wal"
-        forget_others
-        lay "$point_wal"
+        remove_stale_copies
+        stage "$point_wal"
     fi
     if is_busy "$point" "$point_wal"; then
-        name_holder
-        refuse busy "$who has open files in the rollback point $point"
+        describe_holder
+        refuse busy "$holder_name has open files in the rollback point $point"
     fi
-    tell copied "$copied"
-    tell size "$size"
-    done_with ok
+    emit copied "$copied"
+    emit size "$size"
+    finish ok
 }
 
 # Refuses a point that has changed, for example because a member ran on it.
@@ -36,9 +36,9 @@ refuse_if_changed() {
     [ -z "$newer" ] || refuse changed "$newer was modified after the rollback point was taken"
     [ -f "$point.json" ] || refuse missing "$point.json, the marker file of the rollback point, does not exist"
     # A deletion leaves no newer file, so count the files too. Without its WAL, a member would start a new cluster.
-    had=$(sed -n 's/.*"files":\([0-9][0-9]*\).*/\1/p' "$point.json" | head -n 1)
+    recorded_files=$(sed -n 's/.*"files":\([0-9][0-9]*\).*/\1/p' "$point.json" | head -n 1)
     count_files "$point" ${point_wal:+"$point_wal"}
-    [ -z "$had" ] || [ "$had" = "$files" ] || refuse changed "$point has $files WAL and snapshot files, but had $had when it was taken"
+    [ -z "$recorded_files" ] || [ "$recorded_files" = "$files" ] || refuse changed "$point has $files WAL and snapshot files, but had $recorded_files when it was taken"
     # Detect disk corruption now. Otherwise a member would discover it when all members are stopped.
     was=$(sed -n 's/.*"sha256":"\([0-9a-f]*\)".*/\1/p' "$point.json" | head -n 1)
     [ -n "$was" ] || return 0
@@ -47,8 +47,8 @@ refuse_if_changed() {
 }
 
 # Removes copies that were staged by runs that ended before using them. They only take up disk space.
-forget_others() {
-    [ ! -e "$note" ] || return 0
+remove_stale_copies() {
+    [ ! -e "$marker" ] || return 0
     set +f
     for other in "$unit".quorate-in-* "$unit".part.quorate-in-*; do
         [ ! -d "$other" ] || [ "$other" = "$unit.quorate-in-$id" ] || rm -rf -- "$other"
@@ -60,7 +60,7 @@ listing() {
     (cd -- "$1" && find . -type f ! -name quorate-put-in-place -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
 }
 
-lay() { # FROM
+stage() { # FROM
     target=$unit.quorate-in-$id
     part=$unit.part.quorate-in-$id
     need=$(du -sk -- "$1" | awk '{ print $1 + 0; exit }')
@@ -77,15 +77,15 @@ lay() { # FROM
         [ -n "$cp" ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
         how=always
     fi
-    said=$(cp -a ${cp:+"--reflink=$how"} -- "$1" "$part" 2>&1) || {
+    output=$(cp -a ${cp:+"--reflink=$how"} -- "$1" "$part" 2>&1) || {
         rm -rf -- "$part"
         [ "$how" = auto ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
-        refuse_failed "copying $1 to $part" "$said"
+        refuse_failed "copying $1 to $part" "$output"
     }
     sync -f -- "$part" 2>/dev/null || sync
-    said=$(mv -- "$part" "$target" 2>&1) || {
+    output=$(mv -- "$part" "$target" 2>&1) || {
         rm -rf -- "$part"
-        refuse_failed "renaming $part" "$said"
+        refuse_failed "renaming $part" "$output"
     }
     copied=yes
 }

@@ -13,15 +13,15 @@ main() {
     fi
     command=$(own_command "$1")
     [ -n "$command" ] || refuse failed "cannot append arguments to the command of $1 (this requires busctl and a single ExecStart)"
-    said=$({ mkdir -p -- "${drop_in%/*}" &&
+    output=$({ mkdir -p -- "${drop_in%/*}" &&
         printf '[Service]\nExecStart=\nExecStart=%s %s\n' "$command" "$2" >"$drop_in.part" &&
         mv -f -- "$drop_in.part" "$drop_in"; } 2>&1) || {
         rm -f -- "$drop_in.part"
-        refuse_failed "writing $drop_in" "$said"
+        refuse_failed "writing $drop_in" "$output"
     }
-    said=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $said"
-    tell path "$drop_in"
-    done_with ok
+    output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
+    emit path "$drop_in"
+    finish ok
 }
 
 # Prints the unit's command as systemd reports it, with each word quoted. `%` specifiers are expanded from systemd 233

@@ -5,72 +5,72 @@
 # status.
 main() {
     dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
-    most=$2 lines=$3 data=$4 wal=$5
+    max=$2 lines=$3 data=$4 wal=$5
     shift 5
-    runs_already
+    exit_if_running
     if data=$(cd -P -- "$data" 2>/dev/null && pwd) && is_busy "$data" "$wal"; then
-        runs_already
-        name_holder
-        refuse busy "$who is using $data and was not started from $dir/etcd; stop it first"
+        exit_if_running
+        describe_holder
+        refuse busy "$holder_name is using $data and was not started from $dir/etcd; stop it first"
     fi
     for file in etcd args; do
         [ -f "$dir/$file" ] || refuse missing "$dir/$file does not exist"
     done
-    said=$({ : >>"$dir/log"; } 2>&1) || refuse_failed "writing $dir/log" "$said"
+    output=$({ : >>"$dir/log"; } 2>&1) || refuse_failed "writing $dir/log" "$output"
     size=$(wc -c <"$dir/log")
     : >"$dir/pid"
     : >"$dir/exit"
     start "$@"
     now
-    began=$now
+    start_time=$now
     while :; do
         if find_exit; then
-            runs_already
-            tell died "$exit_pid"
-            tell_last_exit "$dir"
-            tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | tell_lines log
-            done_with ok
+            exit_if_running
+            emit died "$exit_pid"
+            report_last_exit "$dir"
+            tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | emit_lines log
+            finish ok
         fi
         now
-        [ "$((now - began))" -lt "$most" ] || break
-        rest 005
+        [ "$((now - start_time))" -lt "$max" ] || break
+        short_sleep 005
     done
     # The pid file may lag, and the process counts as the member only after it has exec'd etcd.
     while ! is_in_pid_file "$dir"; do
         now
-        [ "$((now - began))" -lt "$((most + 500))" ] || refuse failed "no process is running $dir/etcd 5 s after it was started"
+        [ "$((now - start_time))" -lt "$((max + 500))" ] || refuse failed "no process is running $dir/etcd 5 s after it was started"
         if find_exit; then
-            runs_already
-            tell died "$exit_pid"
-            tell_last_exit "$dir"
-            tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | tell_lines log
-            done_with ok
+            exit_if_running
+            emit died "$exit_pid"
+            report_last_exit "$dir"
+            tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | emit_lines log
+            finish ok
         fi
-        rest 005
+        short_sleep 005
     done
     ready
 }
 
 # Exits if the member is already running. The pid and exit files miss a process that was started manually, so this also
 # searches /proc and corrects them.
-runs_already() {
+exit_if_running() {
     if ! is_in_pid_file "$dir"; then
         is_in_proc "$dir" || return 0
         rm -f -- "$dir/exit"
         printf '%s\n%s\n' "$pid" "$started" >"$dir/pid.part" && mv -f -- "$dir/pid.part" "$dir/pid"
     fi
-    tell already yes
+    emit already yes
     ready
 }
 
 ready() {
-    tell ready yes
-    tell pid "$pid"
-    tell started "$started"
-    look_at_exe "$pid"
-    tell exe "$exe"
-    tell replaced "$replaced"
-    done_with ok
+    emit ready yes
+    emit pid "$pid"
+    emit started "$started"
+    read_exe "$pid"
+    emit exe "$exe"
+    emit replaced "$replaced"
+    finish ok
 }
 
 find_exit() {

@@ -3,18 +3,18 @@
 main() {
     unit=$1 seconds=$2 lines=$3
     find_log_file "$unit"
-    log_began=$log_size
+    log_offset=$log_size
     now
-    began=$now
+    start_time=$now
     start_unit
     # Earlier starts count toward the start limit. systemd does not report that the limit blocked this start, because
     # the result stays that of the previous failure. Detect it by the fact that no process has started since.
-    if [ "$prop_active" = failed ] && [ "$((${prop_began:-0} / 10000))" -lt "$began" ]; then
+    if [ "$prop_active" = failed ] && [ "$((${prop_started:-0} / 10000))" -lt "$start_time" ]; then
         systemctl reset-failed -- "$unit" >/dev/null 2>&1
         start_unit
     fi
-    tell_unit
-    tell type "$prop_type"
+    report_unit
+    emit type "$prop_type"
     case $prop_active:$prop_sub in
         active:*) ready=yes ;;
         activating:auto-restart*) ready= ;;
@@ -25,39 +25,39 @@ main() {
     if [ "$ready" = no ] && [ "${prop_restarts:-0}" != 0 ]; then
         ready=
     fi
-    if [ -n "$ready" ] && [ "${prop_main:-0}" != 0 ] && look_at "$prop_main"; then
-        tell ready "$ready"
-        tell pid "$prop_main"
-        tell started "$started"
-        look_at_exe "$prop_main"
-        tell exe "$exe"
-        tell replaced "$replaced"
-        start_along "$unit"
-        done_with ok
+    if [ -n "$ready" ] && [ "${prop_main:-0}" != 0 ] && read_process "$prop_main"; then
+        emit ready "$ready"
+        emit pid "$prop_main"
+        emit started "$started"
+        read_exe "$prop_main"
+        emit exe "$exe"
+        emit replaced "$replaced"
+        start_dependents "$unit"
+        finish ok
     fi
     # The start job is still waiting for a stop to finish or for ExecStartPre. The dependents can queue behind it.
     case $prop_active:$prop_sub:${prop_restarts:-0} in
-        deactivating:*:0 | activating:start*:0) start_along "$unit" ;;
+        deactivating:*:0 | activating:start*:0) start_dependents "$unit" ;;
     esac
-    tell died "${prop_exec:-0}"
-    printf '%s\n' "$said" | head -n 3 | tell_lines said
+    emit died "${prop_exec:-0}"
+    printf '%s\n' "$output" | head -n 3 | emit_lines said
     sync_journal
     # Exclude lines from the previous process, which would hide why this one died.
     now
-    lasted=$((now - began))
+    elapsed=$((now - start_time))
     at=$(date +%s.%N)
     case $at in
-        *[!0-9.]*) since=$((${at%%[!0-9]*} - lasted / 100 - 1)) ;;
-        *) since=$(awk -v at="$at" -v lasted="$lasted" 'BEGIN { printf "%.3f", at - (lasted + 1) / 100 }') ;;
+        *[!0-9.]*) since=$((${at%%[!0-9]*} - elapsed / 100 - 1)) ;;
+        *) since=$(awk -v at="$at" -v lasted="$elapsed" 'BEGIN { printf "%.3f", at - (lasted + 1) / 100 }') ;;
     esac
     # Do not use -n, because with --since some versions of journalctl then show the oldest lines.
-    journalctl ${prop_namespace:+"--namespace=$prop_namespace"} -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null | newest_lines "$lines" | tell_lines log
-    tell_log_file "$log_began" "$lines"
-    done_with ok
+    journalctl ${prop_namespace:+"--namespace=$prop_namespace"} -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null | newest_lines "$lines" | emit_lines log
+    report_log_file "$log_offset" "$lines"
+    finish ok
 }
 
 start_unit() {
-    said=$(bounded "$seconds" systemctl start -- "$unit" 2>&1)
+    output=$(with_timeout "$seconds" systemctl start -- "$unit" 2>&1)
     code=$?
     unit_props "$unit"
     # NRestarts needs systemd 235. Without it, a unit that is starting although its start job failed must have been
@@ -69,13 +69,13 @@ start_unit() {
 }
 
 # Starts the dependent units that were stopped with this one. Otherwise they would stay down.
-start_along() { # UNIT
-    along=$(cat "$(along_file "$1")" 2>/dev/null)
-    [ -n "$along" ] || return 0
+start_dependents() { # UNIT
+    dependents=$(cat "$(dependents_file "$1")" 2>/dev/null)
+    [ -n "$dependents" ] || return 0
     IFS=$nl
     # shellcheck disable=SC2086 # a list of lines, split on purpose
-    systemctl start --no-block -- $along >/dev/null 2>&1
-    rm -f -- "$(along_file "$1")"
+    systemctl start --no-block -- $dependents >/dev/null 2>&1
+    rm -f -- "$(dependents_file "$1")"
     unset IFS
 }
 main "$@" </dev/null

@@ -2,12 +2,12 @@
 main() {
     dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
     if find_process "$dir"; then
-        tell active active
-        tell_process "$pid" "$2"
+        emit active active
+        report_process "$pid" "$2"
     else
-        tell active inactive
-        tell_last_exit "$dir"
+        emit active inactive
+        report_last_exit "$dir"
     fi
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

@@ -2,17 +2,17 @@
 main() {
     unit=$1 want=$2
     unit_props "$unit"
-    tell_unit
+    report_unit
     main_pid=${prop_main:-0}
-    [ "$main_pid" != 0 ] || done_with ok
-    look_at_exe "$main_pid"
+    [ "$main_pid" != 0 ] || finish ok
+    read_exe "$main_pid"
     case ${exe##*/} in
         *etcd*) ;;
         *) find_in_group ;;
     esac
-    look_at "$main_pid" || done_with ok
-    tell_process "$main_pid" "$want"
-    done_with ok
+    read_process "$main_pid" || finish ok
+    report_process "$main_pid" "$want"
+    finish ok
 }
 
 # A unit may start etcd through a wrapper that keeps running. etcd is then another process in the unit's control group.
@@ -20,7 +20,7 @@ find_in_group() {
     for root in /sys/fs/cgroup /sys/fs/cgroup/systemd; do
         [ -r "$root$prop_group/cgroup.procs" ] || continue
         while read -r candidate; do
-            look_at_exe "$candidate"
+            read_exe "$candidate"
             case ${exe##*/} in
                 *etcd*)
                     main_pid=$candidate

@@ -1,23 +1,23 @@
 # Stops a unit and checks that no process still has its data open. Arguments: UNIT SECONDS DATA WAL SPACE-CHECK.
 main() {
-    unit=$1 seconds=$2 data=$3 wal=$4 room=$5
+    unit=$1 seconds=$2 data=$3 wal=$4 space_check=$5
     unit_props "$unit"
     was=$prop_active
-    [ "$was" != active ] || check_room "$data" "$wal" "$room"
-    tell was "$was"
-    tell reload "$prop_reload"
-    if [ -n "$prop_hangs" ]; then
-        find_along "$unit"
-        [ -z "$along" ] || printf '%s' "$along" >>"$(along_file "$unit")"
+    [ "$was" != active ] || check_disk_space "$data" "$wal" "$space_check"
+    emit was "$was"
+    emit reload "$prop_reload"
+    if [ -n "$prop_dependents" ]; then
+        find_dependents "$unit"
+        [ -z "$dependents" ] || printf '%s' "$dependents" >>"$(dependents_file "$unit")"
     fi
     now
-    began=$now
-    said=$(bounded "$seconds" systemctl stop -- "$unit" 2>&1)
+    start_time=$now
+    output=$(with_timeout "$seconds" systemctl stop -- "$unit" 2>&1)
     code=$?
     unit_props "$unit"
     now
-    tell took "$((now - began))"
-    tell_unit
+    emit took "$((now - start_time))"
+    report_unit
     # A unit that is stopped between restarts keeps its restart count, so the next start would look like another
     # restart.
     case $prop_active:${prop_restarts:-0} in
@@ -27,24 +27,24 @@ main() {
     case $prop_active in
         active | activating | deactivating | reloading)
             # A start requested by another process replaced the stop job, or ran right after it.
-            case $code:$prop_active:$said in
-                0:active:* | 0:activating:* | *' canceled.'*) refuse busy "another process started $unit while it was being stopped${said:+ ($said)}" ;;
+            case $code:$prop_active:$output in
+                0:active:* | 0:activating:* | *' canceled.'*) refuse busy "another process started $unit while it was being stopped${output:+ ($output)}" ;;
             esac
             # 124 is the exit code of timeout. The stop continues, but this script no longer waits for it.
             if [ "$code" = 124 ] || [ "$code" = 143 ] || [ "$prop_active" = deactivating ]; then
-                tell_alive "${prop_main:-0}"
-                done_with ok
+                report_alive "${prop_main:-0}"
+                finish ok
             fi
-            refuse failed "systemctl stop $unit: $said"
+            refuse failed "systemctl stop $unit: $output"
             ;;
     esac
     # If the data is copied next, the copy script does this check afterward.
-    [ "$room" != copy ] || done_with ok
+    [ "$space_check" != copy ] || finish ok
     data=$(cd -P -- "$data" 2>/dev/null && pwd) || data=$3
     if is_busy "$data" "$wal"; then
-        name_holder
-        refuse busy "$unit is $prop_active, but $who still has open files under $data"
+        describe_holder
+        refuse busy "$unit is $prop_active, but $holder_name still has open files under $data"
     fi
-    done_with ok
+    finish ok
 }
 main "$@" </dev/null

@@ -5,16 +5,16 @@ main() {
     remove_copies
     unit_of_wal "$2"
     [ -z "$unit" ] || remove_copies
-    remove_note "$note"
-    [ -z "$unit" ] || remove_note "$unit.quorate-replacing"
+    remove_marker "$marker"
+    [ -z "$unit" ] || remove_marker "$unit.quorate-replacing"
     # Remove this file last. A marker without it would mean that the data is not the replacement.
-    flush "${note%/*}/"
-    remove_note "$real/member/quorate-put-in-place"
-    done_with ok
+    flush "${marker%/*}/"
+    remove_marker "$real/member/quorate-put-in-place"
+    finish ok
 }
 
-remove_note() { # FILE
-    said=$(rm -f -- "$1" "$1.part" 2>&1) || refuse_failed "removing $1" "$said"
+remove_marker() { # FILE
+    output=$(rm -f -- "$1" "$1.part" 2>&1) || refuse_failed "removing $1" "$output"
 }
 
 remove_copies() {

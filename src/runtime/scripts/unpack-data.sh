@@ -4,14 +4,14 @@
 # data.tar.gz must already be in the working directory. Does not affect a running member.
 main() {
     data=$1 wal=$2 id=$3 user=$4
-    enter_room "$data" "$id"
-    [ -f "$room/data.tar.gz" ] || refuse missing "$room/data.tar.gz does not exist"
-    rm -rf -- "$room/data"
-    said=$({ mkdir -- "$room/data" && gzip -dc -- "$room/data.tar.gz" | tar -C "$room/data" -xof -; } 2>&1) || {
-        rm -rf -- "$room/data"
-        refuse_failed "unpacking $room/data.tar.gz" "$said"
+    find_work_dir "$data" "$id"
+    [ -f "$work_dir/data.tar.gz" ] || refuse missing "$work_dir/data.tar.gz does not exist"
+    rm -rf -- "$work_dir/data"
+    output=$({ mkdir -- "$work_dir/data" && gzip -dc -- "$work_dir/data.tar.gz" | tar -C "$work_dir/data" -xof -; } 2>&1) || {
+        rm -rf -- "$work_dir/data"
+        refuse_failed "unpacking $work_dir/data.tar.gz" "$output"
     }
-    lay "$wal" "$id" "$user"
-    done_with ok
+    stage "$wal" "$id" "$user"
+    finish ok
 }
 main "$@" </dev/null

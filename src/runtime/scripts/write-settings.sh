@@ -9,111 +9,111 @@
 #   RESERVE        if given, a copy of the new content, for use when the disk is full
 #   HUNK...        a line number, the number of lines to remove, the number to insert, and the inserted lines
 main() {
-    asked=$1 before=$2 after=$3 reload=$4 mode=$5 kept=$6 note=$7 reserve=$8
+    requested=$1 before=$2 after=$3 reload=$4 mode=$5 saved=$6 marker=$7 reserve=$8
     shift 8
-    was='' nothing=''
+    was='' empty_digest=''
     if [ "$reload" = ours ]; then
         digest /dev/null
-        nothing=$digest
-        [ -e "$asked" ] || {
+        empty_digest=$digest
+        [ -e "$requested" ] || {
             was=/dev/null
-            said=$(umask 022 && mkdir -p -- "${asked%/*}" 2>&1) || refuse_failed "creating ${asked%/*}" "$said"
+            output=$(umask 022 && mkdir -p -- "${requested%/*}" 2>&1) || refuse_failed "creating ${requested%/*}" "$output"
         }
     fi
     # Edit the target of a link, not the link.
-    path=$(readlink -f -- "$asked" 2>/dev/null) || path=
+    path=$(readlink -f -- "$requested" 2>/dev/null) || path=
     [ -n "$was" ] || {
-        [ -f "$path" ] || refuse missing "$asked does not exist or is not a file"
+        [ -f "$path" ] || refuse missing "$requested does not exist or is not a file"
         was=$path
     }
-    fresh=${path%/*}/.${path##*/}.quorate-new
+    staged_file=${path%/*}/.${path##*/}.quorate-new
     digest "$was"
     if [ "$digest" = "$after" ]; then
-        rm -f -- "$fresh" 2>/dev/null
-        forget_folder
+        rm -f -- "$staged_file" 2>/dev/null
+        remove_drop_in_dir
         # An earlier attempt may have been interrupted between the rename and the reload.
-        [ "$mode" = ready ] || tell_systemd
-        tell state already
-        done_with ok
+        [ "$mode" = ready ] || reload_systemd
+        emit state already
+        finish ok
     fi
-    [ "$digest" = "$before" ] || refuse digest "$asked has digest ${digest:-unreadable}"
-    [ -z "$kept" ] || keep_settings
-    if [ "$after" = "$nothing" ]; then
-        said=$(rm -f -- "$fresh" "$path" 2>&1) || refuse_failed "removing $path" "$said"
-        forget_folder
-        tell_systemd
-        tell state changed
-        done_with ok
+    [ "$digest" = "$before" ] || refuse digest "$requested has digest ${digest:-unreadable}"
+    [ -z "$saved" ] || save_settings
+    if [ "$after" = "$empty_digest" ]; then
+        output=$(rm -f -- "$staged_file" "$path" 2>&1) || refuse_failed "removing $path" "$output"
+        remove_drop_in_dir
+        reload_systemd
+        emit state changed
+        finish ok
     fi
     digest=
-    [ ! -f "$fresh" ] || digest "$fresh"
-    [ "$digest" = "$after" ] || make_fresh "$@"
+    [ ! -f "$staged_file" ] || digest "$staged_file"
+    [ "$digest" = "$after" ] || write_staged_file "$@"
     if [ "$mode" = ready ]; then
-        tell state ready
-        done_with ok
+        emit state ready
+        finish ok
     fi
-    said=$(mv -f -- "$fresh" "$path" 2>&1) || refuse_failed "renaming $fresh to $path" "$said"
-    tell_systemd
-    tell state changed
-    done_with ok
+    output=$(mv -f -- "$staged_file" "$path" 2>&1) || refuse_failed "renaming $staged_file to $path" "$output"
+    reload_systemd
+    emit state changed
+    finish ok
 }
 
 # Removes the drop-in directory if quorate's drop-in was its only file.
-forget_folder() {
+remove_drop_in_dir() {
     [ "$reload" != ours ] || rmdir -- "${path%/*}" 2>/dev/null || return 0
 }
 
-tell_systemd() {
+reload_systemd() {
     [ "$reload" != no ] || return 0
-    said=$(bounded 30 systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $said"
+    output=$(with_timeout 30 systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
 }
 
 # Saves the old file with its owner and mode, then writes its marker file.
-keep_settings() {
-    folder=${kept%/*}
-    [ -d "$folder" ] || {
-        said=$(umask 022 && mkdir -p -- "$folder" 2>&1) || refuse_failed "creating $folder" "$said"
+save_settings() {
+    directory=${saved%/*}
+    [ -d "$directory" ] || {
+        output=$(umask 022 && mkdir -p -- "$directory" 2>&1) || refuse_failed "creating $directory" "$output"
     }
     digest=
-    [ ! -f "$kept" ] || digest "$kept"
+    [ ! -f "$saved" ] || digest "$saved"
     if [ "$digest" != "$before" ]; then
-        part=$kept.part-$$
-        said=$({ copy_of_old && flush "$part" && mv -f -- "$part" "$kept"; } 2>&1) || {
+        part=$saved.part-$$
+        output=$({ copy_old && flush "$part" && mv -f -- "$part" "$saved"; } 2>&1) || {
             rm -f -- "$part"
-            refuse_failed "saving $path as $kept" "$said"
+            refuse_failed "saving $path as $saved" "$output"
         }
     fi
-    part=$kept.json.part-$$
-    said=$({ printf '%s\n' "$note" >"$part" && mv -f -- "$part" "$kept.json"; } 2>&1) || {
+    part=$saved.json.part-$$
+    output=$({ printf '%s\n' "$marker" >"$part" && mv -f -- "$part" "$saved.json"; } 2>&1) || {
         rm -f -- "$part"
-        refuse_failed "writing $kept.json" "$said"
+        refuse_failed "writing $saved.json" "$output"
     }
 }
 
-copy_of_old() {
+copy_old() {
     if [ "$was" = "$path" ]; then cp -p -- "$path" "$part"; else : >"$part"; fi
 }
 
 # Writes the new file. Copies the old file's owner, mode, ACL and SELinux label first, then writes the content.
-make_fresh() {
-    rm -f -- "$fresh" 2>/dev/null
-    said=$({
-        { [ "$was" != "$path" ] || cp -a --attributes-only -- "$path" "$fresh" 2>/dev/null || cp -a -- "$path" "$fresh"; } &&
-            edit "$@" <"$was" >"$fresh"
+write_staged_file() {
+    rm -f -- "$staged_file" 2>/dev/null
+    output=$({
+        { [ "$was" != "$path" ] || cp -a --attributes-only -- "$path" "$staged_file" 2>/dev/null || cp -a -- "$path" "$staged_file"; } &&
+            edit "$@" <"$was" >"$staged_file"
     } 2>&1) && {
-        digest "$fresh"
-        said="$fresh has the unexpected digest ${digest:-unreadable}"
+        digest "$staged_file"
+        output="$staged_file has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$after" ]
     } && {
-        flush "$fresh"
+        flush "$staged_file"
         return 0
     }
-    rm -f -- "$fresh" 2>/dev/null
+    rm -f -- "$staged_file" 2>/dev/null
     if [ -n "$reserve" ] && [ -f "$reserve" ]; then
         digest "$reserve"
-        if [ "$digest" = "$after" ] && ln -- "$reserve" "$fresh" 2>/dev/null; then return 0; fi
+        if [ "$digest" = "$after" ] && ln -- "$reserve" "$staged_file" 2>/dev/null; then return 0; fi
     fi
-    refuse_failed "writing $fresh" "$said"
+    refuse_failed "writing $staged_file" "$output"
 }
 
 # Applies the hunks to standard input. The text after the last line break counts as a line, so a file without a final
@@ -125,12 +125,12 @@ edit() { # HUNK...
         IFS= read -r line || last=yes
         at=$((at + 1))
         if [ $# -gt 0 ] && [ "$1" = "$at" ]; then
-            skip=$2 come=$3
+            skip=$2 inserted=$3
             shift 3
-            while [ "$come" -gt 0 ]; do
+            while [ "$inserted" -gt 0 ]; do
                 put "$1" || return 1
                 shift
-                come=$((come - 1))
+                inserted=$((inserted - 1))
             done
         fi
         if [ "$skip" -gt 0 ]; then

@@ -25,56 +25,56 @@ not_created() {
   done
 }
 
-something_is_there() {
+existing_traces() {
   # Save a plan while all hosts are empty.
   run_expect 0 quorate plan -out="$WORK/new.plan" -var release=3.1.20
-  say "h2 runs etcd in another unit"
+  log "h2 runs etcd in another unit"
   lab_etcd 3.1.20 --hosts h2 --unit other.service --data /var/lib/other
   not_created "h2" "a running etcd, pid"
   start_writer other "http://10.77.0.12:2379"
   stop_writer other
   "$TESTS/lab/remove-etcd"
-  say "h2 has a stopped member with another unit and path"
+  log "h2 has a stopped member with another unit and path"
   lab_etcd 3.1.20 --hosts h2 --unit kv.service --binary /opt/kv/etcd-v3.1.20 --data /var/lib/docker/volumes/infra_etcd/_data
   on_host h2 systemctl stop kv.service
   not_created "h2" "/etc/systemd/system/kv.service, which starts an etcd" "member data in /var/lib/docker/volumes/infra_etcd/_data"
   run_expect 1 quorate apply "$WORK/new.plan"
   assert_contains "$OUT$ERR" "/etc/systemd/system/kv.service, which starts an etcd"
   "$TESTS/lab/remove-etcd"
-  say "h2 has member data but no unit"
+  log "h2 has member data but no unit"
   on_host h2 'mkdir -p /var/lib/etcd/member/snap /var/lib/etcd/member/wal && echo x >/var/lib/etcd/member/snap/db'
   not_created "h2" "/var/lib/etcd"
   run_expect 0 on_host h2 test -s /var/lib/etcd/member/snap/db
   clear_host h2
-  say "the same at another path, with a separate WAL directory"
+  log "the same at another path, with a separate WAL directory"
   on_host h2 'mkdir -p /data/kv/member/snap /data/wal && echo x >/data/kv/member/snap/db && echo x >/data/wal/0-0.wal'
   not_created "h2" "member data in /data/kv"
   on_host h2 rm -r /data
-  say "h2 has member data in a container layer"
+  log "h2 has member data in a container layer"
   on_host h2 'mkdir -p /var/lib/docker/overlay2/0a1b/diff/default.etcd/member/snap'
   not_created "h2" "member data in /var/lib/docker/overlay2/0a1b/diff/default.etcd"
   on_host h2 rm -r /var/lib/docker
-  say "h2 has a drop-in without its unit"
+  log "h2 has a drop-in without its unit"
   on_host h2 'mkdir /etc/systemd/system/etcd.service.d &&
     printf "[Service]\nExecStart =\nExecStart = /opt/etcd/etcd --name x\n" >/etc/systemd/system/etcd.service.d/override.conf'
   not_created "h2" "/etc/systemd/system/etcd.service.d/override.conf, which starts an etcd"
   on_host h2 rm -r /etc/systemd/system/etcd.service.d
-  say "h2 has a unit with the same name that was never started"
+  log "h2 has a unit with the same name that was never started"
   on_host h2 'printf "[Service]\nExecStart=/bin/true\n" >/etc/systemd/system/etcd.service && systemctl daemon-reload'
   not_created "h2" "etcd.service"
   assert_contains "$(on_host h2 cat /etc/systemd/system/etcd.service)" "ExecStart=/bin/true"
   clear_host h2
-  say "h2 has a program called etcd at the new binary's path"
+  log "h2 has a program called etcd at the new binary's path"
   on_host h2 cp /bin/true /usr/local/bin/etcd
   not_created "h2" "there is a /usr/local/bin/etcd already, which does not say that it is etcd"
   run_expect 1 quorate apply "$WORK/new.plan"
   run_expect 0 on_host h1 test ! -e /usr/local/lib/quorate
   on_host h2 rm /usr/local/bin/etcd
-  say "the data disk of h2 is not mounted"
+  log "the data disk of h2 is not mounted"
   on_host h2 'echo "/dev/sdz1 /var/lib/etcd ext4 nofail 0 2" >>/etc/fstab'
   not_created h2 "/etc/fstab has a disk for /var/lib/etcd, which is not mounted"
   on_host h2 'sed -i /sdz1/d /etc/fstab'
-  say "h2 is unreachable"
+  log "h2 is unreachable"
   "$TESTS/lab/power" h2 off
   not_created "h2"
   "$TESTS/lab/power" h2 on
@@ -112,7 +112,7 @@ as_declared() {
 }
 
 created() {
-  say "create and upgrade"
+  log "create and upgrade"
   # Simulate a dedicated data disk.
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   apply 3.1.20
@@ -130,7 +130,7 @@ created() {
 }
 
 # A creation that failed on a mistake in the spec resumes once the mistake is fixed.
-mended() {
+fixed_creation() {
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   cp "$SPEC/cluster.hcl" "$WORK/right.hcl"
   sed -i 's/snapshot-count = 5000/snapshot-count = 5000, cipher-suites = "AES"/' "$SPEC/cluster.hcl"
@@ -143,11 +143,11 @@ mended() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.33
 start_lab 3
 use_lab_spec created create
-something_is_there
-say "keys that only root can read"
+existing_traces
+log "keys that only root can read"
 keys_of_root
 created
-say "a creation with a mistake in the spec"
+log "a creation with a mistake in the spec"
 each_lab_host clear_host
 use_lab_spec mended create
-mended
+fixed_creation

@@ -20,7 +20,7 @@ nothing_was_started() { assert_eq "$(each_lab_host unit_started)" "$started" "et
 cut() { "${IN_NET[@]}" nft "add rule bridge faults forward $* drop"; }
 # cut_controller MATCH...: drops packets from the controller to the hosts.
 cut_controller() { "${IN_NET[@]}" nft "add rule inet faults output $* drop"; }
-mend() { "${IN_NET[@]}" nft flush ruleset && make_rules; }
+repair() { "${IN_NET[@]}" nft flush ruleset && make_rules; }
 make_rules() {
   "${IN_NET[@]}" nft -f - <<'RULES'
 add table bridge faults
@@ -30,8 +30,8 @@ add chain inet faults output { type filter hook output priority 0; }
 RULES
 }
 
-# said_by_plan WORD...: checks that plan fails and prints each WORD.
-said_by_plan() {
+# plan_fails_with WORD...: checks that plan fails and prints each WORD.
+plan_fails_with() {
   local word
   run_expect 1 quorate plan -var release=3.2.32
   for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
@@ -40,19 +40,19 @@ said_by_plan() {
 unreachable() {
   # sshd responds, but etcd does not.
   on_host h2 'systemctl kill --signal=STOP etcd.service'
-  said_by_plan member-answers "the process of h2 runs and etcd does not answer" "its process is suspended" "kill -CONT"
+  plan_fails_with member-answers "the process of h2 runs and etcd does not answer" "its process is suspended" "kill -CONT"
   assert_not_contains "$OUT$ERR" host-reachable
   on_host h2 'systemctl kill --signal=CONT etcd.service'
   wait_for 30 "all are healthy" all_healthy
   # The reverse: etcd responds to its peers, but SSH is blocked.
   cut_controller ip daddr 10.77.0.12 tcp dport 22
-  said_by_plan host-reachable "h2" "timed out" "see that the host is up"
+  plan_fails_with host-reachable "h2" "timed out" "see that the host is up"
   assert_not_contains "$OUT$ERR" member-answers
   is_healthy h2 >/dev/null || fail "h2 is not healthy"
-  mend
+  repair
   # Nothing listens, so the connection is refused immediately and reported as such.
   on_host h2 'systemctl stop ssh.socket ssh.service' || true
-  said_by_plan host-reachable "h2" "Connection refused"
+  plan_fails_with host-reachable "h2" "Connection refused"
   "$TESTS/lab/power" h2 cycle
   wait_for 60 "h2 is back" on_host h2 true
   wait_for 60 "all are healthy" all_healthy
@@ -64,7 +64,7 @@ refused_account() {
   shift
   tried=$((${tried:-0} + 1))
   use_lab_spec "account$tried" adopt-all "$@"
-  said_by_plan host-reachable "$word"
+  plan_fails_with host-reachable "$word"
 }
 
 accounts() {
@@ -94,7 +94,7 @@ accounts() {
   use_lab_spec through adopt
   ln -sf "$jump" "$SPEC/ssh_config"
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  mend
+  repair
 }
 
 noise() {
@@ -108,20 +108,20 @@ is_noisy() { assert_contains "$("$TESTS/lab/exec" "$1" true 2>/dev/null)" "hello
 # Strip the noise from the test's own commands.
 on_host() { "$TESTS/lab/exec" "$@" 2>/dev/null | sed '/^hello from bashrc$/d'; }
 
-cut_off_from_peers() {
+partitioned_from_peers() {
   # Partitioned during planning.
   cut ip saddr 10.77.0.13
   cut ip daddr 10.77.0.13
   wait_for 30 "h3 has no leader" no_leader h3
-  said_by_plan "h3"
+  plan_fails_with "h3"
   grep -qE "one-leader|members-healthy|member-answers" <<<"$OUT$ERR" || fail "no health rule in: $OUT$ERR"
   nothing_was_started "h3 was partitioned"
-  mend
+  repair
   wait_for 60 "all are healthy" all_healthy
   # Partitioned while binaries are staged, which the gate before the first stop detects. The partition is one-way: h3
   # can dial the others, but they cannot reach it.
   begin 3.2.32
-  hold_at intent prepare
+  suspend_at intent prepare
   cut ip daddr 10.77.0.13 tcp dport 2380
   cut ip saddr 10.77.0.13 tcp sport 2379
   cut ip daddr 10.77.0.13 tcp sport 2380
@@ -130,7 +130,7 @@ cut_off_from_peers() {
   ended 1 "h3"
   assert_eq "$(stopped_members)" "" "members stopped while h3 was partitioned"
   nothing_was_started "h3 was partitioned during a run"
-  mend
+  repair
   wait_for 60 "all are healthy" all_healthy
 }
 no_leader() { on_host "$1" "curl -sS -m 2 http://127.0.0.1:2379/metrics" | grep -E '^etcd_server_has_leader 0'; }
@@ -139,25 +139,25 @@ version_that_does_not_move() {
   local first last address
   begin 3.2.32
   # First, a host hangs while its member starts. The output names it, and the delay is not blamed on the member.
-  hold_at outcome start
-  first=$(in_hand)
+  suspend_at outcome start
+  first=$(current_member)
   "$TESTS/lab/power" "$first" freeze
   resume
   wait_in_run "the unresponsive host is named" grep "the host of $first to answer" "$WORK/apply"
   "$TESTS/lab/power" "$first" thaw
-  hold_at outcome stop 3
-  last=$(in_hand)
+  suspend_at outcome stop 3
+  last=$(current_member)
   address=10.77.0.1${last#h}
   # The leader asks for the member's version over a new connection to its peer URL. Raft continues over the connections
   # that the member opens itself.
   cut ip daddr "$address" tcp dport 2380 'tcp flags & (syn | ack) == syn'
   resume
   ended 1 "not yet at 3.2" "$last does not answer" "on its peer URL (http://$address:2380)"
-  assert_eq "$(put_back_members)" "" "rolled-back members"
-  mend
+  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  repair
   # The cluster version changes once the leader can query the member again. Until then, apply has something to wait for.
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  nothing_left 3.2.32
+  assert_no_changes 3.2.32
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -167,18 +167,18 @@ make_rules
 started=$(each_lab_host unit_started)
 # shellcheck disable=SC2153 # from etcd.env
 start_writer network "$ENDPOINTS" "${WRITER_TLS[@]}"
-say "accounts"
+log "accounts"
 accounts
 nothing_was_started accounts
-say "banners, rc files and locales from here on"
+log "banners, rc files and locales from here on"
 each_lab_host noise
 each_lab_host is_noisy
 use_lab_spec network adopt
 sed -i 's/    soak = "1s"/    soak = "1s"\n    gate_timeout = "8s"\n    version_timeout = "15s"/; s/rollout { soak = "1s" }/rollout {\n  soak = "1s"\n  gate_timeout = "8s"\n  version_timeout = "15s"\n}/' "$SPEC"/*.hcl
-say "a member partitioned from its peers"
-cut_off_from_peers
-say "unreachable hosts and ports"
+log "a member partitioned from its peers"
+partitioned_from_peers
+log "unreachable hosts and ports"
 unreachable
-say "a cluster version that does not change"
+log "a cluster version that does not change"
 version_that_does_not_move
 stop_writer network

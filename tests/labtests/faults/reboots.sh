@@ -18,8 +18,8 @@ version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/versio
 loses_power() {
   local host status=0
   begin 3.2.32
-  hold_at "$1" "$2"
-  host=$(in_hand)
+  suspend_at "$1" "$2"
+  host=$(current_member)
   "$TESTS/lab/power" "$host" cycle
   wait_for 60 "$host is back" on_host "$host" true
   wait_for 60 "$host is healthy" is_healthy "$host"
@@ -44,15 +44,15 @@ lab_etcd 3.1.20 --config flags --user etcd
 use_lab_spec reboots adopt
 # shellcheck disable=SC2153 # from etcd.env
 start_writer reboots "$ENDPOINTS" "${WRITER_TLS[@]}"
-say "a unit that is not enabled"
+log "a unit that is not enabled"
 not_enabled
-say "power lost while the member is stopped"
+log "power lost while the member is stopped"
 loses_power outcome stop
-say "power lost after the swap"
-nothing_is_left() { quorate plan -detailed-exitcode -var release=3.2.32; }
-nothing_is_left >/dev/null || loses_power outcome swap-binary
-say "power lost during the start"
-nothing_is_left >/dev/null || loses_power intent start
-nothing_is_left >/dev/null || apply 3.2.32
+log "power lost after the swap"
+has_no_changes() { quorate plan -detailed-exitcode -var release=3.2.32; }
+has_no_changes >/dev/null || loses_power outcome swap-binary
+log "power lost during the start"
+has_no_changes >/dev/null || loses_power intent start
+has_no_changes >/dev/null || apply 3.2.32
 for host in h1 h2 h3; do assert_eq "$(version_of "$host")" 3.2.32 "version of $host"; done
 stop_writer reboots

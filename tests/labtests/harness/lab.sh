@@ -62,9 +62,9 @@ leaves_nothing() {
   assert_eq "$(grep -c "$LAB_DIR" /proc/self/mounts || true)" 0 mounts
 }
 
-say "boot"
+log "boot"
 boots_three_hosts
-say "every installation style"
+log "every installation style"
 installs 3.1.20 --config flags
 installs 3.1.20 --config env --tls --unit etcd-main.service --binary /opt/etcd/bin/etcd
 installs 3.1.20 --config file --tls --user etcd --data "/srv/etcd data"
@@ -73,11 +73,11 @@ installs 3.2.32 --config file --user etcd --set snapshot-count=5000
 installs 2.1.1 --config flags --user etcd
 installs 2.1.1 --config env --tls --data "/srv/etcd data"
 installs 2.2.5 --config flags --tls --unit etcd2.service
-say "scripted upgrades"
+log "scripted upgrades"
 upgrades_by_hand 3.1.20 3.2.32
 upgrades_by_hand 3.1.20 3.2.32 --tls --user etcd --config env
 upgrades_by_hand 2.1.1 2.2.5
-say "power, reboot, freeze"
+log "power, reboot, freeze"
 loses_power_and_reboots
-say "clean-up"
+log "clean-up"
 leaves_nothing

@@ -39,7 +39,7 @@ what_is_second() {
     curl -fsS -m 2 http://127.0.0.1:12379/v2/keys/whose'
 }
 
-as_others_made_them() {
+vary_hosts() {
   # A symbolic link, and a drop-in that sets a variable.
   on_host h1 'mkdir -p /opt/etcd-3.1.20 /etc/systemd/system/etcd.service.d && mv /usr/bin/etcd /opt/etcd-3.1.20/etcd &&
     ln -s /opt/etcd-3.1.20/etcd /usr/bin/etcd &&
@@ -57,7 +57,7 @@ as_others_made_them() {
     on_host "$host" 'systemctl daemon-reload && systemctl restart etcd.service'
     wait_for 30 "all are healthy" all_healthy
   done
-  nothing_left 3.1.20
+  assert_no_changes 3.1.20
 }
 
 refusals() {
@@ -76,7 +76,7 @@ refusals() {
 
 # Builds a fake 3.2.32 that uses more memory than a host has when it runs as a member. Otherwise it runs the real
 # binary, which has the same path here and on the hosts.
-hungry_release() {
+memory_hog_release() {
   local host
   install -D -m 755 "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$WORK/real/etcd"
   for host in h1 h2 h3; do
@@ -90,13 +90,13 @@ out_of_memory() {
   for host in h1 h2 h3; do
     "$TESTS/lab/power" "$host" memory 500 || { echo "note: this machine cannot limit the memory of a host" && return; }
   done
-  hungry_release
+  memory_hog_release
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/hungry"
   JOURNAL=$(journal)
   host=$(stopped_members)
-  assert_eq "$(put_back_members)" "$host" "rolled-back members"
+  assert_eq "$(rolled_back_members)" "$host" "rolled-back members"
   # systemd reports an OOM kill only with cgroup v2. With v1 it sees just a signal.
-  grep -qE "killed by the kernel: out of memory|by the kernel for want of memory" <<<"$(squeezed "$OUT")" ||
+  grep -qE "killed by the kernel: out of memory|by the kernel for want of memory" <<<"$(collapse_whitespace "$OUT")" ||
     fail "the output does not give the reason: $OUT"
   assert_contains "$OUT" "$host runs its old binary again"
   assert_eq "$(version_of "$host")" 3.1.20 "version of $host"
@@ -129,7 +129,7 @@ a_start_that_fails() {
   fi
 }
 
-as_they_were() {
+setups_are_preserved() {
   local host
   assert_contains "$APPLIED" "belongs to the package etcd-of-ours"
   assert_eq "$(on_host h1 'stat -c %F /usr/bin/etcd; readlink /usr/bin/etcd' | xargs)" "symbolic link $store/3.2.32/etcd" "h1's binary"
@@ -164,19 +164,19 @@ package_reinstalled() {
   assert_eq "$(version_of h2)" 3.2.32 "version of h2"
 
   on_host h2 'dpkg-divert --local --no-rename --add /usr/bin/etcd >/dev/null && dpkg -i /root/p.deb >/dev/null'
-  nothing_left 3.2.32
+  assert_no_changes 3.2.32
 }
 
-says_of_h3() {
+h3_status_has() {
   run_expect 2 quorate status -json -var release=3.2.32
   json "$WORK/OUT" '.status.members[] | select(.name == "h3") | .unwell' | grep -F "$1"
 }
 # The unit and its journal show how a member exited.
-why_it_ended() {
+exit_reasons() {
   on_host h3 "systemctl stop etcd.service && mv '$DATA/member/wal' /srv/wal && mkdir '$DATA/member/wal'"
-  says_of_h3 "it was told to stop" >/dev/null || fail "status does not report the manual stop: $OUT"
+  h3_status_has "it was told to stop" >/dev/null || fail "status does not report the manual stop: $OUT"
   on_host h3 'systemctl start etcd.service' || true
-  wait_for 30 "status reports why it cannot start" says_of_h3 "with exit status 1, after it had logged: member "
+  wait_for 30 "status reports why it cannot start" h3_status_has "with exit status 1, after it had logged: member "
   on_host h3 "systemctl stop etcd.service && rmdir '$DATA/member/wal' && mv /srv/wal '$DATA/member/wal' &&
     systemctl reset-failed etcd.service; systemctl start etcd.service"
 }
@@ -187,21 +187,21 @@ lab_etcd 3.1.20 --config flags --user etcd --binary /usr/bin/etcd --unit-line Re
 use_lab_spec units adopt
 # shellcheck disable=SC2153 # from etcd.env
 start_writer units "$ENDPOINTS" "${WRITER_TLS[@]}"
-say "varied host setups"
+log "varied host setups"
 a_second_etcd
-as_others_made_them
+vary_hosts
 started=$(each_lab_host unit_started)
-say "refusals"
+log "refusals"
 refusals
-say "out of memory"
+log "out of memory"
 out_of_memory
-say "a start that fails with either binary"
+log "a start that fails with either binary"
 a_start_that_fails
-say "upgraded"
+log "upgraded"
 apply 3.2.32
-as_they_were
-say "the package is reinstalled"
+setups_are_preserved
+log "the package is reinstalled"
 package_reinstalled
-say "exit reasons"
-why_it_ended
+log "exit reasons"
+exit_reasons
 stop_writer units

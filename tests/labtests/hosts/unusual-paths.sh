@@ -29,14 +29,14 @@ lab_etcd 3.1.20 --unit-line "StandardError=append:/var/log/etcd.log" --unit-line
 use_lab_spec odd adopt 'soak = "0s"' 'verify = "hash"'
 sed -i 's/runtime "systemd" { adopt = true }/runtime "systemd" {\n    unit  = "etcd2"\n    adopt = true\n  }/' "$SPEC/cluster.hcl"
 
-say "a WAL disk that is too small for a copy"
+log "a WAL disk that is too small for a copy"
 move h1 500M
 move h2 500M
 move h3 200M
 refused 3.2.32 disk-rollback-point "free on the file system of /srv/wal/etcd" "a copy of /srv/wal/etcd"
 on_host h3 mount -o remount,size=500M /srv/wal
 
-say "a new binary that does not start"
+log "a new binary that does not start"
 # systemd stops these units with etcd, and would leave them down.
 needs() { # UNIT REQUIRED-UNIT
   printf '[Unit]\nRequires=%s\nAfter=%s\n[Service]\nExecStart=/bin/sleep 99999\n' "$2" "$2" |
@@ -59,7 +59,7 @@ lab_at_version 3.1.20
 
 for host in h1 h2 h3; do on_host "$host" rm /etc/no-3.2; done
 
-say "a disk mounted over the data of a running member"
+log "a disk mounted over the data of a running member"
 run_expect 0 quorate plan -var release=3.2.32
 source=$(grep -oE 'backup +from h[123]' <<<"$OUT" | head -n 1)
 on_host "${source##* }" mount -t tmpfs -o size=200M none /srv/data
@@ -73,7 +73,7 @@ assert_contains "$OUT$ERR" "there is no member data in /var/lib/etcd any more, t
 for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount /srv/data"; done
 lab_at_version 3.1.20
 
-say "a watchdog that restarts a stopped member"
+log "a watchdog that restarts a stopped member"
 for host in h1 h2 h3; do
   on_host "$host" 'systemd-run -q --unit=dog sh -c "while sleep 0.02; do systemctl is-active -q etcd.service || systemctl start etcd.service; done"'
 done
@@ -85,11 +85,11 @@ for host in h1 h2 h3; do
 done
 lab_at_version 3.1.20
 
-say "a service that is still starting when etcd is stopped"
+log "a service that is still starting when etcd is stopped"
 on_host h2 'printf "[Unit]\nRequires=etcd.service\n[Service]\nType=notify\nTimeoutStartSec=0\nExecStart=/bin/sleep 99999\n" \
   >/etc/systemd/system/slow.service && systemctl start --no-block slow.service'
 
-say "the new binary is allowed to start"
+log "the new binary is allowed to start"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "odd: nobody expects this"
 lab_at_version 3.2.32
@@ -97,7 +97,7 @@ lab_at_version 3.2.32
 for host in h1 h2 h3; do both_run "$host"; done
 assert_eq "$(on_host h2 systemctl show -p ActiveState --value slow.service)" activating "the service that was starting"
 
-say "a unit that is changed externally"
+log "a unit that is changed externally"
 run_expect 0 quorate drift -var release=3.2.32
 # systemd does not notice a unit's first drop-in until it is reloaded.
 on_host h3 'mkdir /etc/systemd/system/etcd.service.d && printf "[Service]\nUser=nosuch\n" >/etc/systemd/system/etcd.service.d/x.conf'

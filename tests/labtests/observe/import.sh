@@ -14,7 +14,7 @@ imported() {
   shift 2
   while [[ $1 != -- ]]; do options+=("$1") && shift; done
   shift
-  say "$name: $version, $*"
+  log "$name: $version, $*"
   lab_etcd "$version" "$@"
   mkdir "$WORK/$name"
   each_lab_host units before

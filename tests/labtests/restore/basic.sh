@@ -30,7 +30,7 @@ restored() {
   local host
   run_expect 0 quorate restore -auto-approve -var "release=$1" "$BACKUP"
   echo "note: $(grep -E '^Done in ' "$WORK/OUT")"
-  nothing_left "$1"
+  assert_no_changes "$1"
   for host in h1 h2 h3; do
     assert_eq "$(lab_v2 "$host")" "$V2" "keys of $host"
     assert_eq "$(unit_of "$host")" "${UNITS[$host]}" "unit and binary of $host"
@@ -47,7 +47,7 @@ adopted() {
   shift 3
   while [[ $1 != -- ]]; do lines+=("$1") && shift; done
   shift
-  say "$name: $version, $*"
+  log "$name: $version, $*"
   lab_etcd "$version" "$@"
   put_data_v2 "$(lab_endpoint h1)"
   declare -gA UNITS OWNERS
@@ -62,12 +62,12 @@ adopted() {
   lab_put "data/dir%201/key" overwritten
   restored "$version"
 
-  say "$name: killed while the data is being replaced"
+  log "$name: killed while the data is being replaced"
   lab_put after/2 x
   before=$(journal)
   "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" restore -auto-approve -var "release=$version" "$BACKUP" >"$WORK/killed" 2>&1 </dev/null &
   local run=$!
-  on_exit end_process "$run"
+  on_exit stop_child "$run"
   wait_for 120 "the data on the first host is replaced" replacing "$run" "$before"
   kill -9 "$run" 2>/dev/null || true
   wait "$run" 2>/dev/null || true
@@ -87,7 +87,7 @@ replacing() {
 
 one_host_was_replaced() {
   local v3 host
-  say "created, 3.5.33: h2 is replaced by an empty host"
+  log "created, 3.5.33: h2 is replaced by an empty host"
   use_lab_spec created create
   apply 3.5.33
   ENDPOINTS=http://10.77.0.11:2379,http://10.77.0.12:2379,http://10.77.0.13:2379 CURL_TLS=()
@@ -99,7 +99,7 @@ one_host_was_replaced() {
   on_host h2 'systemctl --quiet disable --now etcd.service; userdel etcd
     rm -rf /etc/systemd/system/etcd.service /var/lib/etcd* /usr/local/bin/etcd* /usr/local/lib/quorate; systemctl daemon-reload'
   run_expect 0 quorate restore -auto-approve -var release=3.5.33 "$BACKUP"
-  nothing_left 3.5.33
+  assert_no_changes 3.5.33
   for host in 11 12 13; do assert_eq "$(all3 "10.77.0.$host")" "$v3" "keys of 10.77.0.$host"; done
   assert_eq "$(on_host h2 'systemctl is-enabled etcd.service; stat -c %U:%a /var/lib/etcd' | xargs)" "enabled etcd:700" "h2"
 }

@@ -17,9 +17,9 @@ with_its_disk() { on_host "$1" "systemctl stop $UNIT; rm -rf $DATA/member && mou
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "$url/health" | grep true; }
 no_script_runs() { ! on_host "$1" 'grep -qsxE "[0-9a-f]{24}" -z /proc/[0-9]*/cmdline'; }
 
-# cut_off COUNT EFFECT ARG...: kills the run after COUNT outcomes of EFFECT. The rerun must be refused without the
+# interrupt_and_resume COUNT EFFECT ARG...: kills the run after COUNT outcomes of EFFECT. The rerun must be refused without the
 # disks, and finish with them.
-cut_off() {
+interrupt_and_resume() {
   local lines=$1 effect=$2 host
   shift 2
   in_background "$@"
@@ -50,8 +50,8 @@ data=$(data_v2 "$url")
 apply 3.2.32
 backups=("$SPEC"/.quorate/backups/*/)
 
-say "a rollback"
-cut_off 3 replace-data rollback -points -auto-approve -var release=3.2.32
+log "a rollback"
+interrupt_and_resume 3 replace-data rollback -points -auto-approve -var release=3.2.32
 
-say "a restore"
-cut_off 1 replace-data restore -auto-approve -var release=3.1.20 "${backups[0]%/}"
+log "a restore"
+interrupt_and_resume 1 replace-data restore -auto-approve -var release=3.1.20 "${backups[0]%/}"

@@ -53,20 +53,20 @@ with_options
 use_lab_spec settings adopt
 before=$(files)
 
-say "refused, with the suggested change"
+log "refused, with the suggested change"
 run_expect 1 quorate plan -var release=3.5.33
 for word in "--debug is set as an argument of h1" "--log-output is set as an argument of h2" "+++ $unit" "+++ $drop_in" \
   "+++ $environment" "+++ $variables_drop_in"; do
   assert_contains "$OUT$ERR" "$word"
 done
 
-say "rewritten, then rolled back"
+log "rewritten, then rolled back"
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var settings_policy=rewrite -var hold_before=no-return
 assert_contains "$OUT" "the spec sets hold_before"
 run_expect 0 quorate rollback -auto-approve -var release=3.5.33 -var settings_policy=rewrite
 assert_eq "$(files)" "$before" "the files after the rollback"
 
-say "rewritten"
+log "rewritten"
 apply 3.5.33 -var settings_policy=rewrite
 after=$(sed -e 's/--debug="true"/--log-level=debug/' -e 's/^debug: true /log-level: "debug" /' -e 's/EXPERIMENTAL_BACKEND/BACKEND/' \
   -e 's/LOG_OUTPUT=/LOG_OUTPUTS=/' <<<"$before" | grep -v "^cat: ")
@@ -78,7 +78,7 @@ assert_contains "$(started_with h2)" "--log-outputs=stderr"
 assert_eq "$(on_host h2 systemctl show -P Environment "$UNIT")" "GOGC=70 ETCD_LOG_LEVEL=debug" "the variables of h2"
 for host in h1 h2 h3; do assert_contains "$(started_with "$host")" "NeedDaemonReload=no"; done
 
-say "declared options"
+log "declared options"
 declared=(-var settings_policy=rewrite -var 'settings={"snapshot-count"="5000","log-level"="warn"}')
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 "${declared[@]}"
 assert_contains "$OUT" "restart on 3.5.33 with new options"

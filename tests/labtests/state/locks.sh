@@ -32,18 +32,18 @@ is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health
 
 # killed NAME KIND [LINE...]
 killed() {
-  local began
+  local start_time
   use_two_specs "$@"
   begin 3.2.32
   assert_eq "$(locks | wc -l)" 3 "locks"
   # The hosts have not noticed yet that the controller is suspended.
-  hold_at outcome stop
+  suspend_at outcome stop
   from_other refused_by_lock
   kill -9 "$CONTROLLER"
   ended 137
-  began=$(date +%s%N)
+  start_time=$(date +%s%N)
   from_other apply 3.2.32
-  echo "note: $1: a new apply started immediately after kill -9, and took $((($(date +%s%N) - began) / 1000000)) ms"
+  echo "note: $1: a new apply started immediately after kill -9, and took $((($(date +%s%N) - start_time) / 1000000)) ms"
   no_locks || fail "locks left: $(locks)"
 }
 

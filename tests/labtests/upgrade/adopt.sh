@@ -11,7 +11,7 @@
 # Lists a host's files, except logs, data, quorate's store and systemd's own state: each path with its type, mode and
 # owner, plus size and time for non-directories, and a digest of every file outside the base system.
 # shellcheck disable=SC2016 # the host expands these
-picture='set -eu
+listing_script='set -eu
 data=$1 binary=$2
 find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /var/log \
   -o -path /usr/local/lib/quorate -o -path /var/lib/systemd -o -path /var/lib/private -o -path "$data" \
@@ -19,11 +19,11 @@ find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /
   -o -type d -printf "%p %y %m %u:%g\n" -o -printf "%p %y %m %u:%g %s %T@ %l\n" | sort
 find /etc /opt /srv /root /home /usr/local \( -path /usr/local/lib/quorate -o -path "$data" -o -path "$data.quorate-*" \) -prune \
   -o -type f ! -path "$binary" -exec sha256sum {} + | sort -k2'
-take_picture() {
-  on_host "$2" sh -s -- "$(printf '%q ' "$DATA" "$BINARY")" <<<"$picture" >"$WORK/$2.$1"
+list_host() {
+  on_host "$2" sh -s -- "$(printf '%q ' "$DATA" "$BINARY")" <<<"$listing_script" >"$WORK/$2.$1"
   [[ $(wc -l <"$WORK/$2.$1") -gt 5000 ]] || fail "the file listing of $2 is too short"
 }
-same_picture() {
+assert_host_unchanged() {
   diff "$WORK/$1.before" "$WORK/$1.after" >"$WORK/diff" || fail "$1 was modified: $(cat "$WORK/diff")"
 }
 
@@ -54,14 +54,14 @@ adopted() {
   shift 4
   while [[ $1 != -- ]]; do lines+=("$1") && shift; done
   shift
-  say "$name: $from -> $TO, $*"
-  local began=$SECONDS
+  log "$name: $from -> $TO, $*"
+  local start_time=$SECONDS
   lab_etcd "$from" "$@"
   put_data_v2 "$(lab_endpoint h1)"
   local before
   before=$(data_v2 "$(lab_endpoint h2)")
   each_lab_host odd_owner
-  each_lab_host take_picture before
+  each_lab_host list_host before
   use_lab_spec "$name" "$kind" "${lines[@]}"
   # shellcheck disable=SC2153 # from etcd.env
   start_writer "$name" "$ENDPOINTS" "${WRITER_TLS[@]}"
@@ -72,13 +72,13 @@ adopted() {
   stop_writer "$name"
   assert_eq "$(data_v2 "$(lab_endpoint h2)")" "$before" "v2 data"
   each_lab_host runs_version
-  each_lab_host take_picture after
-  each_lab_host same_picture
+  each_lab_host list_host after
+  each_lab_host assert_host_unchanged
   cat "$WORK/saved" >>"$WORK/said"
   no_secret
   "$TESTS/lab/remove-etcd"
   each_lab_host forget "$DATA"
-  echo "note: $name took $((SECONDS - began)) s"
+  echo "note: $name took $((SECONDS - start_time)) s"
 }
 # Mounts two file systems: one for the data and one for its parent directory.
 own_disk() {
@@ -105,7 +105,7 @@ adopted v2_flags_sudo 2.1.1 2.2.5 adopt-all "$deploy" "$sudo" 'unit = "etcd2.ser
   --config flags --unit etcd2.service --binary /usr/bin/etcd2 --data /var/lib/etcd2
 adopted v2_env_tls_root 2.1.1 2.2.5 adopt-all "$host_client" -- --config env --tls --user etcd --data "/srv/etcd data"
 
-say "data on a dedicated disk, so copies go to the parent file system"
+log "data on a dedicated disk, so copies go to the parent file system"
 each_lab_host own_disk
 lab_etcd 3.1.20 --data /mnt/small/etcd
 use_lab_spec own_disk adopt

@@ -10,66 +10,66 @@
 pki=/etc/etcd/pki
 to=3.2.32
 unit_started() { on_host "$1" systemctl show -p ActiveEnterTimestampMonotonic --value etcd.service; }
-spoil() { on_host "$1" "cp -a $pki $pki.kept && cd $pki && $2"; }
-mend() { on_host "$1" "rm -r $pki && mv $pki.kept $pki"; }
+damage() { on_host "$1" "cp -a $pki $pki.kept && cd $pki && $2"; }
+repair() { on_host "$1" "rm -r $pki && mv $pki.kept $pki"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 start_lab 3 --tls
 lab_etcd 3.1.20 --config flags --user etcd --tls
 use_lab_spec certificates adopt
 started=$(each_lab_host unit_started)
-nothing_left 3.1.20
+assert_no_changes 3.1.20
 
-for spoilt in "peer.crt" "peer.key" "ca.crt"; do
-  say "$spoilt that only root can read"
-  spoil h2 "chown root:root $spoilt && chmod 600 $spoilt"
-  refused "$to" certificate-readable h2 "$spoilt" "the account etcd"
-  mend h2
+for damaged_file in "peer.crt" "peer.key" "ca.crt"; do
+  log "$damaged_file that only root can read"
+  damage h2 "chown root:root $damaged_file && chmod 600 $damaged_file"
+  refused "$to" certificate-readable h2 "$damaged_file" "the account etcd"
+  repair h2
 done
 
-say "a directory that only root can enter"
-spoil h2 "chown root:root . && chmod 700 ."
+log "a directory that only root can enter"
+damage h2 "chown root:root . && chmod 700 ."
 refused "$to" certificate-readable h2 "the account etcd"
-mend h2
+repair h2
 
-say "a certificate for a different key"
-spoil h3 "cp server.crt peer.crt"
+log "a certificate for a different key"
+damage h3 "cp server.crt peer.crt"
 refused "$to" certificate-readable h3 "peer.crt" "does not fit its key"
-mend h3
+repair h3
 
-say "a peer certificate whose only name does not resolve, so 3.2 would reject h2"
+log "a peer certificate whose only name does not resolve, so 3.2 would reject h2"
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$WORK/peer.key" -subj /CN=h2 -out "$WORK/peer.csr" 2>"$WORK/openssl"
 openssl x509 -req -in "$WORK/peer.csr" -CA "$LAB_DIR/pki/ca.crt" -CAkey "$LAB_DIR/pki/ca.key" -CAcreateserial -days 2 \
   -extfile <(echo "subjectAltName=DNS:second.etcd.example") -out "$WORK/peer.crt" 2>"$WORK/openssl"
-spoil h2 true
+damage h2 true
 for file in peer.crt peer.key; do on_host h2 "cat >$pki/$file" <"$WORK/$file"; done
 refused "$to" peer-certificates-name-hosts "second.etcd.example" "h1 and h3 find 10.77.0.12" "under none of these"
-say "the peers resolve the name through /etc/hosts"
+log "the peers resolve the name through /etc/hosts"
 for host in h1 h3; do on_host "$host" "cp -a /etc/hosts /etc/hosts.kept && echo 10.77.0.12 second.etcd.example >>/etc/hosts"; done
 run_expect 2 quorate plan -detailed-exitcode -var release=$to
 for host in h1 h3; do on_host "$host" "mv /etc/hosts.kept /etc/hosts"; done
-mend h2
+repair h2
 
-say "certificates that changed after the plan was saved"
+log "certificates that changed after the plan was saved"
 run_expect 2 quorate plan -detailed-exitcode -var release=$to "-out=$WORK/saved"
-spoil h1 "cp server.crt peer.crt && cp server.key peer.key"
+damage h1 "cp server.crt peer.crt && cp server.key peer.key"
 run_expect 1 quorate apply "$WORK/saved"
 assert_contains "$OUT$ERR" "h1: certificates and keys was sha256"
-mend h1
+repair h1
 
-say "a label that is not the etcd member name"
+log "a label that is not the etcd member name"
 sed -i.kept 's/member "h2"/member "m2"/' "$SPEC"/*.hcl
 refused 3.1.20 member-named "m2" "is h2"
 for file in "$SPEC"/*.kept; do mv "$file" "${file%.kept}"; done
 
 assert_eq "$(each_lab_host unit_started)" "$started" "etcd start times"
-nothing_left 3.1.20
+assert_no_changes 3.1.20
 
-say "a server-only certificate, so quorate connects to h2 with its peer certificate"
+log "a server-only certificate, so quorate connects to h2 with its peer certificate"
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$WORK/server.key" -subj /CN=h2 -out "$WORK/server.csr" 2>"$WORK/openssl"
 openssl x509 -req -in "$WORK/server.csr" -CA "$LAB_DIR/pki/ca.crt" -CAkey "$LAB_DIR/pki/ca.key" -CAcreateserial -days 2 \
   -extfile <(printf '%s\n' "subjectAltName=DNS:h2,IP:10.77.0.12,IP:127.0.0.1" "extendedKeyUsage=serverAuth") \
   -out "$WORK/server.crt" 2>"$WORK/openssl"
 for file in server.crt server.key; do on_host h2 "cat >$pki/$file" <"$WORK/$file"; done
 on_host h2 systemctl restart etcd.service
-nothing_left 3.1.20
+assert_no_changes 3.1.20

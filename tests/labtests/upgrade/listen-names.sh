@@ -24,4 +24,4 @@ use_lab_spec names adopt
 started=$(each_lab_host unit_started)
 refused 3.2.32 listen-urls-are-ips "http://h1:2379" "h2" "h3"
 assert_eq "$(each_lab_host unit_started)" "$started" "etcd start times"
-nothing_left 3.1.20
+assert_no_changes 3.1.20

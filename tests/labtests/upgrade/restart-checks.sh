@@ -44,17 +44,17 @@ put_data_v2 http://10.77.0.11:2379
 run_expect 0 quorate plan -var release=3.2.32
 assert_not_contains "$OUT" next-start
 for part in other_data not_permitted; do
-  say "$part"
+  log "$part"
   "$part"
 done
-say "a file that is newer than its process"
+log "a file that is newer than its process"
 on_host h1 "touch -d '1 minute' $config"
 apply 3.2.32
 assert_contains "$APPLIED" "$config was written after"
 run_expect 0 quorate plan -rollback -points -var release=3.2.32 "-out=$WORK/back"
 run_expect 0 quorate apply "$WORK/back"
 lab_at_version 3.1.20
-say "the JSON gateway stays on"
+log "the JSON gateway stays on"
 refused 3.4.23 gateway-off-in-config-file "+enable-grpc-gateway: true"
 apply 3.4.23 -var settings_policy=rewrite
 for url in ${ENDPOINTS//,/ }; do

@@ -28,5 +28,5 @@ assert_eq "$(grep -c '^Done in ' "$WORK/run")" 8 "rungs done"
 stop_writer v2
 stop_writer v3
 lab_at_version 3.5.33
-nothing_left 3.5.33
+assert_no_changes 3.5.33
 for url in ${ENDPOINTS//,/ }; do assert_eq "$(data_v2 "$url")" "$V2" "v2 data at $url"; done

@@ -7,10 +7,10 @@
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# way VERSION RUNGS: reaches VERSION in one apply, with one run per rung.
-way() {
+# reach_version VERSION RUNGS: reaches VERSION in one apply, with one run per rung.
+reach_version() {
   local before
-  say "$1"
+  log "$1"
   before=$(journals)
   apply "$1"
   assert_eq "$(($(journals) - before))" "$2" "runs to $1"
@@ -27,7 +27,7 @@ for _ in 1 2 3 4 5; do
 done
 use_lab_spec ladder adopt 'soak = "0s"' 'verify = "hash"'
 start_writer ladder "$ENDPOINTS" --api v3
-way 3.7.1 3
-way 3.5.33 2
-way 3.7.1 2
+reach_version 3.7.1 3
+reach_version 3.5.33 2
+reach_version 3.7.1 2
 stop_writer ladder

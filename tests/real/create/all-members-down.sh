@@ -8,14 +8,14 @@
 . "$TESTS/specs/lib.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.33
-say "a creation with a mistake in the spec"
+log "a creation with a mistake in the spec"
 use_process_spec made 'soak = "0s"' 'verify = "hash"'
 run_expect 1 quorate apply -auto-approve -var release=3.5.33 -var 'settings={ cipher-suites = "AES" }'
 assert_contains "$(sed -n '/^Failed/,$p' "$WORK/OUT")" 'unexpected TLS cipher suite'
 apply 3.5.33
 at_version 3.5.33
 
-say "members on two patch versions, all down"
+log "members on two patch versions, all down"
 use_process_spec patches 'soak = "0s"' 'verify = "hash"'
 apply 3.5.16
 etcdctl3 put before yes >/dev/null
@@ -23,14 +23,14 @@ in_background apply -auto-approve -var release=3.5.33
 journal_reaches "$RUN" 1 "$(entry_of intent stop)"
 kill -INT "$RUN"
 run_ended 130
-for member in m1 m2 m3; do end_by_hand "$member" KILL; done
+for member in m1 m2 m3; do stop_manually "$member" KILL; done
 run_expect 0 quorate apply -auto-approve -var release=3.5.33
 assert_contains "$OUT" "all are started as they are"
 apply 3.5.33
 at_version 3.5.33
 assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key written earlier"
 
-say "an endpoint with no listener"
+log "an endpoint with no listener"
 port=$("$TESTS/tools/free-ports" 1)
 run_expect 1 "$QUORATE" import "http://127.0.0.1:$port"
 assert_contains "$ERR" "no etcd there serves clients on port $port"

@@ -9,13 +9,13 @@
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
 use_process_spec mended 'soak = "0s"' 'ready_timeout = "5s"'
 
-say "an address that this machine does not have"
+log "an address that this machine does not have"
 sed -i 's|http://127.0.0.1:|http://192.0.2.7:|' "$SPEC"/*.hcl
 assert_contains "$(cat "$SPEC"/*.hcl)" 192.0.2.7
 run_expect 1 quorate apply -auto-approve -var release=3.5.33
 assert_contains "$OUT" "ended with exit status 1"
 
-say "the correct address"
+log "the correct address"
 sed -i 's|http://192.0.2.7:|http://127.0.0.1:|' "$SPEC"/*.hcl
 apply 3.5.33
-wait_for 10 "m1 responds" answers m1
+wait_for 10 "m1 responds" responds m1

@@ -26,8 +26,8 @@ commands() {
     fenced ? ours : /^    / { sub(/^ +/, ""); sub(/^\$ /, ""); if (/^quorate -?[a-z]/) print }' "$REPO/docs/how-to/$1.md"
 }
 
-# types PAGE STATUS COMMAND: checks that the page has COMMAND, and runs it in the spec's directory.
-types() {
+# run_documented PAGE STATUS COMMAND: checks that the page has COMMAND, and runs it in the spec's directory.
+run_documented() {
   local page=$1 status=$2 command=$3
   commands "$page" | grep -Fx -- "$command" >/dev/null || fail "docs/how-to/$page.md does not contain: $command"
   echo "$page: $command" >>"$WORK/typed"
@@ -35,53 +35,53 @@ types() {
   run_expect "$status" env "PATH=$WORK/bin:$PATH" bash -c "cd '$SPEC' && $command"
 }
 
-# declare_that NAME VALUE: sets a variable of the spec.
-declare_that() { sed -i -E "s/^($1 *=).*/\1 $2/" "$SPEC/test.auto.hclvars"; }
+# set_variable NAME VALUE: sets a variable of the spec.
+set_variable() { sed -i -E "s/^($1 *=).*/\1 $2/" "$SPEC/test.auto.hclvars"; }
 
-types create 0 "quorate plan"
-types create 0 "quorate apply"
-types adopt-over-ssh 0 "quorate validate"
-types adopt-over-ssh 0 "quorate plan"
+run_documented create 0 "quorate plan"
+run_documented create 0 "quorate apply"
+run_documented adopt-over-ssh 0 "quorate validate"
+run_documented adopt-over-ssh 0 "quorate plan"
 assert_contains "$OUT" "No changes."
-types air-gapped 0 "quorate plan"
+run_documented air-gapped 0 "quorate plan"
 # Not run here, because it needs a host with that user. labtests/observe/import.sh covers the same options with other
 # addresses.
 echo "adopt-over-ssh: quorate import -user=deploy -sudo 10.0.0.11" >>"$WORK/typed"
 
-types backups 0 "quorate backup"
+run_documented backups 0 "quorate backup"
 BACKUP=$(basename "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n')")
-types backups 0 "quorate restore ID"
-types restore 0 "quorate restore 20261121T095732Z-fc0332c1"
-types restore 0 "quorate restore -from-scratch BACKUP"
+run_documented backups 0 "quorate restore ID"
+run_documented restore 0 "quorate restore 20261121T095732Z-fc0332c1"
+run_documented restore 0 "quorate restore -from-scratch BACKUP"
 
 # Pause while versions are mixed, then roll back: first directly, then through a saved plan.
-declare_that release '"3.2.32"'
-declare_that hold_before '"no-return"'
-types resume 0 "quorate apply"
-types rollback 0 "quorate rollback"
+set_variable release '"3.2.32"'
+set_variable hold_before '"no-return"'
+run_documented resume 0 "quorate apply"
+run_documented rollback 0 "quorate rollback"
 run_expect 0 quorate apply -auto-approve
-types rollback 0 "quorate plan -rollback -out=back.plan"
-types rollback 0 "quorate apply back.plan"
+run_documented rollback 0 "quorate plan -rollback -out=back.plan"
+run_documented rollback 0 "quorate apply back.plan"
 
-declare_that hold_before null
-types drift 0 "quorate fmt -check -diff -recursive"
-types drift 0 "quorate validate"
-types drift 0 "quorate plan -out=pr.plan"
-types drift 0 "quorate show -markdown pr.plan"
+set_variable hold_before null
+run_documented drift 0 "quorate fmt -check -diff -recursive"
+run_documented drift 0 "quorate validate"
+run_documented drift 0 "quorate plan -out=pr.plan"
+run_documented drift 0 "quorate show -markdown pr.plan"
 assert_contains "$OUT" "3.1.20"
-types upgrade 0 "quorate plan -out=upgrade.plan"
-types upgrade 0 "quorate apply upgrade.plan"
+run_documented upgrade 0 "quorate plan -out=upgrade.plan"
+run_documented upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
-types drift 1 "quorate apply pr.plan"
+run_documented drift 1 "quorate apply pr.plan"
 
-types drift 0 "quorate drift"
-types drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"
-types drift 0 "quorate drift -prometheus=/var/lib/node_exporter/textfile/quorate.prom"
+run_documented drift 0 "quorate drift"
+run_documented drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"
+run_documented drift 0 "quorate drift -prometheus=/var/lib/node_exporter/textfile/quorate.prom"
 assert_file "$WORK/quorate.prom"
 # After its first check, the service exits with 0 on SIGTERM.
 (wait_for 60 "the service has run a check" curl -fsS "http://127.0.0.1:$port/healthz" && pkill -TERM -f "$QUORATE drift -every=15m") &
-types drift 0 "quorate drift -every=15m -listen=127.0.0.1:9799"
-types rewrite-settings 0 "quorate explain experimental-initial-corrupt-check"
+run_documented drift 0 "quorate drift -every=15m -listen=127.0.0.1:9799"
+run_documented rewrite-settings 0 "quorate explain experimental-initial-corrupt-check"
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)

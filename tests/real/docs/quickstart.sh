@@ -9,7 +9,7 @@ quickstart=$REPO/examples/quickstart/run
 left_behind() { find "$WORK" -maxdepth 1 -name 'quorate-quickstart.*'; }
 running() { find /proc -maxdepth 2 -path '/proc/[0-9]*' -name exe -lname "$WORK/*" 2>/dev/null || true; }
 
-say "a full run"
+log "a full run"
 run_expect 0 "$quickstart"
 assert_contains "$OUT" "cluster quickstart is created at 3.1.20"
 assert_contains "$OUT" "cluster quickstart is at 3.2.32"
@@ -23,10 +23,10 @@ sed -n 's/^writer (/&/p' "$WORK/OUT"
 seconds=$(sed -n 's/^== Done in \([0-9]*\) s.*/\1/p' "$WORK/OUT")
 echo "note: quickstart took $seconds s, excluding the build"
 
-say "interrupted during the upgrade"
+log "interrupted during the upgrade"
 "$quickstart" >"$WORK/stopped" 2>&1 </dev/null &
 pid=$!
-on_exit end_process "$pid"
+on_exit stop_child "$pid"
 wait_for 120 "the upgrade" grep -q '^\$ quorate apply upgrade.plan' "$WORK/stopped"
 # Ctrl-C in a terminal also signals the foreground program.
 kill -TERM "$pid"
@@ -37,7 +37,7 @@ assert_eq "$status" 143 "exit status"
 assert_eq "$(left_behind)" "" "left behind"
 assert_eq "$(running)" "" "still running"
 
-say "kept, then removed"
+log "kept, then removed"
 run_expect 0 "$quickstart" --keep
 dir=$(sed -n 's/^== Kept in //p' "$WORK/OUT")
 assert_file "$dir/cluster.hcl"
@@ -46,7 +46,7 @@ run_expect 0 "$quickstart" --remove "$dir"
 assert_no_file "$dir"
 assert_eq "$(running)" "" "still running"
 
-say "other directories are never removed"
+log "other directories are never removed"
 mkdir "$WORK/mine"
 run_expect 1 "$quickstart" --remove "$WORK/mine"
 assert_contains "$ERR" "was not created by this quickstart"

@@ -30,7 +30,7 @@ done
 sed -i "s|^  connection \"local\" {}|&\n\n  release {\n    url        = \"file://$WORK/releases/etcd-v\${version}-\${os}-\${arch}.tar.gz\"\n    sha256sums = \"file://$WORK/releases/SHA256SUMS\"\n  }|" \
   "$WORK/first/cluster.hcl"
 
-end_members() {
+kill_members() {
   local member pid
   for member in "$WORK"/first/members/m*/; do
     pid=$(head -n 1 "$member/pid" 2>/dev/null) || continue
@@ -41,14 +41,14 @@ end_members() {
     fi
   done
 }
-on_exit end_members
+on_exit kill_members
 
 blocks sh | sed "s/127.0.0.1:23791/127.0.0.1:${ports[0]}/" >"$WORK/typed"
 [[ $(grep -c '^quorate' "$WORK/typed") -gt 15 ]] || fail "too few commands were found in the tutorial"
 cd "$WORK/first"
 PATH=$WORK/bin:$PATH run_expect 0 bash -eu "$WORK/typed"
-said=$(tr -s ' \n' ' ' <<<"$OUT $ERR")
+output=$(tr -s ' \n' ' ' <<<"$OUT $ERR")
 for text in "is created at 3.4.23" "No changes." "point of no return" "is at 3.5.33" "drift ends with 2" "member-running" \
   "Done in" "report.html"; do
-  assert_contains "$said" "$text"
+  assert_contains "$output" "$text"
 done

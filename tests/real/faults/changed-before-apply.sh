@@ -21,12 +21,12 @@ use_process_spec changed 'soak = "0s"' 'verify = "hash"' 'hold_before = "no-retu
 apply 3.1.20
 put_data_v3
 
-say "v2 keys written after the plan"
+log "v2 keys written after the plan"
 run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
 put_data_v2 "$(endpoint m1)"
 stale "had none when the plan was made" quorate apply "$WORK/plan"
 
-say "changed options for a member's next start"
+log "changed options for a member's next start"
 run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
 env=$SPEC/members/m1/env
 cp "$env" "$WORK/env"
@@ -37,7 +37,7 @@ refused 3.2.32 data-at-next-start "wal-dir /proc/nope"
 cp "$WORK/env" "$env"
 
 if python3 -c 'import pty' 2>/dev/null; then
-  say "a change during the approval prompt"
+  log "a change during the approval prompt"
   export ON_ASKED="echo ETCD_SNAPSHOT_COUNT=77 >>'$env'"
   stale "what was approved is not what would be done now" \
     "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" "-chdir=$SPEC" apply -var release=3.2.32
@@ -46,7 +46,7 @@ else
   echo "note: python3 with the pty module is missing, so the prompt was not tested"
 fi
 
-say "a saved binary that was replaced"
+log "a saved binary that was replaced"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Paused after"
 kept=$SPEC/members/.quorate/3.1.20/etcd
@@ -58,9 +58,9 @@ assert_no_file "$WORK/ran"
 mv "$WORK/kept" "$kept"
 echo "# what nobody has to set" >>"$env"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
-nothing_left 3.1.20
+assert_no_changes 3.1.20
 
-say "newer binaries installed over the running ones"
+log "newer binaries installed over the running ones"
 for member in m1 m2 m3; do
   cp "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$SPEC/members/$member/new"
   mv "$SPEC/members/$member/new" "$SPEC/members/$member/etcd"
@@ -68,4 +68,4 @@ done
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Paused after"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
-nothing_left 3.1.20
+assert_no_changes 3.1.20

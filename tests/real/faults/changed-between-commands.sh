@@ -19,10 +19,10 @@ apply 3.1.20
 put before >/dev/null
 apply 3.2.32
 
-say "the rollback points include the WAL directory"
+log "the rollback points include the WAL directory"
 assert_eq "$(find "$SPEC"/members/m?/wal.quorate-* -name '*.wal' | wc -l)" 3 "WAL files in the copies of WAL directories"
 
-say "interrupted before anything was replaced, then restarted by the hosts"
+log "interrupted before anything was replaced, then restarted by the hosts"
 run_expect 0 quorate plan -rollback -points -to=3.1.20 -out="$WORK/back.plan" -var release=3.2.32
 killed_when_marked "${by_points[@]}"
 start_all
@@ -30,10 +30,10 @@ wait_for 60 "a write succeeds" put since
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "have taken in writes since"
 run_expect 0 quorate rollback -cancel -auto-approve -var release=3.2.32
-nothing_left 3.2.32
+assert_no_changes 3.2.32
 has since || fail "a key written after the interruption is missing"
 
-say "interrupted with the points in place"
+log "interrupted with the points in place"
 killed_at "$(entry_of outcome replace-binary)" 3 "${by_points[@]}"
 # Start all at once, because a member whose history differs from its peers may never serve.
 start_all
@@ -50,20 +50,20 @@ assert_contains "$OUT" "that is lost"
 at_version 3.1.20
 has before || fail "a key written before the upgrade is missing"
 
-say "a saved rollback plan after newer points were taken"
+log "a saved rollback plan after newer points were taken"
 apply 3.2.32
 put newer >/dev/null
 run_expect 1 quorate apply "$WORK/back.plan"
 assert_contains "$OUT$ERR" "rollback point"
 has newer || fail "a saved plan restored older points"
 
-say "all members down, and the settings in the spec have changed"
+log "all members down, and the settings in the spec have changed"
 kill_all
 sed -i 's/^settings = .*/settings = { wal-dir = "wal", snapshot-count = "5000" }/' "$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 has newer || fail "the cluster was started without its data"
 
-say "a restore with a renamed member, whose ports are in use"
+log "a restore with a renamed member, whose ports are in use"
 run_expect 0 quorate backup -var release=3.2.32
 backup=$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -name '2*' -printf '%f\n' | sort | tail -n 1)
 sed -i 's/"m3"/"other"/' "$SPEC"/*.hcl

@@ -16,7 +16,7 @@ runs_version() { [[ $(version_of "$1") == "$2" ]]; }
 is_down() { [[ -z $(pid_of "$1") ]]; }
 all_healthy() {
   local member
-  for member in m1 m2 m3; do answers "$member" || return 1; done
+  for member in m1 m2 m3; do responds "$member" || return 1; done
 }
 untouched() { assert_eq "$(running)" "$before" "processes after $1"; }
 
@@ -32,7 +32,7 @@ an_alarm() {
   local revision
   before=$(running)
   begin 3.2.32 -var gate_timeout=3s
-  hold_at intent prepare
+  suspend_at intent prepare
   head -c 1000000 /dev/zero | tr '\0' x >"$WORK/large"
   until ! etcdctl3 put fill/large <"$WORK/large" >/dev/null 2>&1; do :; done
   wait_for 10 "the alarm" has_alarm
@@ -53,7 +53,7 @@ changed_list() {
   local added id port
   before=$(running)
   begin 3.2.32 -var gate_timeout=3s
-  hold_at intent prepare
+  suspend_at intent prepare
   # etcd adds a member only after all members have been connected for a while.
   wait_for 90 "a fourth member is registered; $(etcdctl3 member list)" registered
   resume
@@ -61,7 +61,7 @@ changed_list() {
   halted_untouched "a member was added" "lists other members than the plan was made for: new [$added at http://127.0.0.1:9], gone []"
   etcdctl3 member remove "$added" >/dev/null
   begin 3.2.32 -var gate_timeout=3s
-  hold_at intent prepare
+  suspend_at intent prepare
   id=$(etcdctl3 member list | sed -n 's|^\([0-9a-f]*\), started, m3,.*|\1|p')
   port=$(etcdctl3 member list | sed -n 's|.*, m3, http://127.0.0.1:\([0-9]*\),.*|\1|p')
   etcdctl3 member update "$id" --peer-urls="http://localhost:$port" >/dev/null
@@ -78,34 +78,34 @@ dies_in_the_soak() {
   before=$(running)
   begin 3.2.32 -var soak=1m
   wait_for 60 "a soak" grep -q "soak: " "$WORK/apply"
-  member=$(in_hand)
+  member=$(current_member)
   runs_version "$member" 3.2.32 || fail "$member is not running 3.2.32 in its soak"
   kill -9 "$(pid_of "$member")"
   ended 1 "reverted $member runs its old binary again"
   assert_eq "$(version_of "$member")" 3.1.20 "version of $member"
   others=$(grep -v "/$member/etcd" <<<"$before")
   assert_eq "$(running | grep -v "/$member/etcd")" "$others" "the other members' processes"
-  nothing_left 3.1.20
+  assert_no_changes 3.1.20
 }
 
 # Another member dies while the current one is down. The current one is started, and nothing else is touched.
 another_dies() {
   local ours other
   begin 3.2.32 -var gate_timeout=5s
-  hold_when_down 1
-  ours=$(in_hand)
+  suspend_when_down 1
+  ours=$(current_member)
   is_down "$ours" || fail "$ours was restarted before the controller was suspended"
   # Pick a follower, so that the writer does not wait for an election.
   other=$(follower_but "$ours")
-  end_by_hand "$other" KILL
+  stop_manually "$other" KILL
   resume
-  wait_for 20 "$ours is serving again" answers "$ours"
+  wait_for 20 "$ours is serving again" responds "$ours"
   ended 1 "$other does not answer"
   assert_eq "$(stopped_members)" "$ours" "members stopped"
-  assert_eq "$(put_back_members)" "" "rolled-back members"
+  assert_eq "$(rolled_back_members)" "" "rolled-back members"
   is_down "$other" || fail "$other was started by the run that found it dead"
   DONE=$ours
-  a_way_back_that_is_gone
+  a_lost_saved_binary
 }
 follower_but() {
   local member id
@@ -118,11 +118,11 @@ follower_but() {
 
 # The new process dies and the saved binary is gone. The run reports the state and how to recover, which the next apply
 # then does. Starts with one member down.
-a_way_back_that_is_gone() {
+a_lost_saved_binary() {
   local ours others
   begin 3.2.32 -var soak=8s -var hold_before=no-return
   wait_for 90 "a soak after a stop" soaks_after_a_stop
-  ours=$(in_hand)
+  ours=$(current_member)
   others=$(running | grep -v "/$ours/etcd")
   kill -STOP "$CONTROLLER"
   rm -r "$SPEC/members/.quorate/3.1.20"
@@ -136,7 +136,7 @@ a_way_back_that_is_gone() {
 soaks_after_a_stop() { at outcome stop && tail -n 1 "$WORK/apply" | grep "soak: "; }
 
 # The new binary was installed externally over the running one.
-replaced_by_somebody() {
+replaced_externally() {
   local last
   last=$(printf '%s\n' m1 m2 m3 | grep -vx -e "$DONE" -e "$SECOND")
   assert_eq "$(version_of "$last")" 3.1.20 "version of $last"
@@ -152,25 +152,25 @@ replaced_by_somebody() {
 started_ahead() {
   local next pid
   begin 3.2.32
-  hold_at outcome start
-  next=$(follower_but "$(in_hand)")
-  end_by_hand "$next"
+  suspend_at outcome start
+  next=$(follower_but "$(current_member)")
+  stop_manually "$next"
   cp --remove-destination "$("$TESTS/fixtures/get" 3.3.27)/etcd" "$SPEC/members/$next/etcd"
-  start_by_hand "$next"
+  start_manually "$next"
   wait_for 20 "$next is running 3.3.27" runs_version "$next" 3.3.27
   pid=$(pid_of "$next")
   resume
   ended 1 "$next runs 3.3.27 now, and the plan takes it from 3.1.20 to 3.2.32" "quorate plan"
   assert_eq "$(pid_of "$next")" "$pid" "process of $next"
-  assert_eq "$(put_back_members)" "" "rolled-back members"
+  assert_eq "$(rolled_back_members)" "" "rolled-back members"
 }
 
 # An observation that is waiting for a hung member is reported while it waits.
 another_hangs() {
   local other
   begin 3.2.32
-  hold_when_down 1
-  other=$(pid_of "$(follower_but "$(in_hand)")")
+  suspend_when_down 1
+  other=$(pid_of "$(follower_but "$(current_member)")")
   kill -STOP "$other"
   resume
   wait_for 20 "the wait is reported" grep -qE "waiting 1 s .* for: the members' answers" "$WORK/apply"
@@ -181,23 +181,23 @@ another_hangs() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec changing 'settings = { quota-backend-bytes = "16000000" }' 'verify = "hash"' 'soak = "300ms"'
 apply 3.1.20
-say "an alarm during the run"
+log "an alarm during the run"
 an_alarm
 start_writer changing "$(endpoints)"
-say "a member list change during the run"
+log "a member list change during the run"
 changed_list
-say "the new process dies in its soak"
+log "the new process dies in its soak"
 dies_in_the_soak
-say "another member dies while one is down, then the saved binary is lost"
+log "another member dies while one is down, then the saved binary is lost"
 another_dies
-say "a binary that was replaced externally"
-replaced_by_somebody
+log "a binary that was replaced externally"
+replaced_externally
 stop_writer changing
 use_process_spec ahead 'verify = "hash"'
 apply 3.1.20
-say "a member restarted externally on a later release"
+log "a member restarted externally on a later release"
 started_ahead
 use_process_spec hanging 'verify = "hash"' 'soak = "300ms"'
 apply 3.1.20
-say "a member that hangs while another one is down"
+log "a member that hangs while another one is down"
 another_hangs

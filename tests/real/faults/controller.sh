@@ -8,22 +8,22 @@
 # shellcheck source=tests/specs/faults.sh
 . "$TESTS/specs/faults.sh"
 
-all_answer() {
+all_respond() {
   local member
-  for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done
 }
 version_of() { curl -fsS -m 2 "$(endpoint "$1")/version" | text_field etcdserver; }
 version_counts() { for member in m1 m2 m3; do version_of "$member"; done | sort | uniq -c | xargs; }
 
 # Runs in 40 columns without color, and closes the terminal while the first member is being stopped.
-the_terminal_goes() {
+the_terminal_closes() {
   local line LC_ALL=C.UTF-8
   run_expect 129 env NO_COLOR=1 "$TESTS/tools/lost-terminal" 40 '\[5/[0-9]' \
     "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.2.32
   JOURNAL=$(journal)
   assert_eq "$(jq -r 'select(.entry == "run-ended") | [.ending.ending, .ending.signal] | join(" ")' "$JOURNAL")" \
     "interrupted SIGHUP" "the run's outcome"
-  all_answer
+  all_respond
   # Drop cursor movements. Only the plan is checked, because redrawn progress lines are padded. A word that is longer
   # than a line is not broken.
   sed 's/\x1b\[[0-9;?]*[ABCDGHJKlh]/\n/g' "$WORK/OUT" >"$WORK/drawn"
@@ -37,8 +37,8 @@ the_terminal_goes() {
 asked_to_stop_twice() {
   local ours
   begin 3.2.32 -var soak=1m
-  hold_at intent stop
-  ours=$(in_hand)
+  suspend_at intent stop
+  ours=$(current_member)
   kill -INT "$CONTROLLER"
   resume
   wait_for 10 "the first signal is noticed" grep -q '"stop-requested"' "$JOURNAL"
@@ -117,14 +117,14 @@ full_disks() {
 a_long_start() {
   local member pid
   begin 3.2.32 -var hold_before=no-return
-  hold_at intent start
-  member=$(in_hand)
+  suspend_at intent start
+  member=$(current_member)
   resume
   until pid=$(pid_of "$member") && [[ -n $pid ]] && kill -STOP "$pid"; do :; done
   wait_for 60 "the wait is reported" grep -qE "waiting 1[0-9] s .* for: .*$member" "$WORK/apply"
   kill -CONT "$pid"
   ended 0 "Paused after"
-  assert_eq "$(put_back_members)" "" "rolled-back members"
+  assert_eq "$(rolled_back_members)" "" "rolled-back members"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -134,17 +134,17 @@ put_data_v3
 head -c 300000 /dev/urandom | base64 -w0 | etcdctl3 put data/random >/dev/null
 start_writer controller "$(endpoints)"
 if [[ $(id -u) == 0 ]]; then
-  say "full disks"
+  log "full disks"
   full_disks
 else
   echo "note: not root, so full disks were not tested"
 fi
-say "the terminal is closed"
-if python3 -c 'import pty' 2>/dev/null; then the_terminal_goes; else echo "note: python3 is missing, so a closed terminal was not tested"; fi
-say "a slow start"
+log "the terminal is closed"
+if python3 -c 'import pty' 2>/dev/null; then the_terminal_closes; else echo "note: python3 is missing, so a closed terminal was not tested"; fi
+log "a slow start"
 a_long_start
-say "two signals"
+log "two signals"
 asked_to_stop_twice
-say "the clock jumps"
+log "the clock jumps"
 the_clock_jumps
 stop_writer controller

@@ -32,13 +32,13 @@ interrupted() {
   member=$(jq -r 'select(.effect.operation.type == "stop") | .effect.member' "$(journal)" | sort -u)
   assert_contains "$(cat "$WORK/run")" "at a safe point"
   # At a safe point, the current member is up again, on either binary.
-  wait_for 5 "$member responds" answers "$member"
-  for member in m1 m2 m3; do answers "$member" >/dev/null || fail "$member does not respond"; done
+  wait_for 5 "$member responds" responds "$member"
+  for member in m1 m2 m3; do responds "$member" >/dev/null || fail "$member does not respond"; done
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 
-say "SIGKILL"
+log "SIGKILL"
 use_process_spec killed
 apply 3.1.20
 put_data_v3
@@ -46,18 +46,18 @@ start_writer killing "$(endpoints)"
 killed 1 "$stopped_one"
 # A resumed run has about sixty journal lines, minus those of members that are already done.
 for moment in $((RANDOM % 45 + 2)) $((RANDOM % 28 + 2)) $((RANDOM % 20 + 2)); do
-  say "killed at line $moment"
+  log "killed at line $moment"
   killed "$moment"
 done
 # The last run may already have finished the upgrade.
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
-nothing_left 3.2.32
+assert_no_changes 3.2.32
 stop_writer killing
 data_v3 >/dev/null
 assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "SIGINT"
+log "SIGINT"
 use_process_spec interrupted
 apply 3.1.20
 start_writer interrupted "$(endpoints)"

@@ -10,7 +10,7 @@
 . "$TESTS/specs/lib.sh"
 
 # Kills every sshd session, but not the listener.
-end_sessions() {
+kill_sessions() {
   local pid
   for pid in $(ps -o pid= --ppid "$(cat "$WORK/sshd/pid")"); do kill -9 "$pid" 2>/dev/null || true; done
 }
@@ -31,19 +31,19 @@ apply 3.1.20
 put_data_v3
 start_writer lost "$(endpoints)"
 
-say "disconnected while a member is rolled back"
+log "disconnected while a member is rolled back"
 bad_release "$WORK/bad" EVERYWHERE=0 HANGS=0
 begin put-back -var release=3.2.32 -var "releases=$WORK/bad"
-end_sessions
+kill_sessions
 run_ended 1
 assert_contains "$(cat "$WORK/run")" "runs its old binary again"
 for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/version")" '"etcdserver":"3.1.20"'
 done
 
-say "disconnected right after a stop"
+log "disconnected right after a stop"
 begin stop -var release=3.2.32
-end_sessions
+kill_sessions
 run_ended 1
 assert_contains "$(cat "$WORK/run")" "lock on"
 assert_contains "$(cat "$WORK/run")" " apply -var release=3.2.32"
@@ -52,7 +52,7 @@ for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/health")" true
 done
 
-say "a host stays unreachable while a member is down"
+log "a host stays unreachable while a member is down"
 begin copy-data-dir -var release=3.2.32
 "$TESTS/sshd/stop" "$WORK/sshd"
 run_ended 1
@@ -60,9 +60,9 @@ assert_contains "$(cat "$WORK/run")" "it could not be made again"
 assert_contains "$(cat "$WORK/run")" "once its host can be reached"
 "$TESTS/sshd/start" "$WORK/sshd" m1 m2 m3
 
-say "once the host is back, the same command finishes"
+log "once the host is back, the same command finishes"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
-nothing_left 3.2.32
+assert_no_changes 3.2.32
 stop_writer lost
 for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/version")" '"etcdserver":"3.2.32"'

@@ -20,13 +20,13 @@ written=$(data_v3)
 stop_all
 run_expect 0 quorate plan "-out=$WORK/start.plan" -var release=3.1.20
 
-say "one member's data is missing, with a plan saved earlier"
+log "one member's data is missing, with a plan saved earlier"
 set_aside m1
 run_expect 1 quorate apply "$WORK/start.plan"
 assert_contains "$ERR" "m1: data in it was yes, is no"
 assert_eq "$(running)" "" "processes"
 
-say "all members' data is missing"
+log "all members' data is missing"
 set_aside m2 m3
 run_expect 1 quorate apply "$WORK/start.plan"
 refused 3.1.20 created-once "tell that this cluster has served"
@@ -37,19 +37,19 @@ rm "$SPEC/.quorate/runs/served-test"
 refused 3.1.20 created-once "cannot be read may tell that this cluster has served"
 cp "$WORK/journal" "$(journal)"
 
-say "two members' data is missing, and the creation's outcome is unknown"
+log "two members' data is missing, and the creation's outcome is unknown"
 bring_back m3
 # Truncate the journal as if quorate was killed right after starting the members.
 run=$(journal)
 sed -i '/"entry":"outcome".*"effect":"start-together"/,$d' "$run"
 refused 3.1.20 member-found "while others have data"
 
-say "all data is back"
+log "all data is back"
 bring_back m1 m2
 apply 3.1.20
 assert_eq "$(data_v3)" "$written" "data"
 
-say "every binary was replaced externally by a newer one"
+log "every binary was replaced externally by a newer one"
 stop_all
 release=$("$TESTS/fixtures/get" 3.2.32)
 for member in m1 m2 m3; do
@@ -59,7 +59,7 @@ done
 refused 3.2.32 binary-of-the-data "has the data of a cluster at 3.1"
 for member in m1 m2 m3; do mv "$WORK/etcd-$member" "$members/$member/etcd"; done
 
-say "no WAL"
+log "no WAL"
 for member in m1 m2 m3; do
   mv "$members/$member/data/member/wal" "$WORK/wal-$member"
   mkdir "$members/$member/data/member/wal"
@@ -70,13 +70,13 @@ for member in m1 m2 m3; do
   mv "$WORK/wal-$member" "$members/$member/data/member/wal"
 done
 
-say "a disaster recovery flag"
+log "a disaster recovery flag"
 cp "$members/m1/args" "$WORK/args"
 echo --force-new-cluster >>"$members/m1/args"
 refused 3.1.20 no-forced-cluster "take force-new-cluster out of its configuration"
 cp "$WORK/args" "$members/m1/args"
 
-say "no data and no state directory"
+log "no data and no state directory"
 set_aside m1 m2 m3
 mv "$SPEC/.quorate" "$WORK/state"
 refused 3.1.20 created-once "tells that they never served"
@@ -86,7 +86,7 @@ bring_back m1 m2 m3
 apply 3.1.20
 assert_eq "$(data_v3)" "$written" "data"
 
-say "two of three upgraded, and all down"
+log "two of three upgraded, and all down"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Paused after"
 stop_all
@@ -96,5 +96,5 @@ run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "cluster test is started."
 assert_contains "$OUT" "to reach 3.2.32, which the spec declares"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
-nothing_left 3.1.20
+assert_no_changes 3.1.20
 assert_eq "$(data_v3)" "$written" "data"

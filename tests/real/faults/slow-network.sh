@@ -14,13 +14,13 @@ python3 -c '' 2>/dev/null || skip_for_now "needs python3 for the slow link"
 line=${QUORATE_LINE:-2500000}
 milliseconds=${QUORATE_LATENCY:-50}
 
-end_sessions() {
+kill_sessions() {
   local pid
   for pid in $(ps -o pid= --ppid "$(cat "$WORK/sshd/pid")"); do kill -9 "$pid" 2>/dev/null || true; done
 }
 part_of_a_release() { [[ -n $(find "$WORK/members/hosts/.quorate" -name '*.part-*' -size +1000k) ]]; }
 # Checks that every file with a program's final name is complete.
-whole_or_not_there() {
+assert_no_partial_files() {
   local file release
   release=$("$TESTS/fixtures/get" 3.2.32)
   for file in "$WORK"/members/hosts/.quorate/3.2.32/*; do
@@ -30,22 +30,22 @@ whole_or_not_there() {
 }
 
 cut_while_a_file_is_sent() {
-  local began=$SECONDS
+  local start_time=$SECONDS
   STATUS=0
   begin 3.2.32
   wait_for 90 "the transfer has started" part_of_a_release
-  end_sessions
-  whole_or_not_there
+  kill_sessions
+  assert_no_partial_files
   wait "$APPLY" || STATUS=$?
-  whole_or_not_there
+  assert_no_partial_files
   assert_eq "$(find "$WORK/members/hosts/.quorate" -name '*.part-*')" "" "partial files left"
-  echo "note: disconnected during a transfer: apply exited with $STATUS after $((SECONDS - began)) s"
+  echo "note: disconnected during a transfer: apply exited with $STATUS after $((SECONDS - start_time)) s"
 }
 
 slower_and_not_failing() {
-  local began=$SECONDS
+  local start_time=$SECONDS
   apply 3.2.32
-  echo "note: $((2 * milliseconds)) ms, $((line * 8 / 1000000)) Mbit/s: upgraded in $((SECONDS - began)) s"
+  echo "note: $((2 * milliseconds)) ms, $((line * 8 / 1000000)) Mbit/s: upgraded in $((SECONDS - start_time)) s"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -58,12 +58,12 @@ head -c 700000 /dev/urandom | base64 -w0 | etcdctl3 put data/random >/dev/null
 # From here on, the link to the hosts is slow.
 sed -i "s|^  HostName .*|&\n  ProxyCommand $TESTS/tools/slow-link %h %p $milliseconds $line|" "$WORK/sshd/ssh_config"
 start_writer slow "$(endpoints)"
-say "disconnected during a transfer"
+log "disconnected during a transfer"
 cut_while_a_file_is_sent
 # The transfer must have shown its progress.
 grep -qE "of [0-9]+ MB.*%" "$WORK/apply" || fail "no progress in: $(cat "$WORK/apply")"
-say "slow but successful"
+log "slow but successful"
 # A run that resent the file and continued has already shown this.
 [[ $STATUS == 0 ]] || slower_and_not_failing
-nothing_left 3.2.32
+assert_no_changes 3.2.32
 stop_writer slow

@@ -21,7 +21,7 @@ refused_by() { # RULE ARGS...
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 2.3.8 3.1.20 3.2.32
 
-say "a creation is interrupted after starting the members, and then their disks disappear"
+log "a creation is interrupted after starting the members, and then their disks disappear"
 use_process_spec made 'soak = "0s"'
 run_expect 0 quorate plan -out="$WORK/create.plan" -var release=3.2.32
 killed_at "$(entry_of outcome start-together)" 1 apply "${now[@]}"
@@ -35,7 +35,7 @@ mv "$WORK"/unmounted/m? "$SPEC/members"
 run_expect 0 quorate apply "${now[@]}"
 has_all first
 
-say "a restore is interrupted with all data in place, the members accept writes, and it is finished"
+log "a restore is interrupted with all data in place, the members accept writes, and it is finished"
 run_expect 0 quorate backup -var release=3.2.32
 backup=$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -name '2*' -printf '%f\n')
 killed_at "$(entry_of outcome replace-data)" 3 restore "${now[@]}" "$backup"
@@ -46,7 +46,7 @@ run_expect 0 quorate restore "${now[@]}" "$backup"
 has_all first restored
 "$TESTS/cluster/stop" "$SPEC"
 
-say "a rollback is canceled by a plan that was saved before data was replaced"
+log "a rollback is canceled by a plan that was saved before data was replaced"
 use_process_spec back 'soak = "0s"'
 apply 3.1.20
 put before >/dev/null
@@ -58,14 +58,14 @@ run_expect 0 quorate plan -rollback -cancel -out="$WORK/cancel.plan" -var releas
 killed_at "$(entry_of outcome replace-data)" 1 rollback "${now[@]}"
 refused_by "has replaced data of members already" apply "$WORK/cancel.plan"
 
-say "the same after a restore was started instead"
+log "the same after a restore was started instead"
 backup=$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -name '2*' -printf '%f\n')
 killed_when_marked restore -anew "${now[@]}" "$backup"
 refused_by replacement-under-way rollback -cancel "${now[@]}"
 run_expect 0 quorate restore "${now[@]}" "$backup"
 has_all before
 
-say "a rollback is finished while the hosts start their members"
+log "a rollback is finished while the hosts start their members"
 "$TESTS/cluster/stop" "$SPEC"
 use_process_spec late 'soak = "0s"'
 apply 3.1.20
@@ -82,7 +82,7 @@ assert_contains "$(cat "$WORK/run")" "they may have taken in writes since"
 has_all meanwhile
 "$TESTS/cluster/stop" "$SPEC"
 
-say "2.x with a separate WAL directory, which is the only evidence of new writes"
+log "2.x with a separate WAL directory, which is the only evidence of new writes"
 use_process_spec logs 'soak = "0s"' 'settings = { wal-dir = "wal" }' 'v2_settle = "1s"'
 apply 2.2.5
 apply 2.3.8

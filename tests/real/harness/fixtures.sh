@@ -7,13 +7,13 @@
 arch=$([[ $(uname -m) == aarch64 ]] && echo arm64 || echo amd64)
 name=etcd-v3.2.32-linux-$arch
 
-say "a release directory"
+log "a release directory"
 "$TESTS/fixtures/release-dir" "$WORK/upstream/v3.2.32" 3.2.32
 (cd "$WORK/upstream/v3.2.32" && sha256sum --quiet -c SHA256SUMS)
 listing=$(tar -tzf "$WORK/upstream/v3.2.32/$name.tar.gz")
 for file in etcd etcdctl README.md; do assert_contains "$listing" "$name/$file"; done
 
-say "two concurrent fetches of a release"
+log "two concurrent fetches of a release"
 export QUORATE_FIXTURES=$WORK/cache QUORATE_RELEASES=file://$WORK/upstream
 "$TESTS/fixtures/get" 3.2.32 >"$WORK/first" &
 "$TESTS/fixtures/get" 3.2.32 >"$WORK/second"
@@ -25,7 +25,7 @@ assert_contains "$("$dir/etcd" --version)" "etcd Version: 3.2.32"
 assert_file "$dir/etcdctl"
 assert_eq "$(find "$WORK/cache" -name '*.part.*')" "" "partial files left"
 
-say "a release with a wrong checksum is rejected"
+log "a release with a wrong checksum is rejected"
 sed -i 's/^....../000000/' "$WORK/upstream/v3.2.32/SHA256SUMS"
 rm -rf "$WORK/cache"
 # Hide Go too, so that nothing is built instead.
@@ -36,6 +36,6 @@ run_expect 1 env PATH="$WORK/nogo:$PATH" "$TESTS/fixtures/get" 3.2.32
 assert_contains "$ERR" "SHA256SUMS lists 000000"
 assert_eq "$OUT" "" "output for a rejected release"
 
-say "a version without a recipe"
+log "a version without a recipe"
 run_expect 1 "$TESTS/fixtures/get" 9.9.9
 assert_contains "$ERR" "no recipe for etcd 9.9.9"

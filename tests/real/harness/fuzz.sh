@@ -13,9 +13,9 @@ run_expect 0 cargo fmt --check --manifest-path "$TESTS/fuzz/Cargo.toml"
 # profile MANIFEST: prints its dev profile.
 profile() { sed -n '/^\[profile\.dev\]/,/^\[profile\.release\]/p' "$1" | grep -v '^#'; }
 assert_eq "$(profile "$TESTS/fuzz/Cargo.toml")" "$(profile "$REPO/Cargo.toml")" "dev profiles (a difference builds everything twice)"
-began=$SECONDS
+start_time=$SECONDS
 programs=$("$TESTS/fuzz/fuzz" build fast)
-say "built in $((SECONDS - began)) s"
+log "built in $((SECONDS - start_time)) s"
 
 # fuzz TARGET: writes its statistics to $WORK/TARGET/figures, and any finding to $WORK/TARGET/log.
 fuzz() {
@@ -39,14 +39,14 @@ explain() {
 
 targets=()
 for file in "$TESTS"/fuzz/targets/*.rs; do targets+=("$(basename "$file" .rs)"); done
-at_once=$(nproc)
-for ((first = 0; first < ${#targets[@]}; first += at_once)); do
-  now=("${targets[@]:first:at_once}")
+max_parallel=$(nproc)
+for ((first = 0; first < ${#targets[@]}; first += max_parallel)); do
+  now=("${targets[@]:first:max_parallel}")
   running=()
   for target in "${now[@]}"; do
     fuzz "$target" &
     running+=($!)
-    on_exit end_process $!
+    on_exit stop_child $!
   done
   for i in "${!now[@]}"; do
     wait "${running[i]}" || explain "${now[i]}"

@@ -4,7 +4,7 @@
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
-say "sshd on loopback"
+log "sshd on loopback"
 start_sshd hosts h1 h2
 ssh_h() { ssh -F "$WORK/hosts/ssh_config" -o BatchMode=yes "$@" </dev/null; }
 assert_eq "$(ssh_h h2 id -un)" "$(id -un)" user
@@ -18,7 +18,7 @@ pid=$(cat "$WORK/hosts/pid")
 "$TESTS/sshd/stop" "$WORK/hosts"
 wait_for 5 "sshd has exited" test ! -e "/proc/$pid"
 
-say "cluster with TLS"
+log "cluster with TLS"
 start_cluster secure 3.2.32 --tls --set snapshot-count=1000
 pki=$WORK/secure/pki
 start_writer w "$(cat "$WORK/secure/endpoints")" --ca "$pki/ca.crt" --cert "$pki/client.crt" --key "$pki/client.key"

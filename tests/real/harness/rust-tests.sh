@@ -24,4 +24,4 @@ fi
 mapfile -t names <"$WORK/names"
 cargo test --locked --lib -- --nocapture --ignored --exact "${names[@]}" >"$WORK/log" 2>&1 ||
   fail "$(grep -E '^test .*FAILED|panicked|^failures' -A3 "$WORK/log" | tail -n 60)"
-say "$(grep '^test result' "$WORK/log")"
+log "$(grep '^test result' "$WORK/log")"

@@ -46,13 +46,13 @@ refuses_to_judge_without_a_cluster() {
   run_expect 3 "$WRITER" --endpoints "http://127.0.0.1:$port" --api v3 --duration 1 --read-back-seconds 1
 }
 
-say "3.2.32, v3: a member dies"
+log "3.2.32, v3: a member dies"
 survives_a_killed_member 3.2.32 auto v3
-say "2.2.5, v2: a member dies"
+log "2.2.5, v2: a member dies"
 survives_a_killed_member 2.2.5 auto v2
-say "3.2.32, v2: a member dies"
+log "3.2.32, v2: a member dies"
 survives_a_killed_member 3.2.32 v2
-say "data wiped"
+log "data wiped"
 sees_a_wiped_cluster 3.2.32
 sees_a_wiped_cluster 2.2.5
 refuses_to_judge_without_a_cluster

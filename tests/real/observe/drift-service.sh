@@ -51,24 +51,24 @@ PY
 get() { curl -sS -m 5 "http://127.0.0.1:$PORT$1"; }
 metric() { get /metrics | sed -n "s/^$1 //p"; }
 hooks() { { grep -F '"/hook' "$WORK/told" || true; } | wc -l; }
-looks() { metric quorate_drift_looks_total; }
+check_count() { metric quorate_drift_looks_total; }
 metric_is() { [[ $(metric "$1") == "$2" ]]; }
-looks_after() { (($(looks) > $1)); }
-# hooks_tell FILTER: counts the webhook notifications that match FILTER. A member may be observed halfway through a stop
+checks_exceed() { (($(check_count) > $1)); }
+# count_notifications FILTER: counts the webhook notifications that match FILTER. A member may be observed halfway through a stop
 # or start, which causes an extra notification.
-hooks_tell() { jq -s "map(select(.path | startswith(\"/hook\")) | .body | select($1)) | length" "$WORK/told"; }
-hook_tells() { [[ $(hooks_tell "$1") == 1 ]]; }
+count_notifications() { jq -s "map(select(.path | startswith(\"/hook\")) | .body | select($1)) | length" "$WORK/told"; }
+notified_once() { [[ $(count_notifications "$1") == 1 ]]; }
 
 watched() {
   mapfile -t ports < <("$TESTS/tools/free-ports" 2)
   PORT=${ports[0]}
   touch "$WORK/told"
   python3 -u "$WORK/receiver.py" "${ports[1]}" "$WORK/told" >/dev/null 2>"$WORK/receiver" </dev/null &
-  on_exit end_process $!
+  on_exit stop_child $!
   sed -i "s|^  backup {|  drift {\n    webhook = \"http://127.0.0.1:${ports[1]}/hook?token=s3cret\"\n    alertmanager = \"http://127.0.0.1:${ports[1]}/am/\"\n  }\n\n  backup {|" "$SPEC/cluster.hcl"
   "$QUORATE" "-chdir=$SPEC" drift -every=1s "-listen=127.0.0.1:$PORT" -var release=3.2.32 "-prometheus=$WORK/drift.prom" >"$WORK/log" 2>&1 </dev/null &
   WATCH=$!
-  on_exit end_process "$WATCH"
+  on_exit stop_child "$WATCH"
   wait_for 20 "the first check" metric_is 'quorate_drift_up{cluster="test"}' 1
 }
 
@@ -82,46 +82,46 @@ serves() {
   local i
   for i in 1 2 3 4 5 6; do
     (exec 3<>"/dev/tcp/127.0.0.1/$PORT" && exec sleep 20) >/dev/null 2>&1 &
-    on_exit end_process $!
+    on_exit stop_child $!
   done
   assert_eq "$(get /healthz)" ok "health with idle connections open"
   assert_eq "$(hooks)" 0 "notifications without a change"
 }
 
-tells() {
+notifies() {
   # Use a follower, because an election would be an additional change.
   run_expect 0 quorate status -json -var release=3.2.32
   FOLLOWER=$(json "$WORK/OUT" '[.status.members[] | select(.role == "follower")][0].name')
-  end_by_hand "$FOLLOWER"
+  stop_manually "$FOLLOWER"
   wait_for 20 "the stopped member is detected" metric_is 'quorate_drift_finding{cluster="test",check="member-running",severity="critical",member="'"$FOLLOWER"'"}' 1
-  local down="any(.check == \"member-running\" and .member == \"$FOLLOWER\")" now told
-  wait_for 40 "the webhook is notified" hook_tells ".appeared | $down"
+  local down="any(.check == \"member-running\" and .member == \"$FOLLOWER\")" now notified
+  wait_for 40 "the webhook is notified" notified_once ".appeared | $down"
   assert_contains "$(get /)" "<td>member-running</td>"
-  now=$(looks)
-  wait_for 20 "another check" looks_after "$now"
-  now=$(looks) told=$(hooks)
-  wait_for 20 "two more checks" looks_after $((now + 1))
-  assert_eq "$(hooks)" "$told" "notifications without a further change"
-  start_by_hand "$FOLLOWER"
+  now=$(check_count)
+  wait_for 20 "another check" checks_exceed "$now"
+  now=$(check_count) notified=$(hooks)
+  wait_for 20 "two more checks" checks_exceed $((now + 1))
+  assert_eq "$(hooks)" "$notified" "notifications without a further change"
+  start_manually "$FOLLOWER"
   wait_for 30 "the restarted member is detected" metric_is 'quorate_drift_findings{cluster="test",severity="critical"}' 0
-  wait_for 40 "the webhook is notified of the recovery" hook_tells ".gone | $down"
-  wait_for 40 "the alert is resolved in Alertmanager" over
+  wait_for 40 "the webhook is notified of the recovery" notified_once ".gone | $down"
+  wait_for 40 "the alert is resolved in Alertmanager" alert_resolved
   assert_eq "$(jq -r 'select(.path | startswith("/am")) | .body[].labels.alertname' "$WORK/told" | sort -u)" QuorateDrift "alerts"
 }
-over() { jq -es --arg now "$(date -u -d '+5 sec' +%FT%T)" 'map(select(.path | startswith("/am"))) | last | .body[0].endsAt < $now' "$WORK/told"; }
+alert_resolved() { jq -es --arg now "$(date -u -d '+5 sec' +%FT%T)" 'map(select(.path | startswith("/am"))) | last | .body[0].endsAt < $now' "$WORK/told"; }
 
 # Failing checks are notified once, and the service keeps running and serving.
-goes_on() {
+survives_a_broken_spec() {
   mv "$SPEC/cluster.hcl" "$WORK/aside"
   echo 'cluster "test" {' >"$SPEC/cluster.hcl"
   wait_for 20 "a check fails" metric_is 'quorate_drift_up{cluster="test"}' 0
   wait_for 20 "the metrics file shows the failure" grep -qxF 'quorate_drift_up{cluster="test"} 0' "$WORK/drift.prom"
   assert_eq "$(get /healthz)" ok "health of the service"
   assert_contains "$(get /)" "cannot be looked at"
-  wait_for 40 "the webhook is notified" hook_tells '.sight == "lost"'
+  wait_for 40 "the webhook is notified" notified_once '.sight == "lost"'
   mv "$WORK/aside" "$SPEC/cluster.hcl"
   wait_for 20 "checks succeed again" metric_is 'quorate_drift_up{cluster="test"}' 1
-  wait_for 40 "the webhook is notified again" hook_tells '.sight == "back"'
+  wait_for 40 "the webhook is notified again" notified_once '.sight == "back"'
 }
 
 # Checks examples/drift: systemd accepts the units, and the rules and the dashboard use only existing metrics.
@@ -152,7 +152,7 @@ examples() {
 ends() {
   local status=0 rss
   rss=$(awk '/VmRSS/ { print $2 }' "/proc/$WATCH/status")
-  echo "note: the service uses $((rss / 1024)) MB after $(looks) checks"
+  echo "note: the service uses $((rss / 1024)) MB after $(check_count) checks"
   assert_at_most "$rss" 300000 "the service's memory in KB"
   kill -TERM "$WATCH"
   wait "$WATCH" || status=$?
@@ -161,7 +161,7 @@ ends() {
   assert_contains "$(cat "$WORK/log")" "$FOLLOWER on this machine: member-running"
   [[ ! -s $WORK/receiver ]] || fail "refused: $(cat "$WORK/receiver")"
   jq -c 'select(.path | startswith("/hook")) | .body' "$WORK/told" >"$WORK/hooks"
-  as_schemas_say "$WORK/hooks"
+  assert_matches_schema "$WORK/hooks"
   assert_not_contains "$(cat "$WORK/log")$(find "$SPEC/.quorate" -type f -name '*.json*' -exec cat {} +)" s3cret
   run_expect 1 quorate drift -listen=127.0.0.1:1 -var release=3.2.32
   run_expect 1 quorate drift -every=1ms -var release=3.2.32
@@ -170,8 +170,8 @@ ends() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec watch 'verify = "hash"'
 apply 3.2.32
-for part in watched serves tells goes_on examples ends; do
-  say "$part"
+for part in watched serves notifies survives_a_broken_spec examples ends; do
+  log "$part"
   "$part"
 done
 command -v systemd-analyze >/dev/null || {

@@ -16,7 +16,7 @@ found() {
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[] | .check + (if .member then "=" + .member else "" end)] | sort | join(" ")')" "$*" "findings"
 }
-of() { json "$WORK/OUT" ".drift.findings[] | select(.check == \"$1\") | .$2" | sed -n 1p; }
+finding_field() { json "$WORK/OUT" ".drift.findings[] | select(.check == \"$1\") | .$2" | sed -n 1p; }
 
 none() {
   local before
@@ -36,14 +36,14 @@ binaries() {
   cp "$("$TESTS/fixtures/get" 3.1.20)/etcd" "$WORK/other"
   mv "$WORK/other" "$SPEC/members/m2/etcd"
   found binary-on-disk=m2
-  assert_contains "$(of binary-on-disk found)" "the file is 3.1.20, sha256"
-  assert_contains "$(of binary-on-disk declared)" "is what the process runs (3.2.32, sha256"
+  assert_contains "$(finding_field binary-on-disk found)" "the file is 3.1.20, sha256"
+  assert_contains "$(finding_field binary-on-disk declared)" "is what the process runs (3.2.32, sha256"
   # The right version, but not the released binary.
   cp "$WORK/right" "$SPEC/members/m2/etcd.new"
   printf x >>"$SPEC/members/m2/etcd.new"
   mv "$SPEC/members/m2/etcd.new" "$SPEC/members/m2/etcd"
   found binary-of-release=m2 binary-on-disk=m2
-  assert_contains "$(of binary-of-release declared)" "etcd 3.2.32, sha256"
+  assert_contains "$(finding_field binary-of-release declared)" "etcd 3.2.32, sha256"
   mv "$WORK/right" "$SPEC/members/m2/etcd"
   drift 0
 }
@@ -51,7 +51,7 @@ binaries() {
 versions() {
   RELEASE=3.3.27
   found version-as-declared=m1 version-as-declared=m2 version-as-declared=m3
-  assert_eq "$(of version-as-declared declared) $(of version-as-declared found)" "3.3.27 3.2.32" "declared and found"
+  assert_eq "$(finding_field version-as-declared declared) $(finding_field version-as-declared found)" "3.3.27 3.2.32" "declared and found"
   drift 2
   assert_contains "$OUT" "declared 3.3.27 found 3.2.32"
   RELEASE=3.2.32
@@ -63,26 +63,26 @@ settings() {
     'settings-as-declared | snapshot-count = "5000" | snapshot-count is not set' "settings"
   echo --snapshot-count=5000 >>"$SPEC/members/m1/args"
   found next-start=m1
-  assert_contains "$(of next-start found)" "brings snapshot-count=5000"
+  assert_contains "$(finding_field next-start found)" "brings snapshot-count=5000"
   sed -i '$s/.*/--force-new-cluster/' "$SPEC/members/m1/args"
   found next-start=m1 no-forced-cluster=m1
   sed -i '$s/.*/--log-level=debug/' "$SPEC/members/m1/args"
   found member-restartable=m1 next-start=m1
-  assert_eq "$(of member-restartable subject)" option-removed "the planner's rule"
+  assert_eq "$(finding_field member-restartable subject)" option-removed "the planner's rule"
   sed -i '$d' "$SPEC/members/m1/args"
   drift 0
 }
 
 # Options that the spec does not declare are compared with the last approved baseline.
 by_hand() {
-  end_by_hand m1
+  stop_manually m1
   echo --snapshot-count=99999 >>"$SPEC/members/m1/args"
-  start_by_hand m1
-  wait_for 30 "m1 responds" answers m1
+  start_manually m1
+  wait_for 30 "m1 responds" responds m1
   wait_for 30 "this is the only finding" found_alone options-unchanged=m1
   found options-unchanged=m1
-  assert_contains "$(of options-unchanged declared)" "snapshot-count is not set, as on 20"
-  assert_eq "$(of options-unchanged found)" 'snapshot-count = "99999"' "the found value"
+  assert_contains "$(finding_field options-unchanged declared)" "snapshot-count is not set, as on 20"
+  assert_eq "$(finding_field options-unchanged found)" 'snapshot-count = "99999"' "the found value"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$OUT" "what m1 was started with is another than when it was last approved of"
   drift 0
@@ -96,15 +96,15 @@ members() {
   wait_for 60 "etcd accepts a new member" member_added
   id=$(sed -n 's/^Member *\([0-9a-f]*\) added.*/\1/p' "$WORK/added")
   found member-started
-  assert_contains "$(of member-started found)" "$id"
+  assert_contains "$(finding_field member-started found)" "$id"
   etcdctl3 member remove "$id" >/dev/null
   drift 0
-  end_by_hand m3
+  stop_manually m3
   found member-running=m3
-  assert_eq "$(of member-running severity)" critical "severity"
+  assert_eq "$(finding_field member-running severity)" critical "severity"
   reports
-  start_by_hand m3
-  wait_for 30 "m3 responds" answers m3
+  start_manually m3
+  wait_for 30 "m3 responds" responds m3
   wait_for 30 "no drift" quorate drift -var release=3.2.32
 }
 
@@ -135,7 +135,7 @@ PY
 backups_and_certificates() {
   sed -i 's/^  backup {/  drift {\n    backup = "1h"\n  }\n\n  backup {/' "$SPEC/cluster.hcl"
   found backup-recent
-  assert_contains "$(of backup-recent found)" "no backup of this cluster"
+  assert_contains "$(finding_field backup-recent found)" "no backup of this cluster"
   run_expect 0 quorate backup -var release=3.2.32
   drift 0
   local manifest
@@ -144,7 +144,7 @@ backups_and_certificates() {
   cat "$WORK/manifest" >"$manifest"
   (cd "${manifest%/*}" && sha256sum manifest.json >manifest.json.sha256)
   found backup-recent
-  assert_contains "$(of backup-recent found)" "is of 2026-01-02T03:04:05Z"
+  assert_contains "$(finding_field backup-recent found)" "is of 2026-01-02T03:04:05Z"
   sed -i 's/    backup = "1h"/    backup = "soon"/' "$SPEC/cluster.hcl"
   run_expect 1 quorate drift -var release=3.2.32
   assert_contains "$ERR" "is not an age"
@@ -157,7 +157,7 @@ sees_a_run() {
 }
 
 # A paused run leaves the cluster between two versions.
-held() {
+paused_run() {
   local run
   use_process_spec held 'hold_before = "no-return"' 'verify = "hash"'
   run_expect 0 quorate apply -auto-approve -var release=3.1.20
@@ -171,7 +171,7 @@ held() {
   ! sees_a_run || fail "a finished run is still reported as in progress"
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
-  assert_contains "$(of run-finished found)" "was held before the point of no return"
+  assert_contains "$(finding_field run-finished found)" "was held before the point of no return"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   drift 0
 }
@@ -179,7 +179,7 @@ held() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec drift
 apply 3.2.32
-for part in none binaries versions settings by_hand members backups_and_certificates held; do
-  say "$part"
+for part in none binaries versions settings by_hand members backups_and_certificates paused_run; do
+  log "$part"
   "$part"
 done

@@ -29,9 +29,9 @@ imported() {
   # Options that all members share are declared in the spec, and compared with the running ones.
   echo --snapshot-count=5000 | tee -a "$SPEC"/members/m?/args >/dev/null
   for member in m1 m2 m3; do
-    end_by_hand "$member"
-    start_by_hand "$member"
-    wait_for 30 "$member responds" answers "$member"
+    stop_manually "$member"
+    start_manually "$member"
+    wait_for 30 "$member responds" responds "$member"
   done
   # A second spec in the same directory would declare the same members twice.
   run_expect 1 import "-process=$SPEC/members" -out=second.hcl
@@ -82,11 +82,11 @@ refuses() {
   run_expect 1 import -out=third.hcl "x y"
   run_expect 1 import -out=third.hcl 127.0.0.1:1
   assert_contains "$ERR" "no spec can be made"
-  end_by_hand m2
+  stop_manually m2
   run_expect 1 import "-process=$SPEC/members" -out=third.hcl
   assert_contains "$ERR" "m2:"
   assert_no_file "$WORK/new/third.hcl"
-  start_by_hand m2
+  start_manually m2
 }
 
 # The members have options that 3.6 removed. Raising the version and allowing rewrites is enough.
@@ -96,10 +96,10 @@ upgraded() {
   use_process_spec to_3_6 'settings = { snapshot-count = "200" }'
   apply 3.5.33
   for member in m1 m2 m3; do
-    end_by_hand "$member"
+    stop_manually "$member"
     printf '%s\n' --enable-v2=true --proxy-failure-wait=1000 --discovery-fallback=proxy >>"$SPEC/members/$member/args"
-    start_by_hand "$member"
-    wait_for 30 "$member responds" answers "$member"
+    start_manually "$member"
+    wait_for 30 "$member responds" responds "$member"
   done
   etcdctl3 put kept yes >/dev/null
   run_expect 0 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
@@ -115,6 +115,6 @@ upgraded() {
 use_process_spec import
 apply 3.2.32
 for part in imported by_ssh refuses upgraded; do
-  say "$part"
+  log "$part"
   "$part"
 done

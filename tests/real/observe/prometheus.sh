@@ -18,7 +18,7 @@ promtool() { "$TOOLS/promtool" "$@" >"$WORK/promtool" 2>&1; }
 # The rule tests pass, and fail for each mutation of a rule.
 rules() {
   local dir=$WORK/rules change
-  say "$("$TOOLS/promtool" --version 2>&1 | sed -n 1p)"
+  log "$("$TOOLS/promtool" --version 2>&1 | sed -n 1p)"
   promtool check rules "$REPO/examples/drift/alerts.yaml" || fail "rules: $(cat "$WORK/promtool")"
   promtool test rules "$TESTS/specs/alerts-test.yaml" || fail "rules: $(cat "$WORK/promtool")"
   mkdir -p "$dir/examples/drift" "$dir/tests/specs"
@@ -93,18 +93,18 @@ metrics() {
 drift() { run_expect "$1" quorate drift -var release=3.2.32 "${@:2}"; }
 served() { curl -fsS -m 5 "http://127.0.0.1:$SERVICE/metrics"; }
 up_is() { served | grep -xF "quorate_drift_up{cluster=\"test\"} $1"; }
-looks() { served | sed -n 's/^quorate_drift_looks_total //p'; }
-looks_reach() { (($(looks) >= $1)); }
+check_count() { served | sed -n 's/^quorate_drift_looks_total //p'; }
+checks_reach() { (($(check_count) >= $1)); }
 
 alerts() { curl -fsS -m 5 "http://127.0.0.1:$ALERTMANAGER/api/v2/alerts"; }
-# alert_tells FILTER: succeeds if an active alert matches FILTER.
-alert_tells() { alerts | jq -e "any(.[]; .status.state == \"active\" and ($1))"; }
+# has_alert FILTER: succeeds if an active alert matches FILTER.
+has_alert() { alerts | jq -e "any(.[]; .status.state == \"active\" and ($1))"; }
 no_alerts() { [[ $(alerts) == "[]" ]]; }
 DOWN='.labels.check == "member-running"'
-BLIND='.labels.alertname == "QuorateLookFailed"'
-# people_heard STATUS FILTER: counts the Alertmanager's notifications for matching alerts.
-people_heard() { jq -s "map(.alerts[] | select(.status == \"$1\" and ($2))) | length" "$WORK/heard"; }
-people_hear() { (($(people_heard "$1" "$2") > 0)); }
+CHECK_FAILED='.labels.alertname == "QuorateLookFailed"'
+# receiver_count STATUS FILTER: counts the Alertmanager's notifications for matching alerts.
+receiver_count() { jq -s "map(.alerts[] | select(.status == \"$1\" and ($2))) | length" "$WORK/heard"; }
+receiver_got() { (($(receiver_count "$1" "$2") > 0)); }
 
 # The Alertmanager's receiver, which records each notification as a JSON line.
 cat >"$WORK/people.py" <<'PY'
@@ -127,7 +127,7 @@ start_alertmanager() {
   "$TOOLS/alertmanager" "--config.file=$WORK/alertmanager.yml" "--storage.path=$WORK/alertmanager" \
     "--web.listen-address=127.0.0.1:$ALERTMANAGER" --cluster.listen-address= >>"$WORK/alertmanager.log" 2>&1 </dev/null &
   MANAGER=$!
-  on_exit end_process "$MANAGER"
+  on_exit stop_child "$MANAGER"
   wait_for 30 "the Alertmanager is serving" alerts
 }
 
@@ -138,7 +138,7 @@ watched() {
   ALERTMANAGER=${ports[0]} SERVICE=${ports[1]}
   touch "$WORK/heard"
   python3 -u "$WORK/people.py" "${ports[2]}" "$WORK/heard" >"$WORK/people" 2>&1 </dev/null &
-  on_exit end_process $!
+  on_exit stop_child $!
   cat >"$WORK/alertmanager.yml" <<YAML
 route: { receiver: people, group_by: ["..."], group_wait: 0s, group_interval: 1s, repeat_interval: 1h }
 receivers: [{ name: people, webhook_configs: [{ url: "http://127.0.0.1:${ports[2]}/" }] }]
@@ -146,18 +146,18 @@ YAML
   start_alertmanager
   sed -i "s|^  backup {|  drift {\n    alertmanager = \"http://127.0.0.1:$ALERTMANAGER\"\n  }\n\n  backup {|" "$SPEC/cluster.hcl"
   "$QUORATE" "-chdir=$SPEC" drift -every=1s "-listen=127.0.0.1:$SERVICE" -var release=3.2.32 >"$WORK/log" 2>&1 </dev/null &
-  on_exit end_process $!
+  on_exit stop_child $!
   wait_for 30 "the first check" up_is 1
   no_alerts || fail "alerts without drift: $(alerts)"
 }
 
 # The alert matches the finding in `drift -json`. The receiver is notified once, however many checks find it.
-tells() {
+notifies() {
   # Use a follower, because an election would be an additional change.
   run_expect 0 quorate status -json -var release=3.2.32
   FOLLOWER=$(json "$WORK/OUT" '[.status.members[] | select(.role == "follower")][0].name')
-  end_by_hand "$FOLLOWER"
-  wait_for 40 "the Alertmanager has an alert for the stopped member" alert_tells "$DOWN"
+  stop_manually "$FOLLOWER"
+  wait_for 40 "the Alertmanager has an alert for the stopped member" has_alert "$DOWN"
   drift 2 -json
   local of='select(.check == "member-running")' alert
   alert=$(alerts | jq "[.[] | select($DOWN)] | .[0]")
@@ -167,9 +167,9 @@ tells() {
     "$(jq -cS ".drift.findings[] | $of | {declared, found, todo}" "$WORK/OUT")" "annotations"
   assert_eq "$(jq -r .annotations.summary <<<"$alert")" "$FOLLOWER on this machine: member-running" "summary"
   SINCE=$(jq -r .startsAt <<<"$alert")
-  wait_for 40 "the receiver is notified" people_hear firing "$DOWN"
-  wait_for 40 "three more checks" looks_reach $(($(looks) + 3))
-  assert_eq "$(people_heard firing "$DOWN")" 1 "number of notifications"
+  wait_for 40 "the receiver is notified" receiver_got firing "$DOWN"
+  wait_for 40 "three more checks" checks_reach $(($(check_count) + 3))
+  assert_eq "$(receiver_count firing "$DOWN")" 1 "number of notifications"
   served >"$WORK/served.prom"
   grep -q '^quorate_drift_finding{.*check="member-running"' "$WORK/served.prom" || fail "no finding: $(cat "$WORK/served.prom")"
   well_formed "$WORK/served.prom"
@@ -177,35 +177,35 @@ tells() {
 
 # The Alertmanager keeps alerts only in memory. After its restart, the next check resends the alert with its original
 # start time.
-tells_again() {
+notifies_again() {
   kill "$MANAGER"
   wait "$MANAGER" || true
   wait_for 40 "a notification fails" grep -F "the Alertmanager was not told" "$WORK/log"
   start_alertmanager
-  wait_for 60 "the alert is back" alert_tells "$DOWN"
+  wait_for 60 "the alert is back" has_alert "$DOWN"
   assert_eq "$(alerts | jq -r "[.[] | select($DOWN)] | .[0].startsAt")" "$SINCE" "start time"
 }
 
 # A failing check raises its own alert, and does not resolve earlier findings.
-blind() {
+failing_checks() {
   mv "$SPEC/cluster.hcl" "$WORK/aside"
   echo 'cluster "test" {' >"$SPEC/cluster.hcl"
-  wait_for 40 "the Alertmanager has an alert for the failing check" alert_tells "$BLIND"
-  assert_eq "$(alerts | jq -c ".[] | select($BLIND) | .labels" | jq -cS .)" \
+  wait_for 40 "the Alertmanager has an alert for the failing check" has_alert "$CHECK_FAILED"
+  assert_eq "$(alerts | jq -c ".[] | select($CHECK_FAILED) | .labels" | jq -cS .)" \
     '{"alertname":"QuorateLookFailed","cluster":"test","severity":"critical"}' "labels"
-  alert_tells "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
+  has_alert "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
   served >"$WORK/blind.prom"
   well_formed "$WORK/blind.prom"
   mv "$WORK/aside" "$SPEC/cluster.hcl"
-  wait_for 40 "the receiver is notified that checks succeed again" people_hear resolved "$BLIND"
-  alert_tells "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
+  wait_for 40 "the receiver is notified that checks succeed again" receiver_got resolved "$CHECK_FAILED"
+  has_alert "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
 }
 
 ends() {
-  assert_eq "$(people_heard resolved "$DOWN")" 0 "number of resolved notifications"
-  start_by_hand "$FOLLOWER"
+  assert_eq "$(receiver_count resolved "$DOWN")" 0 "number of resolved notifications"
+  start_manually "$FOLLOWER"
   wait_for 60 "the Alertmanager has no more alerts" no_alerts
-  wait_for 40 "the receiver is notified of the resolution" people_hear resolved "$DOWN"
+  wait_for 40 "the receiver is notified of the resolution" receiver_got resolved "$DOWN"
   assert_eq "$(jq -rs 'map(.alerts[].labels | [.alertname, .cluster] | join(" ")) | unique | join(", ")' "$WORK/heard")" \
     "QuorateDrift test, QuorateLookFailed test" "all notified alerts"
   ! grep -F "the Alertmanager was not told: it answers" "$WORK/log" || fail "the Alertmanager rejected a request"
@@ -215,10 +215,10 @@ rules
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec prometheus 'verify = "hash"'
 apply 3.2.32
-say metrics
+log metrics
 metrics
 "$TOOLS/alertmanager" --version >"$WORK/why" 2>&1 || skip "the Alertmanager was not checked, because it does not start here: $(tail -n 1 "$WORK/why")"
-for part in watched tells tells_again blind ends; do
-  say "$part"
+for part in watched notifies notifies_again failing_checks ends; do
+  log "$part"
   "$part"
 done

@@ -11,8 +11,8 @@ status() { run_expect "$1" quorate status -var release=3.2.32 "${@:2}"; }
 # Lists the state lock and the files on the hosts, except data and logs, which grow on their own.
 hosts() { find "$SPEC/members" "$SPEC/.quorate/lock" \( -name data -o -name log \) -prune -o -printf '%p %y %m %s %T@ %l\n' | sort; }
 
-well() {
-  local before lead began took
+healthy_cluster() {
+  local before lead start_time took
   before=$(hosts)
   status 0
   for word in "Cluster test is healthy: 3 of 3 members up" "3 of 3 voters up, 2 needed: tolerates 1 failure" "3.2.32 declared" "cluster version 3.2.0" \
@@ -20,9 +20,9 @@ well() {
     assert_contains "$OUT" "$word"
   done
   assert_eq "$(grep -c '| leader ' "$WORK/OUT")" 1 "leaders"
-  began=$(date +%s%N)
+  start_time=$(date +%s%N)
   status 0 -json
-  took=$((($(date +%s%N) - began) / 1000000))
+  took=$((($(date +%s%N) - start_time) / 1000000))
   echo "note: status of three local members: $took ms"
   assert_at_most "$took" 5000 "status duration in ms"
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .well, .status.quorum.may_fail, (.status.members | length)] | @csv')" '"status",1,true,1,3' "status -json"
@@ -32,33 +32,33 @@ well() {
   assert_eq "$(hosts)" "$before" "files on the hosts"
 }
 
-not_well() {
-  end_by_hand m3
+unhealthy_cluster() {
+  stop_manually m3
   status 2
   assert_contains "$OUT" "Cluster test is degraded: 2 of 3 members up"
   assert_contains "$OUT" "2 of 3 voters up, 2 needed: tolerates no further failure"
   assert_contains "$OUT" "m3 on this machine: member-running (critical)"
   assert_contains "$OUT" "| down "
-  end_by_hand m2 KILL
+  stop_manually m2 KILL
   status 2 -json
   assert_eq "$(json "$WORK/OUT" '[.well, .status.quorum.serving, .status.quorum.may_fail, .status.leader] | tostring')" '[false,1,null,null]' "without quorum"
   assert_eq "$(json "$WORK/OUT" '[.status.wrong[].check] | unique | join(" ")')" "member-running members-healthy one-leader" "failed checks"
   status 2
   assert_contains "$OUT" "has no quorum and rejects writes"
-  start_by_hand m2
-  start_by_hand m3
-  wait_for 30 "all members respond" all_answer
+  start_manually m2
+  start_manually m3
+  wait_for 30 "all members respond" all_respond
   wait_for 30 "the cluster is healthy" quorate status -var release=3.2.32
 }
-all_answer() { answers m1 && answers m2 && answers m3; }
+all_respond() { responds m1 && responds m2 && responds m3; }
 
 m3_is_gone() { ! pgrep -f "$SPEC/members/m3/etcd"; }
 why_of() { json "$WORK/OUT" ".status.members[] | select(.name == \"$1\") | .unwell"; }
 
 # Status reports why a member is not serving, if the host knows.
-why_it_ended() {
+exit_reasons() {
   local wal
-  end_by_hand m1 KILL
+  stop_manually m1 KILL
   kill -STOP "$(pid_of m2)"
   status 2 -json
   assert_contains "$(why_of m1)" "no process of it runs: it was killed (signal 9)"
@@ -66,14 +66,14 @@ why_it_ended() {
   run_expect 1 quorate plan -var release=3.2.32
   assert_contains "$OUT$ERR" "kill -CONT $(pid_of m2)"
   kill -CONT "$(pid_of m2)"
-  start_by_hand m1
-  wait_for 30 "all members respond" all_answer
-  end_by_hand m3
+  start_manually m1
+  wait_for 30 "all members respond" all_respond
+  stop_manually m3
   # It was started manually, so its exit status was not recorded.
   status 2 -json
   assert_contains "$(why_of m3)" "how it ended was not written down"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  end_by_hand m3
+  stop_manually m3
   status 2 -json
   assert_contains "$(why_of m3)" "it was told to stop"
   for wal in "$SPEC"/members/m3/data/member/wal/*.wal; do
@@ -84,14 +84,14 @@ why_it_ended() {
   status 2 -json
   assert_contains "$(why_of m3)" "it ended by itself, with exit status"
   assert_contains "$(why_of m3)" "after it had logged"
-  start_by_hand m3
+  start_manually m3
   wait_for 30 "m3 has exited again" m3_is_gone
   status 2 -json
   assert_contains "$(why_of m3)" "it ended, after it had logged"
   echo "note: $(why_of m3)"
   cp "$WORK/wal" "$wal"
-  start_by_hand m3
-  wait_for 30 "all members respond" all_answer
+  start_manually m3
+  wait_for 30 "all members respond" all_respond
 }
 
 # A difference from the spec is not a health problem, but mixed versions are.
@@ -115,13 +115,13 @@ errors() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec status 'verify = "hash"'
 apply 3.2.32
-say "healthy"
-well
-say "errors"
+log "healthy"
+healthy_cluster
+log "errors"
 errors
-say "unhealthy"
-not_well
-say "exit reasons"
-why_it_ended
-say "two versions"
+log "unhealthy"
+unhealthy_cluster
+log "exit reasons"
+exit_reasons
+log "two versions"
 mixed

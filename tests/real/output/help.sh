@@ -37,7 +37,7 @@ touch ".quorate/backups/2\$(touch hurt)/manifest.json"
 # tab SHELL LINE EXPECTED: checks that pressing Tab after LINE shows EXPECTED.
 tab() {
   local shell=$1 line=$2
-  say "$shell: $line"
+  log "$shell: $line"
   case $shell in
     bash) AWAITED=$3 "$TESTS/tools/press-tab" "$line" bash --noprofile --rcfile "$WORK/bashrc" -i ;;
     zsh) AWAITED=$3 ZDOTDIR=$WORK/zsh "$TESTS/tools/press-tab" "$line" zsh -i ;;
@@ -98,7 +98,7 @@ in_fish() {
   quorate completion fish >"$WORK/quorate.fish"
   local line awaited
   while IFS='|' read -r line awaited; do
-    say "fish: $line"
+    log "fish: $line"
     HOME=$WORK fish --no-config -c "source $WORK/quorate.fish; complete -C '$line'" >"$WORK/seen" </dev/null
     cut -f1 "$WORK/seen" | grep -xF -- "$awaited" >/dev/null || fail "fish: \"$line\": $(cat "$WORK/seen")"
   done <<LINES
@@ -143,11 +143,11 @@ manual_pages() {
   run_expect 0 quorate man -out=man
   assert_eq "$(wc -l <"$WORK/OUT")" "$(find man -name '*.1' | wc -l)" "pages"
   assert_eq "$(quorate man backup list)" "$(cat man/quorate-backup-list.1)" "a single page"
-  local page complaint
+  local page warnings
   for page in man/*.1; do
     if command -v man >/dev/null; then
-      complaint=$(LC_ALL=C.UTF-8 MANROFFSEQ='' MANWIDTH=80 man --warnings -E UTF-8 -l -Tutf8 -Z "$page" 2>&1 >/dev/null)
-      [[ -z $complaint ]] || fail "$page: $complaint"
+      warnings=$(LC_ALL=C.UTF-8 MANROFFSEQ='' MANWIDTH=80 man --warnings -E UTF-8 -l -Tutf8 -Z "$page" 2>&1 >/dev/null)
+      [[ -z $warnings ]] || fail "$page: $warnings"
     fi
     if command -v mandoc >/dev/null; then
       mandoc -T lint -W error "$page" >"$WORK/lint" || fail "$page: $(cat "$WORK/lint")"
@@ -159,14 +159,14 @@ manual_pages() {
 
 # time_of ARG...: checks quorate's CPU time. Takes the minimum of 20 runs, to exclude other load.
 time_of() {
-  local TIMEFORMAT='%3U %3S' user system took least=1000000
+  local TIMEFORMAT='%3U %3S' user system took minimum=1000000
   for _ in {1..20}; do
     read -r user system < <({ time quorate "$@" >/dev/null; } 2>&1)
     took=$((10#${user/./} + 10#${system/./}))
-    ((took >= least)) || least=$took
+    ((took >= minimum)) || minimum=$took
   done
-  echo "note: quorate $* takes $least ms of CPU time (minimum of 20 runs)"
-  ((least < 20)) || fail "quorate $* takes $least ms"
+  echo "note: quorate $* takes $minimum ms of CPU time (minimum of 20 runs)"
+  ((minimum < 20)) || fail "quorate $* takes $minimum ms"
 }
 
 # The help reads no files, and ids are just directory names, even with a thousand of them.

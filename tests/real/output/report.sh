@@ -8,8 +8,8 @@
 
 newest_run() { find "$SPEC/.quorate/runs" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | sort | tail -n 1; }
 
-# report_says FILE WORD...
-report_says() {
+# report_contains FILE WORD...
+report_contains() {
   local html word
   html=$(cat "$1")
   shift
@@ -21,7 +21,7 @@ a_failed_run_has_its_report() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/exits" -var ready_timeout=4s
   FAILED=$SPEC/.quorate/runs/$(newest_run)/report.html
   assert_file "$FAILED"
-  report_says "$FAILED" "Failed after" "restore -var release=3.1.20 " "What to do next" "runs its old binary again" "this disk does not please me"
+  report_contains "$FAILED" "Failed after" "restore -var release=3.1.20 " "What to do next" "runs its old binary again" "this disk does not please me"
 }
 
 an_upgrade_has_its_report() {
@@ -32,7 +32,7 @@ an_upgrade_has_its_report() {
   assert_file "$REPORT"
   assert_eq "$(stat -c %a "$REPORT")" 600 "the report's file mode"
   assert_contains "$APPLIED" "report.html"
-  report_says "$REPORT" "cluster test is at 3.2.32" "restore -var release=3.2.32 $run" "Point of no return" \
+  report_contains "$REPORT" "cluster test is at 3.2.32" "restore -var release=3.2.32 $run" "Point of no return" \
     "rollback -var release=3.2.32<" "</html>"
   assert_eq "$(grep -cE '<script|<link|<img| src=| href=' "$REPORT" || true)" 0 "lines that load external resources"
   # Regenerating it from the stored run gives the same file.

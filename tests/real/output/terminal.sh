@@ -12,9 +12,9 @@ command -v tmux >/dev/null || skip_for_now "needs tmux"
 # The time limit for redrawing after a resize.
 REDRAWN_WITHIN_MS=1000
 # The minimum number of captures that show the members, for each size.
-LEAST_CAPTURES=12
+MIN_CAPTURES=12
 # The maximum number of captures, out of hundreds, that may catch a redraw halfway.
-MOST_HALF=3
+MAX_HALF_DRAWN=3
 
 # A private server with no config. -u makes captures UTF-8 in any locale.
 export TMUX_TMPDIR=$WORK
@@ -54,15 +54,15 @@ END
   in_tmux wait-for -S "$NAME"
   wait_for 60 "the pane's command" test -s "$PANE/pid"
   RUN=$(<"$PANE/pid")
-  look_on &
-  LOOKER=$!
-  on_exit end_process "$LOOKER"
-  wait_for 90 "the run's journal" begun_or_ended "$before"
+  capture_loop &
+  CAPTURER=$!
+  on_exit stop_child "$CAPTURER"
+  wait_for 90 "the run's journal" started_or_exited "$before"
 }
 
 # Captures the pane many times per second until its command exits. The first line of each capture has the size and the
 # time.
-look_on() {
+capture_loop() {
   local number=10000
   until [[ -e $PANE/status ]]; do
     in_tmux display-message -p -t "$NAME" "#{pane_width}x#{pane_height} ${EPOCHREALTIME/[.,]/}" \; capture-pane -p -t "$NAME" \
@@ -75,14 +75,14 @@ look_on() {
 # resize COLUMNS ROWS: returns once there are enough captures at the new size.
 resize() {
   in_tmux resize-window -t "$NAME" -x "$1" -y "$2"
-  wait_for 60 "captures of $1x$2" looked_at "$1x$2"
+  wait_for 60 "captures of $1x$2" observed "$1x$2"
 }
-looked_at() { [[ -e $PANE/status || $(grep -lE "^$1 " "$PANE"/seen/* | xargs grep -lE "$MEMBER" | wc -l) -ge $((3 * LEAST_CAPTURES)) ]]; }
+observed() { [[ -e $PANE/status || $(grep -lE "^$1 " "$PANE"/seen/* | xargs grep -lE "$MEMBER" | wc -l) -ge $((3 * MIN_CAPTURES)) ]]; }
 
 # ended STATUS: checks the command's exit status and that the terminal was restored.
 ended() {
   wait_for 120 "apply exits in the pane" test -e "$PANE/status"
-  wait "$LOOKER"
+  wait "$CAPTURER"
   # Join the lines that the terminal wrapped, to get the lines as they were written.
   in_tmux capture-pane -p -J -S - -t "$NAME" >"$PANE/all"
   assert_eq "$(<"$PANE/status")" "$1" "exit code; $(tail -n 30 "$PANE/all")"
@@ -111,33 +111,33 @@ nothing_live_is_left() {
 # What is live stands at the bottom of each capture, in one piece: one line for each place where something goes on, and
 # one line of each member; none of them broken. After a change of the size that holds as soon as it is drawn anew.
 # A capture may find the terminal in the middle of what it was sent; the one after it does not.
-# seen_whole [SIZE...]: and there are captures with the members in each of these sizes.
-seen_whole() {
+# assert_live_area_intact [SIZE...]: and there are captures with the members in each of these sizes.
+assert_live_area_intact() {
   local file size at before='' changed=0 torn=0 half=0 last='' bad
   for file in "$PANE"/seen/*; do
     read -r size at <"$file"
     if [[ $size != "$before" ]]; then changed=$at before=$size; fi
-    bad=$(torn "$file")
+    bad=$(find_defects "$file")
     if [[ -z $bad ]]; then
       last=
     elif [[ $size != "${1-}" && $((at - changed)) -lt $((REDRAWN_WITHIN_MS * 1000)) ]]; then
       torn=$((torn + 1))
     else
       half=$((half + 1))
-      [[ -z $last && $half -le $MOST_HALF ]] || fail "$last$bad; $(((at - changed) / 1000)) ms after the change to $size:"$'\n'"$(<"$file")"
+      [[ -z $last && $half -le $MAX_HALF_DRAWN ]] || fail "$last$bad; $(((at - changed) / 1000)) ms after the change to $size:"$'\n'"$(<"$file")"
       last="$bad; and then: "
     fi
   done
   local seen=()
   for size in "$@"; do
     seen+=("$size $({ grep -lE "^$size " "$PANE"/seen/* || true; } | xargs -r grep -lE "$MEMBER" | wc -l)")
-    [[ ${seen[-1]#* } -ge $LEAST_CAPTURES ]] || fail "captures with the members: ${seen[*]}"
+    [[ ${seen[-1]#* } -ge $MIN_CAPTURES ]] || fail "captures with the members: ${seen[*]}"
   done
   [[ $# == 0 ]] || echo "note: captures with the members: ${seen[*]}; not yet redrawn: $torn, half drawn: $half"
 }
 
-# torn FILE: prints the defects in a capture.
-torn() {
+# find_defects FILE: prints the defects in a capture.
+find_defects() {
   awk -v spinner="$SPINNER" -v time="$TIME" -v member="$MEMBER" '
     NR == 1 { next }
     # An activity may wrap onto a second row.
@@ -155,28 +155,28 @@ torn() {
     END { if (names && names != " m1 m2 m3") print "members:" names }' "$1"
 }
 
-# said_once PATTERN: checks that exactly one whole line matches.
-said_once() { assert_eq "$(grep -cE -- "^$1 *\$" "$PANE/all")" 1 "lines like '$1' in $(sed -n '/^run /,$p' "$PANE/all")"; }
+# printed_once PATTERN: checks that exactly one whole line matches.
+printed_once() { assert_eq "$(grep -cE -- "^$1 *\$" "$PANE/all")" 1 "lines like '$1' in $(sed -n '/^run /,$p' "$PANE/all")"; }
 
 # Each finished step has exactly one line, which is not drawn over, cut or joined.
-all_that_was_said_stands() {
+all_output_is_intact() {
   local step steps=0
   while read -r step; do
-    said_once "\\[$step/8\\] [^:]*: done in [0-9.]+ m?s"
+    printed_once "\\[$step/8\\] [^:]*: done in [0-9.]+ m?s"
     steps=$((steps + 1))
   done < <(jq -r 'select(.entry == "step-done") | .step' "$(journal)")
   assert_eq "$(grep -E '^\[[0-9]/8\] ' "$PANE/all" | grep -cv '\] clients: ')" "$steps" "lines about steps"
 }
 
-# the_summary_stands_below COLUMNS: the summary follows the steps, is laid out for that width, and ends with the outcome.
-the_summary_stands_below() {
+# the_summary_comes_last COLUMNS: the summary follows the steps, is laid out for that width, and ends with the outcome.
+the_summary_comes_last() {
   local summary label line
   summary=$(sed -n '/^  clients/,$p' "$PANE/all")
   for label in clients backup kept report; do
     grep -qE "^  $label +" <<<"$summary" || fail "no '$label' in the summary: $summary"
   done
   if grep -qE '^(\[|run )' <<<"$summary"; then fail "progress lines follow the summary: $summary"; fi
-  [[ $(squeezed "$summary") == *" Done in "*": cluster test is at 3.2.32. " ]] || fail "the outcome is not last: $summary"
+  [[ $(collapse_whitespace "$summary") == *" Done in "*": cluster test is at 3.2.32. " ]] || fail "the outcome is not last: $summary"
   # These rows hold no paths, so they are wrapped.
   while read -r line; do
     [[ ${#line} -le $1 ]] || fail "longer than $1 columns: $line"
@@ -197,16 +197,16 @@ no_flicker() {
 an_upgrade_is_watched() {
   open_pane watched 100 30
   journal_reaches "$RUN" 1 "$(entry_of outcome swap-binary)"
-  wait_for 60 "captures of 100x30" looked_at 100x30
+  wait_for 60 "captures of 100x30" observed 100x30
   resize 60 15
   resize 200 50
   resize 40 10
   ended 0
-  seen_whole 100x30 60x15 200x50 40x10
-  all_that_was_said_stands
-  the_summary_stands_below 40
+  assert_live_area_intact 100x30 60x15 200x50 40x10
+  all_output_is_intact
+  the_summary_comes_last 40
   no_flicker
-  nothing_left 3.2.32
+  assert_no_changes 3.2.32
 }
 
 # Enter only adds a blank line, as usual. Send Ctrl-C while quorate waits for the first member, when no script is
@@ -218,39 +218,39 @@ ctrl_c_as_a_key() {
   journal_reaches "$RUN" 1 "$(entry_of outcome start)"
   in_tmux send-keys -t once C-c
   ended 130
-  seen_whole
-  all_that_was_said_stands
-  said_once 'SIGINT: stopping at the next safe point; send it again to stop immediately'
+  assert_live_area_intact
+  all_output_is_intact
+  printed_once 'SIGINT: stopping at the next safe point; send it again to stop immediately'
   assert_eq "$(running | wc -l)" 3 "running members"
   local member
-  for member in m1 m2 m3; do wait_for 20 "$member is serving" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member is serving" responds "$member"; done
 }
 
 # As in Terraform, quorate prompts for a variable that has no value.
 a_value_is_asked_for() {
   in_tmux new-session -d -x 100 -y 40 -s asks "bash -c '\"$QUORATE\" -chdir=\"$SPEC\" plan; echo \"status \$?\"; exec cat'"
-  wait_for 30 "the prompt" stands_in asks "Enter a value:"
+  wait_for 30 "the prompt" pane_contains asks "Enter a value:"
   assert_contains "$(pane asks)" "var.release"
   in_tmux send-keys -t asks 3.2.32 Enter
-  wait_for 60 "plan exits" stands_in asks "status 0"
+  wait_for 60 "plan exits" pane_contains asks "status 0"
   # The entered value appears in the suggested apply command.
   assert_contains "$(pane asks)" "apply -var release=3.2.32"
 }
 
 # An interrupted observation must erase its live line. Otherwise the shell prompt would appear in it.
-a_look_is_given_up() {
+an_observation_is_interrupted() {
   kill -STOP "$(pid_of m2)"
   in_tmux new-session -d -x 100 -y 40 -s looks "bash -c '\"$QUORATE\" -chdir=\"$SPEC\" plan -var release=3.2.32; exec cat'"
-  wait_for 30 "the live line" stands_in looks "looks at the members"
+  wait_for 30 "the live line" pane_contains looks "looks at the members"
   in_tmux send-keys -t looks C-c
   wait_for 10 "the live line is erased" gone_from looks "looks at the members"
   kill -CONT "$(pid_of m2)"
-  wait_for 20 "m2 responds" answers m2
+  wait_for 20 "m2 responds" responds m2
 }
 # Check only the visible pane, because erased text goes into tmux's history.
 gone_from() { [[ $(in_tmux capture-pane -p -t "$1") != *"$2"* ]]; }
 pane() { in_tmux capture-pane -p -J -S - -t "$1"; }
-stands_in() { [[ $(pane "$1") == *"$2"* ]]; }
+pane_contains() { [[ $(pane "$1") == *"$2"* ]]; }
 
 ctrl_c_twice() {
   # With a member that never starts, the current operation lasts until the second signal, however fast the machine is.
@@ -263,27 +263,27 @@ ctrl_c_twice() {
   sleep 0.6
   in_tmux send-keys -t twice C-c
   ended 130
-  local said member
-  said=$(squeezed "$(sed -n '/aborted by a second/,$p' "$PANE/all")")
+  local output member
+  output=$(collapse_whitespace "$(sed -n '/aborted by a second/,$p' "$PANE/all")")
   for member in m1 m2 m3; do
-    [[ $said =~ \ $member\ (is\ up|is\ down|was\ ) ]] || fail "no state for $member in: $(tail -n 30 "$PANE/all")"
+    [[ $output =~ \ $member\ (is\ up|is\ down|was\ ) ]] || fail "no state for $member in: $(tail -n 30 "$PANE/all")"
   done
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec upgrade 'verify = "hash"' 'soak = "3s"'
 apply 3.1.20
-say "an upgrade in four window sizes"
+log "an upgrade in four window sizes"
 an_upgrade_is_watched
 use_process_spec keys 'verify = "hash"' 'soak = "2s"'
 apply 3.1.20
-say "Ctrl-C as a key press"
+log "Ctrl-C as a key press"
 ctrl_c_as_a_key
-say "a variable without a value"
+log "a variable without a value"
 a_value_is_asked_for
-say "Ctrl-C while the members are being checked"
-a_look_is_given_up
-say "Ctrl-C twice"
+log "Ctrl-C while the members are being checked"
+an_observation_is_interrupted
+log "Ctrl-C twice"
 bad_release "$WORK/hangs" EVERYWHERE=0 HANGS=1
 use_process_spec hangs 'verify = "hash"'
 apply 3.1.20

@@ -16,8 +16,8 @@ restored() {
   for member in m1 m2 m3; do
     assert_eq "$(curl -fsS -m 2 "$(endpoint "$member")/version" | text_field etcdserver)" "$1" "version of $member"
   done
-  as_of_backup "$2" "$3"
-  kept_aside
+  assert_matches_backup "$2" "$3"
+  assert_old_data_kept
 }
 
 both_of_3_1() {
@@ -36,12 +36,12 @@ both_of_3_1() {
   assert_contains "$RESTORED" "matches the backup"
   assert_contains "$RESTORED" "restore-loses-writes"
 
-  say "restore the same backup again, by path, over the restored data"
+  log "restore the same backup again, by path, over the restored data"
   write_after_v2
   BACKUP=$BACKUP_DIR restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
 
-  say "back to 3.1.20 after an upgrade to 3.2.32"
+  log "back to 3.1.20 after an upgrade to 3.2.32"
   apply 3.2.32
   write_after_v3
   restore 3.1.20
@@ -84,7 +84,7 @@ v3_of() {
       "$(jq -cS '[.[] | select(.[0] | @base64d | startswith("data/"))]' <<<"$v3")" "keys of $member"
     assert_eq "$(own_v3 "$member" | jq '[.[] | select(.[0] | @base64d | startswith("after/"))] | length')" 0 "later keys"
   done
-  kept_aside
+  assert_old_data_kept
 }
 
 v2_of() {
@@ -106,20 +106,20 @@ v2_of() {
 for case in "${@:-all}"; do
   case $case in
     all)
-      say "3.1.20, v2 and v3 keys"
+      log "3.1.20, v2 and v3 keys"
       both_of_3_1
       "$TESTS/cluster/stop" "$SPEC"
-      say "3.4.23, v2 and v3 keys"
+      log "3.4.23, v2 and v3 keys"
       both_of_3_4
       "$TESTS/cluster/stop" "$SPEC"
-      say "2.1.1"
+      log "2.1.1"
       v2_of 2.1.1 2.2.5
       "$TESTS/cluster/stop" "$SPEC"
-      say "2.2.5"
+      log "2.2.5"
       v2_of 2.2.5 2.3.8
       "$TESTS/cluster/stop" "$SPEC"
       for version in 3.2.32 3.5.33 3.6.14; do
-        say "$version, while a client writes"
+        log "$version, while a client writes"
         v3_of "$version"
         "$TESTS/cluster/stop" "$SPEC"
       done

@@ -11,21 +11,21 @@
 # shellcheck source=tests/specs/restore.sh
 . "$TESTS/specs/restore.sh"
 
-# not_begun TEXT ARG...: checks that the command is refused with TEXT and that no member is stopped or started.
-not_begun() {
+# refused_unchanged TEXT ARG...: checks that the command is refused with TEXT and that no member is stopped or started.
+refused_unchanged() {
   local before
   before=$(running)
   run_expect 1 quorate "${@:2}" -auto-approve -var release=3.4.23
   assert_contains "$OUT$ERR" "$1"
   assert_eq "$(running)" "$before" "processes after a refusal"
 }
-all_answer() { for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done; }
+all_respond() { for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done; }
 # ended_at_the_start ARG...: kills the run once the members have their new data. Their hosts then start them, and go
 # down.
 ended_at_the_start() {
   killed_at "$(entry_of outcome mark-replacement)" "$@" -auto-approve -var release=3.4.23
   start_all
-  all_answer
+  all_respond
   kill_all
 }
 unmount() { for member in "$@"; do mv "$SPEC/members/$member/data/member" "$WORK/$member.disk"; done; }
@@ -39,42 +39,42 @@ put_data_v2 "$(endpoint m1)"
 apply 3.4.23
 backup_now 3.4.23
 
-say "a member's peer URL differs from its rollback point"
+log "a member's peer URL differs from its rollback point"
 IFS=', ' read -r id _ _ url _ < <(etcdctl3 member list | grep ' m1,')
 etcdctl3 member update "$id" "--peer-urls=${url/127.0.0.1/localhost}" >/dev/null
-all_answer
-not_begun "its peers would look for it at $url" rollback -points
+all_respond
+refused_unchanged "its peers would look for it at $url" rollback -points
 etcdctl3 member update "$id" "--peer-urls=$url" >/dev/null
-all_answer
+all_respond
 
-say "a rollback is resumed with the disks unmounted"
+log "a rollback is resumed with the disks unmounted"
 ended_at_the_start 3 rollback -points
 unmount m1 m2 m3
-not_begun "now there is no member data" rollback
+refused_unchanged "now there is no member data" rollback
 mount_again m1 m2 m3
 run_expect 0 quorate rollback -auto-approve -var release=3.4.23
 has kept || fail "the key is missing"
 assert_eq "$(jq '.result.detail.v2.keys? // empty | . > 0' "$(journal)")" true "whether v2 keys were compared"
 
-say "a manual recovery left --force-new-cluster behind"
+log "a manual recovery left --force-new-cluster behind"
 kill_all
 echo --force-new-cluster >>"$SPEC/members/m1/args"
-not_begun no-forced-cluster restore "$BACKUP"
+refused_unchanged no-forced-cluster restore "$BACKUP"
 sed -i '$d' "$SPEC/members/m1/args"
 
-say "a restore is resumed with the disks unmounted"
+log "a restore is resumed with the disks unmounted"
 ended_at_the_start 2 restore "$BACKUP"
 unmount m1 m2
 # Start them as their units would, so that they form an empty cluster.
-for member in m1 m2; do start_by_hand "$member"; done
-for member in m1 m2; do wait_for 20 "$member responds" answers "$member"; done
-not_begun "now there is other data in $SPEC/members/m2/data" restore "$BACKUP"
-for member in m1 m2; do end_by_hand "$member" KILL && rm -r "$SPEC/members/$member/data/member"; done
+for member in m1 m2; do start_manually "$member"; done
+for member in m1 m2; do wait_for 20 "$member responds" responds "$member"; done
+refused_unchanged "now there is other data in $SPEC/members/m2/data" restore "$BACKUP"
+for member in m1 m2; do stop_manually "$member" KILL && rm -r "$SPEC/members/$member/data/member"; done
 mount_again m1 m2
 restore 3.4.23
 assert_no_file "$SPEC/members/m1/data/member/quorate-put-in-place"
 has kept || fail "the key is missing"
 
-say "all members are down, and the rollback points predate the restore"
+log "all members are down, and the rollback points predate the restore"
 kill_all
-not_begun "it was restored since" rollback -points -to=3.3.27
+refused_unchanged "it was restored since" rollback -points -to=3.3.27

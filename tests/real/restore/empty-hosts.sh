@@ -12,7 +12,7 @@ lose() {
   local pid
   pid=$(pid_of "$1")
   if [[ -n $pid ]]; then
-    end_by_hand "$1" KILL
+    stop_manually "$1" KILL
     # Wait for the supervisor to write the exit status before the directory is removed.
     wait_for 10 "the exit status of $1" test -s "$SPEC/members/$1/exit"
   fi
@@ -38,7 +38,7 @@ put_data_v2 "$(endpoint m1)"
 v3=$(own_v3 m1) v2=$(own_v2 m1)
 backup_now 3.1.20
 
-say "refusals"
+log "refusals"
 refused_restore "there is no backup nothing" -var release=3.1.20 nothing
 refused_restore restore-known -var release=3.5.33 "$BACKUP"
 refused_restore bump-revision-supported -var release=3.1.20 -bump-revision=1000 "$BACKUP"
@@ -50,22 +50,22 @@ run_expect 1 quorate backup verify "$WORK/damaged/snapshot.db"
 run_expect 1 quorate restore -var release=3.1.20 "$BACKUP"
 assert_contains "$ERR" "needs somebody to approve"
 
-say "one member is gone"
+log "one member is gone"
 lose m3
 # It may have been the leader, and requests are dropped until there is a new one.
 writes() { curl -fsS -m 2 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/after/0"; }
 wait_for 60 "the other members accept writes" writes
 write_after_v2
 restore 3.1.20
-as_of_backup "$v3" "$v2"
+assert_matches_backup "$v3" "$v2"
 
-say "all members are gone"
+log "all members are gone"
 for member in m1 m2 m3; do lose "$member"; done
 restore 3.1.20
-as_of_backup "$v3" "$v2"
+assert_matches_backup "$v3" "$v2"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "3.5.33 with a WAL directory: all members are gone, then quorum is lost with one left"
+log "3.5.33 with a WAL directory: all members are gone, then quorum is lost with one left"
 use_process_spec fresh35 'settings = { wal-dir = "wal" }'
 apply 3.5.33
 put_data_v3
@@ -73,13 +73,13 @@ v3=$(own_v3 m1)
 backup_now 3.5.33
 for member in m1 m2 m3; do lose "$member"; done
 restore 3.5.33
-as_of_backup "$v3" -
+assert_matches_backup "$v3" -
 lose m1
 lose m2
 restore 3.5.33
-as_of_backup "$v3" -
+assert_matches_backup "$v3" -
 
-say "a plain snapshot file with a revision bump, interrupted, and finished by its id alone"
+log "a plain snapshot file with a revision bump, interrupted, and finished by its id alone"
 etcdctl3 put /registry/pods/default/web pod >/dev/null
 etcdctl3 put last deleted >/dev/null
 revision=$(etcdctl3 del last -w json | jq .header.revision)
@@ -93,11 +93,11 @@ in_background restore -auto-approve -var release=3.5.33 -bump-revision=1000 "$fi
 journal_reaches "$RUN" 1 "$(entry_of outcome replace-data)"
 kill -9 "$RUN"
 run_ended 137
-wait_for 60 "the scripts of the killed run have exited" scripts_ended
+wait_for 60 "the scripts of the killed run have exited" scripts_exited
 BACKUP=$(jq -r .source "$SPEC/members/m1/data.quorate-replacing")
 restore 3.5.33
 assert_contains "$RESTORED" "snapshot file of etcd 3.5"
-as_of_backup "$v3" -
+assert_matches_backup "$v3" -
 assert_eq "$(etcdctl3 get last -w json | jq .header.revision)" $((revision + 1000)) "the revision after the bump"
 run_expect 1 etcdctl3 get last --rev "$revision"
 assert_contains "$ERR" "has been compacted"
@@ -113,5 +113,5 @@ refused_down() {
   refused_restore restore-known -var release=3.5.33 "$BACKUP_DIR/snapshot.db"
 }
 "$TESTS/cluster/stop" "$SPEC"
-say "from 3.6 to 3.5"
+log "from 3.6 to 3.5"
 refused_down

@@ -25,23 +25,23 @@ killed_at() {
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || status=$?
   [[ $status == 137 || $status == 0 ]] || fail "restore exited with $status: $(tail "$WORK/run")"
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
   [[ $status == 137 ]]
 }
 
-has_note() { compgen -G "$SPEC/members/*/data.quorate-replacing" >/dev/null; }
+has_marker() { compgen -G "$SPEC/members/*/data.quorate-replacing" >/dev/null; }
 
 # Checks that all serving members belong to one cluster, either the old one or the restored one.
 never_mixed() {
   local member ids=()
   for member in m1 m2 m3; do
-    if answers "$member" >/dev/null 2>&1; then ids+=("$("$1" "$member" 2>/dev/null || true)"); fi
+    if responds "$member" >/dev/null 2>&1; then ids+=("$("$1" "$member" 2>/dev/null || true)"); fi
   done
   [[ ${#ids[@]} -lt 2 ]] || assert_eq "$(printf '%s\n' "${ids[@]}" | sort -u | wc -l)" 1 "clusters serving at once: ${ids[*]}"
 }
 
-nothing_else_goes() {
-  has_note || return 0
+others_are_refused() {
+  has_marker || return 0
   run_expect 1 quorate plan -var "release=$1"
   assert_contains "$OUT$ERR" "replacement-under-way"
   assert_contains "$OUT$ERR" "-chdir=$SPEC restore"
@@ -74,15 +74,15 @@ at_every_line() {
     killed=$((killed + 1))
     echo "killed after: $(tail -n 1 "$(journal)" | cut -c1-160)"
     never_mixed cluster_id3
-    nothing_else_goes 3.2.32
+    others_are_refused 3.2.32
     [[ $killed -gt 1 ]] || assert_contains "$(why_needed 3.2.32)" "began to restore it"
     restore 3.2.32
-    as_of_backup "$v3" -
+    assert_matches_backup "$v3" -
   done
   [[ $killed -ge 4 ]] || fail "killed only $killed times"
   [[ $refused_while -ge 2 ]] || fail "other commands were refused only $refused_while times"
   echo "note: killed $killed times, every $stride lines"
-  as_of_backup "$v3" -
+  assert_matches_backup "$v3" -
   assert_eq "$(why_needed 3.2.32)" null "why the backup is needed after its restore"
 }
 
@@ -94,7 +94,7 @@ started_by_hand() {
   by_hand_after 31
 }
 by_hand_after() {
-  local v3 id member have_it anew=()
+  local v3 id member have_it from_scratch=()
   use_process_spec "byhand$1"
   apply 3.1.20
   put_data_v3
@@ -110,20 +110,20 @@ by_hand_after() {
   # The run may have got past that line before it was killed.
   have_it=$(find "$SPEC"/members/m? -maxdepth 1 -name 'data.quorate-replaced-*' | wc -l)
   for member in m1 m2 m3; do
-    [[ -n $(pid_of "$member") ]] || start_by_hand "$member"
+    [[ -n $(pid_of "$member") ]] || start_manually "$member"
   done
   never_mixed cluster_id3
   echo "note: $have_it of 3 members have the restored data"
   if [[ $have_it == 2 ]]; then
     run_expect 1 quorate restore -auto-approve -var release=3.1.20 "$BACKUP"
     assert_contains "$ERR" "served-meanwhile"
-    anew=(-anew)
+    from_scratch=(-anew)
   fi
-  restore 3.1.20 "${anew[@]}"
+  restore 3.1.20 "${from_scratch[@]}"
   for member in m1 m2 m3; do
     assert_eq "$(head -n 1 "$SPEC/members/$member/pid")" "$(pid_of "$member")" "the pid file of $member"
   done
-  as_of_backup "$v3" -
+  assert_matches_backup "$v3" -
 }
 
 v2_at_some_lines() {
@@ -140,7 +140,7 @@ v2_at_some_lines() {
       never_mixed cluster_id
       restore 2.2.5
     fi
-    as_of_backup - "$v2"
+    assert_matches_backup - "$v2"
   done
 }
 
@@ -148,7 +148,7 @@ v2_at_some_lines() {
 for case in "${@:-all}"; do
   if [[ $case == all ]]; then
     for part in at_every_line started_by_hand v2_at_some_lines; do
-      say "${part//_/ }"
+      log "${part//_/ }"
       "$part"
       "$TESTS/cluster/stop" "$SPEC"
     done

@@ -23,13 +23,13 @@ full() {
   run_expect 0 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
   assert_contains "$OUT" "backup-holds-alarm"
   note_done "full: "
-  as_of_backup "$keys" -
-  no_notes
+  assert_matches_backup "$keys" -
+  no_markers
   run_expect 1 quorate plan -var release=3.4.23
   assert_contains "$OUT$ERR" "no-alarm"
 }
 
-on_the_way_down() {
+during_a_downgrade() {
   local keys
   # The name contains "=", which env could mistake for an assignment.
   use_process_spec down=up 'soak = "0s"' 'hold_before = "no-return"'
@@ -44,8 +44,8 @@ on_the_way_down() {
   assert_contains "$OUT" "remembers it"
   note_done "during a downgrade: "
   at_version 3.6.14
-  as_of_backup "$keys" -
-  nothing_left 3.6.14
+  assert_matches_backup "$keys" -
+  assert_no_changes 3.6.14
 }
 
 # A disk fills up after the restored data is staged. No member is left down.
@@ -58,14 +58,14 @@ a_disk_that_fills_up() {
   use_process_spec disk
   apply 3.4.23
   # Members are created only in empty directories, so move m2 to its small disk afterward.
-  end_by_hand m2
+  stop_manually m2
   mv "$SPEC/members/m2" "$WORK/m2"
   mkdir "$SPEC/members/m2"
   mount -t tmpfs -o size=450m,mode=755 quorate-test "$SPEC/members/m2"
   on_exit umount "$SPEC/members/m2"
   cp -a "$WORK/m2/." "$SPEC/members/m2/"
-  start_by_hand m2
-  wait_for 20 "m2 responds" answers m2
+  start_manually m2
+  wait_for 20 "m2 responds" responds m2
   put_data_v3
   backup_now 3.4.23
   etcdctl3 put after/it x >/dev/null
@@ -79,17 +79,17 @@ a_disk_that_fills_up() {
   run_ended 1
   assert_contains "$(<"$WORK/run")" "it was not stopped"
   assert_eq "$(running | wc -l)" 3 "running members with a full disk"
-  wait_for 30 "all members respond" all_answer
+  wait_for 30 "all members respond" all_respond
   assert_eq "$(own_v3 m1)" "$keys" "keys after the aborted restore"
   rm "$SPEC/members/m2/fill"
   restore 3.4.23
 }
-all_answer() { answers m1 && answers m2 && answers m3; }
+all_respond() { responds m1 && responds m2 && responds m3; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14
-for case in "${@:-full on_the_way_down a_disk_that_fills_up}"; do
+for case in "${@:-full during_a_downgrade a_disk_that_fills_up}"; do
   for part in $case; do
-    say "${part//_/ }"
+    log "${part//_/ }"
     "$part"
     "$TESTS/cluster/stop" "$SPEC"
   done

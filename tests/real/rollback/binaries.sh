@@ -22,7 +22,7 @@ back_and_up() {
 
   # A member that is down on the new binary is rolled back first.
   done_first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sed -n 1p)
-  end_by_hand "$done_first" KILL
+  stop_manually "$done_first" KILL
   wait_for 30 "a leader without $done_first" rollback_is_planned
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
   note_done
@@ -31,7 +31,7 @@ back_and_up() {
   at_version "$from"
   for api in "$@"; do
     stop_writer "w${from//./}$api"
-    members_hold_the_same "$api"
+    assert_same_data "$api"
   done
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \
     "members stopped for the rollback"
@@ -49,7 +49,7 @@ saved() {
   apply 3.1.20
   run_expect 0 quorate apply -auto-approve -var release=3.2.32 -var hold_before=no-return
   run_expect 0 quorate plan -rollback -out="$WORK/back.plan" -var release=3.2.32
-  as_schemas_say "$WORK/back.plan"
+  assert_matches_schema "$WORK/back.plan"
   run_expect 0 quorate show "$WORK/back.plan"
   assert_contains "$OUT" "back from 3.2.32 to 3.1.20"
   run_expect 1 quorate plan -rollback -points -var release=3.2.32
@@ -64,9 +64,9 @@ saved() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
-say "3.1.20 <- 3.2.32"
+log "3.1.20 <- 3.2.32"
 back_and_up 3.1.20 3.2.32 v3 v2
-say "2.1.1 <- 2.2.5"
+log "2.1.1 <- 2.2.5"
 back_and_up 2.1.1 2.2.5 v2
-say "a saved plan"
+log "a saved plan"
 saved

@@ -23,7 +23,7 @@ killed_at() {
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || status=$?
   [[ $status == 137 ]] || fail "rollback exited with $status: $(tail "$WORK/run")"
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
 }
 
 # Finishes a killed run, and checks that only `rollback` can do so.
@@ -48,31 +48,31 @@ finished() {
   fi
   assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   at_version 3.1.20
-  end_sequence
-  members_hold_the_same v3
-  no_notes
+  stop_sequence
+  assert_same_data v3
+  no_markers
 }
 
 # turn MARKERS POINT...: see killed_at for POINT.
 turn() {
   local notes=$1 stopped
   shift
-  say "killed: $*"
-  begin_sequence v3
+  log "killed: $*"
+  start_sequence v3
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   stopped=$(last_stop)
   killed_at "$@"
   finished "$notes"
   nothing_lost_before "$stopped" v3
-  nothing_left 3.1.20
+  assert_no_changes 3.1.20
 }
 
 # A host reboots and starts its member while data is being replaced. Data that a member has run on no longer counts as a
 # copy of the point.
 a_member_came_up_by_itself() {
   local stopped
-  say "killed, and a rolled-back member was restarted by its host"
-  begin_sequence v3
+  log "killed, and a rolled-back member was restarted by its host"
+  start_sequence v3
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   stopped=$(last_stop)
   killed_at 3 outcome replace-binary
@@ -81,7 +81,7 @@ a_member_came_up_by_itself() {
   member=$(jq -r '.then[0]' "$note")
   phase=$(jq -r .phase "$note")
   [[ $phase != joining ]] || fail "the rollback got too far before it was killed"
-  start_by_hand "$member"
+  start_manually "$member"
   wait_for 20 "the member writes to its data" newer_than_its_point "$member"
   finished notes
   assert_contains "$(find "$SPEC/members/$member" -maxdepth 1 -name 'data.quorate-replaced-*.2')" .2

@@ -14,7 +14,7 @@
 # up_and_back FROM TO API
 up_and_back() {
   local from=$1 to=$2 api=$3 stopped lost
-  begin_sequence "$api"
+  start_sequence "$api"
   run_expect 0 quorate apply -auto-approve -var "release=$to"
   stopped=$(last_stop)
   # Wait for later writes on the new version, which the rollback will discard.
@@ -28,13 +28,13 @@ up_and_back() {
   run_expect 0 quorate rollback -points -auto-approve -var "release=$to"
   note_done
   assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
-  end_sequence
+  stop_sequence
   at_version "$from"
-  members_hold_the_same "$api"
+  assert_same_data "$api"
   nothing_lost_before "$stopped" "$api"
   lost=$(comm -23 <(cut -d' ' -f1 "$WORK/seq" | sort) <(sequence_of m1 "$api") | wc -l)
   [[ $lost -gt 0 ]] || fail "no write was lost, so the data was probably not rolled back"
-  no_notes
+  no_markers
   echo "note: all stopped within $(jq -r 'select(.entry == "outcome" and .effect.effect == "stop-all") | .took_ms' "$(journal)") ms"
   # 2.x logs only whole seconds, and never transfers leadership.
   [[ $api == v2 ]] || leader_stopped_last
@@ -64,11 +64,11 @@ written_since() { [[ $(awk -v since="$1" '$2 > since' "$WORK/seq" | wc -l) -gt 2
 
 # cycles FROM TO API
 cycles() {
-  local turn
+  local round
   use_process_spec "points${1//./}" 'v2_settle = "0s"' 'soak = "300ms"' 'verify = "hash"'
   apply "$1"
-  for ((turn = 1; turn <= ${QUORATE_REPEAT:-1}; turn++)); do
-    say "$1 <- $2, cycle $turn"
+  for ((round = 1; round <= ${QUORATE_REPEAT:-1}; round++)); do
+    log "$1 <- $2, cycle $round"
     up_and_back "$1" "$2" "$3"
   done
   # If each effect had taken ten minutes, the next plan would estimate hours.
@@ -100,21 +100,21 @@ another_order() {
   local member newest older=() acknowledged stopped
   use_process_spec order 'v2_settle = "0s"' 'soak = "2s"' 'verify = "hash"'
   apply 2.1.1
-  begin_sequence v2
+  start_sequence v2
   run_expect 0 quorate apply -auto-approve -var release=2.2.5
   stopped=$(last_stop)
-  end_sequence
+  stop_sequence
   newest=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | tail -n 1)
   for member in m1 m2 m3; do
     [[ $member == "$newest" ]] || older+=("$member")
-    end_by_hand "$member"
+    stop_manually "$member"
     rm -rf "$SPEC/members/$member/data"
     cp -a "$(echo "$SPEC/members/$member"/data.quorate-*-v2.1.1)" "$SPEC/members/$member/data"
     cp "$SPEC/members/.quorate/2.1.1/etcd" "$SPEC/members/$member/etcd.old"
     mv "$SPEC/members/$member/etcd.old" "$SPEC/members/$member/etcd"
   done
-  for member in "${older[@]}"; do start_by_hand "$member"; done
-  for member in "${older[@]}"; do wait_for 20 "$member responds" answers "$member"; done
+  for member in "${older[@]}"; do start_manually "$member"; done
+  for member in "${older[@]}"; do wait_for 20 "$member responds" responds "$member"; done
   acknowledged=$(awk -v before="$stopped" '$2 < before' "$WORK/seq" | wc -l)
   for member in "${older[@]}"; do
     [[ $(sequence_of "$member" v2 | wc -l) -lt $acknowledged ]] ||
@@ -127,5 +127,5 @@ another_order() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 cycles 3.1.20 3.2.32 v3
 cycles 2.1.1 2.2.5 v2
-say "another order"
+log "another order"
 another_order

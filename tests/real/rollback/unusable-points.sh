@@ -25,20 +25,20 @@ put_data_v3
 apply 3.2.32
 backup=$(quorate backup list -json -var release=3.2.32 | jq -r '.backups[-1].id')
 
-say "a point without its WAL"
+log "a point without its WAL"
 point=$(find "$SPEC/members/m2" -maxdepth 1 -type d -name 'data.quorate-*-v3.1.20')
 mv "$point/member/wal" "$WORK/wal"
 refused_points "it had"
 mv "$WORK/wal" "$point/member/wal"
 
-say "points from before a restore"
+log "points from before a restore"
 run_expect 0 quorate restore -auto-approve -var release=3.2.32 "$backup"
 refused_points "it was restored since"
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32 -json
 assert_eq "$(json "$WORK/OUT" '.points_missing | length')" 3 "members without a point of this cluster"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "abandoned points"
+log "abandoned points"
 use_process_spec forked 'soak = "0s"' 'verify = "hash"'
 apply 3.1.20
 put_data_v3

@@ -48,8 +48,8 @@ ctl_each() {
   done
 }
 
-# turn_on VERSION: enables authentication with the users root and ann, who can only read and write some keys.
-turn_on() {
+# enable_auth VERSION: enables authentication with the users root and ann, who can only read and write some keys.
+enable_auth() {
   ctl_each "$1" <<COMMANDS
 role add root
 user add root:$PASSWORD
@@ -65,8 +65,8 @@ COMMANDS
 
 data() { ctl "$1" get --prefix data/ -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision, .lease]]'; }
 
-# write_on VERSION: writes keys until it is told to stop, and lists the acknowledged ones in $WORK/acknowledged.
-write_on() {
+# keep_writing VERSION: writes keys until it is told to stop, and lists the acknowledged ones in $WORK/acknowledged.
+keep_writing() {
   local number=0 tick
   exec {tick}<> <(:)
   while [[ ! -e $WORK/enough ]]; do
@@ -93,11 +93,11 @@ with_a_user() {
   # Authentication is still off, so quorate does not log in.
   apply 3.1.20
   put_data_v3
-  turn_on 3.1.20
+  enable_auth 3.1.20
   before=$(data 3.1.20)
   assert_contains "$before" '["'
 
-  say "unauthorized clients"
+  log "unauthorized clients"
   declare_client
   refused 3.2.32 let-in m1 Range "denied to a client without a user" 'set `user` and `password` in the `client` block'
   declare_user nobody
@@ -112,7 +112,7 @@ with_a_user() {
   assert_contains "$OUT$ERR" 'etcdctl user grant-role ann root'
   keep refused
 
-  say "import as an authorized user"
+  log "import as an authorized user"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" "-out=$WORK/imported/cluster.hcl"
   assert_contains "$ERR" "import again with -etcd-user=root"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
@@ -123,9 +123,9 @@ with_a_user() {
   unset QUORATE_VAR_etcd_password
   nowhere "$WORK/imported"
 
-  say "an authorized user, with a password file, a saved plan and a writing client"
+  log "an authorized user, with a password file, a saved plan and a writing client"
   declare_user root "chomp(file(\"$WORK/password\"))"
-  write_on 3.1.20 &
+  keep_writing 3.1.20 &
   writer=$!
   watch_processes "$WORK/said/processes" &
   watcher=$!
@@ -140,7 +140,7 @@ with_a_user() {
   assert_contains "$OUT" "trial restore"
   touch "$WORK/enough"
   wait "$writer" "$watcher"
-  nothing_left 3.2.32
+  assert_no_changes 3.2.32
   at_version 3.2.32
   assert_eq "$(data 3.2.32)" "$before" "data"
   written
@@ -193,12 +193,12 @@ several_rungs() {
 }
 
 # Releases since 2026 reject every request from an unauthenticated client.
-closed_members() {
+strict_members() {
   use_process_spec v35
   declare_user root
   apply 3.5.33
   CTL_USER=''
-  turn_on 3.5.33
+  enable_auth 3.5.33
   declare_client
   refused 3.6.14 let-in m1 Status "denied to a client without a user"
   declare_user root '"not-the-password"'
@@ -287,14 +287,14 @@ mkdir "$WORK/said"
 # Check that the search can find the password.
 printf '%s\n' "$PASSWORD" >"$WORK/password"
 grep -qaF "$PASSWORD" "$WORK/password" || fail "the search does not find the password"
-say "user and password: 3.1.20 -> 3.2.32"
+log "user and password: 3.1.20 -> 3.2.32"
 with_a_user
 rest_only_in_full_suite
-say "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
+log "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
 several_rungs
-say "3.5.33 members"
-closed_members
-say "certificates: 3.2.32 -> 3.3.27 -> 3.4.23"
+log "3.5.33 members"
+strict_members
+log "certificates: 3.2.32 -> 3.3.27 -> 3.4.23"
 by_certificate
-say "the v2 API: 2.1.1 -> 2.2.5 -> 2.3.8"
+log "the v2 API: 2.1.1 -> 2.2.5 -> 2.3.8"
 by_the_v2_api

@@ -38,8 +38,8 @@ secret_free() {
   [[ -z $found ]] || fail "a secret is in: $found: $(grep -roaF -f "$WORK/secrets" "$@" | head -n 3 | cut -c1-200)"
 }
 
-# said NAME STATUS CMD...: runs CMD and saves all its output.
-said() {
+# record NAME STATUS CMD...: runs CMD and saves all its output.
+record() {
   local name=$1 status=$2
   shift 2
   run_expect "$status" "$@"
@@ -67,52 +67,52 @@ use_undeclared_secrets() {
 }
 
 watch_processes "$WORK/said/processes" &
-on_exit end_process $!
+on_exit stop_child $!
 on_exit touch "$WORK/enough"
-say "create, plan, apply a saved plan, and inspect everything"
-said create 0 quorate apply -auto-approve -var release=3.1.20
-said plan 0 quorate plan "-out=$WORK/said/saved" -var release=3.2.32
-said show 0 "$QUORATE" show -json "$WORK/said/saved"
-said apply 0 quorate apply "$WORK/said/saved" -var release=3.2.32
+log "create, plan, apply a saved plan, and inspect everything"
+record create 0 quorate apply -auto-approve -var release=3.1.20
+record plan 0 quorate plan "-out=$WORK/said/saved" -var release=3.2.32
+record show 0 "$QUORATE" show -json "$WORK/said/saved"
+record apply 0 quorate apply "$WORK/said/saved" -var release=3.2.32
 assert_contains "$(cat "$WORK/said/apply")" "Done in"
-said json 0 quorate plan -json -var release=3.2.32
-said backup 0 quorate backup -json -var release=3.2.32
+record json 0 quorate plan -json -var release=3.2.32
+record backup 0 quorate backup -json -var release=3.2.32
 run=$(basename "$(dirname "$(journal)")")
-said runs 0 quorate runs show "$run" -json -var release=3.2.32
-said clean 0 quorate clean -dry-run -var release=3.2.32
+record runs 0 quorate runs show "$run" -json -var release=3.2.32
+record clean 0 quorate clean -dry-run -var release=3.2.32
 grep -q TRACE "$WORK/said/"* || grep -q DEBUG "$WORK/said/"* || echo "note: nothing was logged"
 
-say "errors"
-said short 1 env QUORATE_VAR_password= "$QUORATE" -chdir="$SPEC" plan -var release=3.2.32
-said wrong_type 1 quorate plan -var release=3.2.32 -var "soak=$VALUE x" -var "password=$VALUE"
+log "errors"
+record short 1 env QUORATE_VAR_password= "$QUORATE" -chdir="$SPEC" plan -var release=3.2.32
+record wrong_type 1 quorate plan -var release=3.2.32 -var "soak=$VALUE x" -var "password=$VALUE"
 # `soak` is not a sensitive variable, so the error may quote its value. Remove it with a shell builtin, because another
 # program would have it on its command line.
 wrong_type=$(<"$WORK/said/wrong_type")
 printf '%s\n' "${wrong_type//"$VALUE x"/}" >"$WORK/said/wrong_type"
-said no_name 1 quorate plan -var release=3.2.32 -var "$TOKEN"
+record no_name 1 quorate plan -var release=3.2.32 -var "$TOKEN"
 cp "$WORK/pki/client.key" "$WORK/broken.key"
 sed -i '2s/^..../XXXX/' "$WORK/broken.key"
 sed -i "s|pki/client.key|broken.key|" "$SPEC/cluster.hcl"
-said broken_key 1 quorate plan -var release=3.2.32
+record broken_key 1 quorate plan -var release=3.2.32
 first=$SPEC
 
-say "a password that is not declared sensitive, and a token in a URL"
+log "a password that is not declared sensitive, and a token in a URL"
 use_undeclared_secrets
-said undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-said undeclared_plan 0 quorate plan "-out=$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
-said undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
-said undeclared_apply 0 quorate apply "$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
+record undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+record undeclared_plan 0 quorate plan "-out=$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
+record undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
+record undeclared_apply 0 quorate apply "$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
 assert_contains "$(cat "$WORK/said/undeclared_apply")" "-var pw as given"
 
-say "secrets in a member's environment, which etcd logs"
+log "secrets in a member's environment, which etcd logs"
 run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-end_by_hand m1
+stop_manually m1
 printf '%s\n' "ETCD_ROOT_PASSWORD=$TOKEN" "ETCD_DISCOVERY_PROXY=http://me:$VALUE@proxy" >>"$SPEC/members/m1/env"
-said with_secrets 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+record with_secrets 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
 grep -qaF -f "$WORK/secrets" "/proc/$(pid_of m1)/environ" || fail "m1 did not get its variables"
-end_by_hand m1
+stop_manually m1
 echo --listen-peer-urls=http://192.0.2.1:1 >>"$SPEC/members/m1/args"
-said failed_start 1 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+record failed_start 1 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
 grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does not contain the redacted log line"
 rm "$SPEC"/members/m1/{env,log}
 touch "$WORK/enough"

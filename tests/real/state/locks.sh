@@ -8,12 +8,12 @@
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-begin_apply() { in_background apply -auto-approve -var "release=$1"; }
+start_apply() { in_background apply -auto-approve -var "release=$1"; }
 # Waits until the background run has stopped a member.
 until_a_stop() { journal_reaches "$RUN" 1 "$(entry_of outcome stop)"; }
-all_answer() {
+all_respond() {
   local member
-  for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done
 }
 
 # refused_by_lock WORD...: checks that an apply is refused immediately and prints each WORD.
@@ -35,7 +35,7 @@ use_other_state() {
 from_other() { SPEC=$OTHER "$@"; }
 
 a_second_apply() {
-  begin_apply 3.2.32
+  start_apply 3.2.32
   refused_by_lock "the state is in use" "$(basename "$(dirname "$(journal)")")"
   from_other refused_by_lock "somebody else is at work on this host" "$(basename "$(dirname "$(journal)")")"
   run_expect 1 quorate backup -var release=3.2.32
@@ -71,7 +71,7 @@ after_kill() {
 
 records_of_others() {
   local record
-  begin_apply 3.2.32
+  start_apply 3.2.32
   record=$(cat "$SPEC/.quorate/lock")
   kill -9 "$RUN"
   run_ended 137
@@ -101,7 +101,7 @@ kill_holder() {
 }
 
 a_lost_lock() {
-  begin_apply "$1"
+  start_apply "$1"
   until_a_stop
   wait_for 10 "the lock holder is found and killed" kill_holder
   run_ended 1
@@ -110,15 +110,15 @@ a_lost_lock() {
   # The current member is up again, and no other was stopped.
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \
     "members stopped"
-  all_answer
+  all_respond
 }
 
 interrupted() {
-  begin_apply "$1"
+  start_apply "$1"
   until_a_stop
   kill "-$2" "$RUN"
   run_ended "$3"
-  all_answer
+  all_respond
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -128,13 +128,13 @@ use_other_state
 apply 3.1.20
 start_writer locks "$(endpoints)"
 
-say "a second apply"
+log "a second apply"
 a_second_apply
-say "after kill -9"
+log "after kill -9"
 after_kill
 stop_writer locks
 
-say "SIGHUP, a lost lock, and lock records from other machines"
+log "SIGHUP, a lost lock, and lock records from other machines"
 "$TESTS/cluster/stop" "$SPEC"
 use_process_spec lost 'verify = "hash"'
 use_other_state
@@ -144,8 +144,8 @@ records_of_others
 interrupted 3.2.32 HUP 129
 a_lost_lock 3.2.32
 
-say "closed standard output"
+log "closed standard output"
 quorate apply -auto-approve -var release=3.2.32 2>&1 | head -n 1 >"$WORK/head"
 [[ ${PIPESTATUS[0]} == 0 ]] || fail "apply failed when its output was closed"
-nothing_left 3.2.32
+assert_no_changes 3.2.32
 stop_writer lost

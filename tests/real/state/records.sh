@@ -18,7 +18,7 @@ backups_are_kept_and_pruned() {
   apply 3.2.32
   upgrade=$(newest_run)
   # Restarting a dead member does not invalidate the upgrade's rollback.
-  end_by_hand m2
+  stop_manually m2
   q 0 apply -auto-approve
   assert_contains "$OUT" "start m2"
   for _ in 1 2 3; do q 0 backup; done
@@ -57,7 +57,7 @@ backups_are_kept_and_pruned() {
   UPGRADE=$upgrade
 }
 
-runs_are_told() {
+runs_are_shown() {
   local journal=$SPEC/.quorate/runs/$UPGRADE/journal.jsonl lines copy
   q 0 runs
   assert_contains "$OUT" "3.1.20 to 3.2.32, by $(id -un) on $(cat /proc/sys/kernel/hostname)"
@@ -76,7 +76,7 @@ runs_are_told() {
   truncate -s -9 "$journal"
   q 0 runs show "$UPGRADE"
   assert_contains "$OUT" "cut short by a crash"
-  nothing_left 3.2.32
+  assert_no_changes 3.2.32
   [[ -n $(tail -c 1 "$journal") ]] || fail "plan modified a journal"
   q 0 apply -auto-approve
   assert_eq "$(wc -l <"$journal")" $((lines - 1)) "lines after the tail was truncated"
@@ -117,14 +117,14 @@ all_is_private() {
   assert_eq "$(stat -c %a "$SPEC/.quorate")" 700 "mode of the state directory"
 }
 
-leftovers_go() {
+leftovers_are_removed() {
   local store=$SPEC/members/.quorate data=$SPEC/members/m1/data before sleeper
   before=$(members)
   mkdir -p "$store/3.0.17" "$store/2.3.8" "$data.part.quorate-x-v3.1.20" "$data.bak" "$data.quorate-of-somebody" "$WORK/precious"
   cp "$(command -v sleep)" "$store/2.3.8/etcd"
   "$store/2.3.8/etcd" 600 &
   sleeper=$!
-  on_exit end_process "$sleeper"
+  on_exit stop_child "$sleeper"
   echo half | tee "$store/3.2.32/etcd.part-0123" "$SPEC/members/m1/.etcd.quorate-new" "$store/notes" >"$SPEC/.quorate/scratch/left"
   echo data | tee "$WORK/precious/x" >"$data.bak/x"
   ln -s "$WORK/precious" "$data.quorate-20260101T000000Z-aa-v3.1.20"
@@ -151,22 +151,22 @@ leftovers_go() {
     assert_file "$stays"
   done
   assert_eq "$(members)" "$before" "members after clean"
-  another_cluster_in_the_folder
+  another_cluster_in_the_directory
   q 0 clean -dry-run
   assert_contains "$OUT" "Nothing to remove."
-  end_process "$sleeper"
+  stop_child "$sleeper"
 }
 
 # Another etcd in the same directory may be in the middle of an upgrade, and need the saved binary.
-another_cluster_in_the_folder() {
+another_cluster_in_the_directory() {
   local other=$SPEC/members/other
   mkdir -p "$other" "$SPEC/members/.quorate/3.0.17"
   cp "$(command -v sleep)" "$other/etcd"
   "$other/etcd" 600 &
-  on_exit end_process $!
+  on_exit stop_child $!
   q 0 clean -auto-approve
   assert_contains "$OUT" "another etcd on this host may need it"
-  end_process $!
+  stop_child $!
   q 0 clean -auto-approve
   assert_no_file "$SPEC/members/.quorate/3.0.17"
   rm -r "$other"
@@ -196,7 +196,7 @@ full_disk() {
   start_writer full "$(endpoints)"
   quorate apply -auto-approve -var release=3.2.32 >"$WORK/apply" 2>&1 </dev/null &
   local apply=$! status=0
-  on_exit end_process "$apply"
+  on_exit stop_child "$apply"
   wait_for 60 "a member is being stopped" grep -rq '"type":"stop"' "$state/state/runs"
   fill "$state"
   wait "$apply" || status=$?
@@ -212,17 +212,17 @@ use_process_spec records
 sed -i 's/^    keep   = var.keep/    keep = 2/' "$SPEC/cluster.hcl"
 apply 3.1.20
 put_data_v3
-say "backups"
+log "backups"
 backups_are_kept_and_pruned
-say "runs"
-runs_are_told
+log "runs"
+runs_are_shown
 on_the_disk_first
-say "clean"
-leftovers_go
+log "clean"
+leftovers_are_removed
 all_is_private
 "$TESTS/cluster/stop" "$SPEC"
 if [[ $(id -u) == 0 ]]; then
-  say "a full disk"
+  log "a full disk"
   full_disk
 else
   echo "note: not root, so a full disk was not tested"

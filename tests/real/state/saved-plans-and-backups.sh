@@ -11,7 +11,7 @@ backup_now() {
   local version=$1 dir
   run_expect 0 quorate backup -json -var "release=$version"
   dir=$(jq -r 'select(.type == "backup") | .backup.dir' "$WORK/OUT")
-  as_schemas_say "$dir/manifest.json"
+  assert_matches_schema "$dir/manifest.json"
   MANIFEST=$(cat "$dir/manifest.json")
   BACKUP=$dir
   assert_contains "$(jq -r 'select(.type == "backup") | .backup.checks[]' "$WORK/OUT")" "trial restore"
@@ -83,7 +83,7 @@ by_saved_plan() {
   local name=$1 to=$2 saved=$WORK/$1.plan before
   before=$(running)
   run_expect 2 quorate plan -detailed-exitcode -var "release=$to" "-out=$saved"
-  as_schemas_say "$saved"
+  assert_matches_schema "$saved"
   the_plan >"$WORK/planned"
   # `show` needs only the plan file, not the spec's variables or directory.
   run_expect 0 "$QUORATE" show -verbose "$saved"
@@ -99,18 +99,18 @@ by_saved_plan() {
   echo "note: $to: done in $(jq 'select(.type == "summary") | .summary.took_ms' "$WORK/OUT") ms"
   all_json "$to"
   stop_writer "$name"
-  nothing_left "$to"
+  assert_no_changes "$to"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
-say "3.1.20: backups, then a saved plan"
+log "3.1.20: backups, then a saved plan"
 use_process_spec v31
 apply 3.1.20
 put_data_v3
 put_data_v2 "$(endpoint m1)"
 backups_of_3_1
 by_saved_plan v31 3.2.32
-say "a hidden v2 key that is only in the WAL gets a v2 backup"
+log "a hidden v2 key that is only in the WAL gets a v2 backup"
 use_process_spec hidden 'settings = { snapshot-count = "20" }' 'verify = "hash"'
 apply 3.2.32
 for key in {1..30}; do etcdctl3 put "$key" value >/dev/null; done
@@ -119,7 +119,7 @@ curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/_coreos.co
 run_expect 0 quorate backup -var release=3.2.32
 assert_eq "$(jq '.v2 != null' "$SPEC"/.quorate/backups/*/manifest.json)" true "the backup has the v2 store"
 "$TESTS/cluster/stop" "$SPEC"
-say "2.1.1: a backup, then a saved plan"
+log "2.1.1: a backup, then a saved plan"
 use_process_spec v21
 apply 2.1.1
 put_data_v2 "$(endpoint m1)"

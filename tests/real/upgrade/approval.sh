@@ -8,12 +8,12 @@
 # The pseudo-terminal comes from Python, which only this test requires.
 python3 -c 'import pty' 2>/dev/null || skip_for_now "needs python3 with its pty module"
 
-# answered STATUS ANSWER [OPTION...]: runs apply on a terminal.
-answered() {
+# apply_with_answer STATUS ANSWER [OPTION...]: runs apply on a terminal.
+apply_with_answer() {
   local status=$1 answer=$2
   shift 2
   run_expect "$status" "$TESTS/tools/on-a-terminal" "$answer" "$QUORATE" -chdir="$SPEC" apply -var release=3.2.32 "$@"
-  OUT=$(squeezed "$OUT")
+  OUT=$(collapse_whitespace "$OUT")
   assert_contains "$OUT" "Only 'yes' will be accepted to approve."
 }
 
@@ -25,30 +25,30 @@ runs() { find "$SPEC/.quorate/runs" -name journal.jsonl 2>/dev/null | wc -l; }
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
 use_process_spec approval
 
-say "anything but yes"
+log "anything but yes"
 for answer in $'no\n' $'y\n' $'YES\n' $'\n' $'yes please\n' EOF; do
-  answered 1 "$answer"
+  apply_with_answer 1 "$answer"
   assert_contains "$OUT" "apply was not approved: nothing was changed"
   assert_eq "$(runs)" 0 "runs after the answer '$answer'"
   untouched
 done
 
-say "Ctrl-C at the prompt"
-answered 130 SIGINT
+log "Ctrl-C at the prompt"
+apply_with_answer 130 SIGINT
 assert_contains "$OUT" "apply was interrupted before anything was changed"
 assert_eq "$(runs)" 0 "runs after Ctrl-C"
 untouched
 
-say "yes"
-answered 0 $'yes\n'
+log "yes"
+apply_with_answer 0 $'yes\n'
 assert_contains "$OUT" "is created at 3.2.32"
 assert_eq "$(runs)" 1 "runs after yes"
-nothing_left 3.2.32
+assert_no_changes 3.2.32
 
-say "no prompt when there are no changes"
+log "no prompt when there are no changes"
 run_expect 125 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -var release=3.2.32
 assert_contains "$OUT" "No changes."
 
-say "without a terminal"
+log "without a terminal"
 run_expect 1 quorate apply -var release=3.2.32
 assert_contains "$ERR" "nobody can be asked"

@@ -20,17 +20,17 @@ of_journal() { jq -rs "$1" "$(journal)"; }
 
 # On a terminal: a live line for each member, redrawn, and the summary after it.
 an_upgrade_shows_responses_on_a_terminal() {
-  local said command
+  local output command
   printf -v command 'stty rows 50 cols 100; exec env TERM=xterm %q -chdir=%q apply -auto-approve -var release=3.2.32' "$QUORATE" "$SPEC"
   script -qec "$command" "$WORK/screen" >/dev/null </dev/null || fail "apply on a terminal: $(tail -n 30 "$WORK/screen")"
   # Strip the escape codes.
-  said=$(sed 's/\x1b\[[0-9;?]*[A-Za-z]//g' "$WORK/screen" | tr '\r' '\n')
+  output=$(sed 's/\x1b\[[0-9;?]*[A-Za-z]//g' "$WORK/screen" | tr '\r' '\n')
   local member
   for member in m1 m2 m3; do
-    grep -qE "^ +$member  .* responds in [0-9]" <<<"$said" || fail "no live line of $member on the terminal"
+    grep -qE "^ +$member  .* responds in [0-9]" <<<"$output" || fail "no live line of $member on the terminal"
   done
-  grep -qE '^  clients +[0-9,]+ reads through 3 members' <<<"$said" || fail "no availability statistics in the summary"
-  assert_contains "$said" "longest cluster-wide stall"
+  grep -qE '^  clients +[0-9,]+ reads through 3 members' <<<"$output" || fail "no availability statistics in the summary"
+  assert_contains "$output" "longest cluster-wide stall"
 }
 
 # The run has statistics for each step, each member and the whole run. Reading the probe key does not create it.
@@ -47,7 +47,7 @@ the_run_has_its_figures() {
 }
 
 # Freezes the other members while the first is being upgraded, so no member responds until the run detects the stall.
-a_stall_that_is_too_long_ends_the_run_with_nobody_down() {
+a_long_stall_ends_the_run_with_no_member_down() {
   declare_rollout 'slo { max_stall = "600ms" }'
   in_background apply -auto-approve -var release=3.3.27
   journal_reaches "$RUN" 1 "$(entry_of outcome start)"
@@ -62,11 +62,11 @@ a_stall_that_is_too_long_ends_the_run_with_nobody_down() {
   journal_reaches "$RUN" 1 '"entry":"stall-too-long"'
   kill -CONT "${frozen[@]}"
   run_ended 1
-  local said
-  said=$(squeezed "$(cat "$WORK/run")")
-  assert_contains "$said" "no member responded for"
-  assert_contains "$said" "apply -var release=3.3.27\` goes on with what is left"
-  assert_contains "$said" "quorate -chdir=$SPEC rollback"
+  local output
+  output=$(collapse_whitespace "$(cat "$WORK/run")")
+  assert_contains "$output" "no member responded for"
+  assert_contains "$output" "apply -var release=3.3.27\` goes on with what is left"
+  assert_contains "$output" "quorate -chdir=$SPEC rollback"
   assert_eq "$(running | wc -l)" 3 "running members"
   assert_eq "$(of_journal 'map(select(.entry == "intent" and .effect.operation.type == "stop")) | length')" 1 "stopped members"
 }
@@ -80,13 +80,13 @@ read_through() {
 revision() { etcdctl3 get data/1 -w json | jq .header.revision; }
 
 # Continues the upgrade with write probes. The probe key exists during the run and is removed afterward.
-writes_go_on_and_leave_nothing() {
+write_probes_leave_no_key() {
   declare_rollout 'availability = "write"' 'availability_rate = 10' 'slo { max_stall = "30s" }'
   local before after member
   for member in m1 m2 m3; do wait_for 40 "a read through $member, which was frozen" read_through "$member"; done
   before=$(revision)
   run_expect 0 quorate apply -json -auto-approve -var release=3.3.27
-  as_schemas_say "$WORK/OUT"
+  assert_matches_schema "$WORK/OUT"
   after=$(revision)
   jq -se 'map(select(.type == "summary"))[0].summary.availability | .probe == "write" and .cluster.tries > 20' "$WORK/OUT" >/dev/null ||
     fail "writes: $(tail -c 2000 "$WORK/OUT")"
@@ -98,12 +98,12 @@ writes_go_on_and_leave_nothing() {
 an_election_that_takes_too_long_ends_the_run_safely() {
   declare_rollout 'slo { max_stall = "600ms" }'
   run_expect 1 quorate apply -auto-approve -var release=2.2.5
-  local said
-  said=$(squeezed "$OUT$ERR")
-  assert_contains "$said" "no member responded for"
-  assert_contains "$said" "max_stall"
-  assert_contains "$said" 'apply -var release=2.2.5` goes on with what is left'
-  assert_contains "$said" "quorate -chdir=$SPEC rollback"
+  local output
+  output=$(collapse_whitespace "$OUT$ERR")
+  assert_contains "$output" "no member responded for"
+  assert_contains "$output" "max_stall"
+  assert_contains "$output" 'apply -var release=2.2.5` goes on with what is left'
+  assert_contains "$output" "quorate -chdir=$SPEC rollback"
   assert_eq "$(of_journal 'map(select(.entry == "stall-too-long")) | length')" 1 "stalls in the journal"
   assert_eq "$(running | wc -l)" 3 "running members"
   for member in m1 m2 m3; do
@@ -111,7 +111,7 @@ an_election_that_takes_too_long_ends_the_run_safely() {
   done
 }
 
-apply_goes_on_with_a_longer_bound() {
+apply_continues_with_a_higher_limit() {
   declare_rollout 'slo { max_stall = "30s" }'
   # Only the cluster version is left, and it changes automatically.
   run_expect 0 quorate apply -auto-approve -var release=2.2.5
@@ -122,15 +122,15 @@ apply_goes_on_with_a_longer_bound() {
 use_process_spec terminal 'verify = "hash"'
 apply 3.1.20
 put_data_v3
-say "3.1.20 -> 3.2.32 on a terminal"
+log "3.1.20 -> 3.2.32 on a terminal"
 an_upgrade_shows_responses_on_a_terminal
 the_run_has_its_figures
-say "3.2.32 -> 3.3.27 with frozen members, then with write probes"
-a_stall_that_is_too_long_ends_the_run_with_nobody_down
-writes_go_on_and_leave_nothing
-say "2.1.1 -> 2.2.5 with a stall limit"
+log "3.2.32 -> 3.3.27 with frozen members, then with write probes"
+a_long_stall_ends_the_run_with_no_member_down
+write_probes_leave_no_key
+log "2.1.1 -> 2.2.5 with a stall limit"
 use_process_spec elections 'verify = "hash"'
 apply 2.1.1
 put_data_v2 "$(endpoint m1)"
 an_election_that_takes_too_long_ends_the_run_safely
-apply_goes_on_with_a_longer_bound
+apply_continues_with_a_higher_limit

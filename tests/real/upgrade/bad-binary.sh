@@ -9,8 +9,8 @@
 
 log_line="this disk does not please me"
 
-# put_back HOW VARIABLE...: applies a release that fails only when it runs as a member.
-put_back() {
+# expect_rollback HOW VARIABLE...: applies a release that fails only when it runs as a member.
+expect_rollback() {
   local how=$1 before others first
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/$how" -var ready_timeout=4s
@@ -21,11 +21,11 @@ put_back() {
   assert_contains "$OUT" ", upgrade $first: "
   others=$(grep -v "/$first/etcd" <<<"$before")
   assert_eq "$(running | grep -v "/$first/etcd")" "$others" "the other members' processes"
-  wait_for 10 "$first responds" answers "$first"
+  wait_for 10 "$first responds" responds "$first"
   assert_contains "$(curl -fsS "$(endpoint "$first")/version")" '"etcdserver":"3.1.20"'
   assert_eq "$("$SPEC/members/$first/etcd" --version | sed -n 1p)" "etcd Version: 3.1.20" "its binary"
   # The result is a healthy 3.1 cluster with no changes pending.
-  nothing_left 3.1.20
+  assert_no_changes 3.1.20
   # Drift cannot tell which options the run changed, until a no-op apply records a new baseline.
   run_expect 2 quorate drift -json -var release=3.1.20
   assert_eq "$(jq -r '.drift.findings[].check' <<<"$OUT")" run-finished "findings after a failed run"
@@ -33,7 +33,7 @@ put_back() {
   run_expect 0 quorate drift -var release=3.1.20
 }
 
-found_by_the_trial_restore() {
+found_by_the_test_restore() {
   local before
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/everywhere" -var verify=restore
@@ -50,12 +50,12 @@ use_process_spec bad
 apply 3.1.20
 put_data_v3
 start_writer bad "$(endpoints)"
-say "detected before the first stop"
-found_by_the_trial_restore
-say "exits at start"
-put_back exits
-say "never serves"
-put_back hangs
-say "a good release"
+log "detected before the first stop"
+found_by_the_test_restore
+log "exits at start"
+expect_rollback exits
+log "never serves"
+expect_rollback hangs
+log "a good release"
 apply 3.2.32
 stop_writer bad

@@ -61,7 +61,7 @@ upgraded() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
-say "3.1.20 -> 3.2.32"
+log "3.1.20 -> 3.2.32"
 from_3_1_to_3_2
-say "2.1.1 -> 2.2.5"
+log "2.1.1 -> 2.2.5"
 from_2_1_to_2_2

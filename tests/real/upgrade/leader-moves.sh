@@ -24,9 +24,9 @@ the_next_one_leads() {
   local led next
   led=$(leader)
   begin 3.4.23
-  hold_at outcome start
+  suspend_at outcome start
   # The remaining follower, which is next in the plan.
-  next=$(printf '%s\n' m1 m2 m3 | grep -vx -e "$led" -e "$(in_hand)")
+  next=$(printf '%s\n' m1 m2 m3 | grep -vx -e "$led" -e "$(current_member)")
   etcdctl34 --endpoints "$(endpoint "$led")" move-leader "$(id_of "$next")" >/dev/null
   wait_for 10 "$next is the leader" leads "$next"
   resume
@@ -34,7 +34,7 @@ the_next_one_leads() {
   assert_eq "$(stopped_members | cut -d' ' -f2-)" "$led $next" "members stopped after the first"
   assert_eq "$(jq -r 'select(.entry == "outcome" and .result.detail.kind == "handed-over") | .effect.member' "$JOURNAL")" "$next" "the member that transferred leadership"
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .step' "$JOURNAL" | uniq | wc -l)" 3 "stops"
-  nothing_left 3.4.23
+  assert_no_changes 3.4.23
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.3.27 3.4.23

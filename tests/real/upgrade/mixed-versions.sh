@@ -15,11 +15,11 @@ mixed() {
   wait_for 20 "cluster version ${old%.*}" cluster_version "${old%.*}"
   # An empty database would block the upgrade to 3.5.
   etcdctl3 put begun yes >/dev/null
-  end_by_hand m1
+  stop_manually m1
   install -m 755 "$("$TESTS/fixtures/get" "$new")/etcd" "$SPEC/members/m1/etcd"
   # The next version removed this option.
   sed -i '/^--enable-v2/d' "$SPEC/members/m1/args"
-  start_by_hand m1
+  start_manually m1
   wait_for 20 "m1 is serving as $new" serves m1 "$new"
   BEFORE=$(running)
 }
@@ -39,8 +39,8 @@ all_live() {
 }
 follows_a_leader() { curl -fsS -m 2 "$(endpoint "$1")/metrics" | grep -E '^etcd_server_has_leader 1'; }
 
-# looked_at OLD NEW STATUS: runs plan, which must exit with STATUS, and backup.
-looked_at() {
+# observed OLD NEW STATUS: runs plan, which must exit with STATUS, and backup.
+observed() {
   local old=$1 new=$2
   run_expect "$3" quorate plan -detailed-exitcode -var "release=$new"
   all_live "plan"
@@ -52,20 +52,20 @@ looked_at() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14
 for rung in "3.4.23 3.5.33 2" "3.5.33 3.6.14 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2"; do
   read -r old new status <<<"$rung"
-  say "$old and $new"
+  log "$old and $new"
   mixed "at-$old" "$old" "$new"
-  looked_at "$old" "$new" "$status"
+  observed "$old" "$new" "$status"
   # With the gates of each step, in the mixed cluster.
   [[ $old != 3.4.23 ]] || apply "$new"
   "$TESTS/cluster/stop" "$SPEC"
 done
 
 # The machine goes down while versions are mixed, and plain processes do not restart on their own.
-say "3.1.20 and 3.2.32, all down"
+log "3.1.20 and 3.2.32, all down"
 mixed down 3.1.20 3.2.32
 put_data_v3
 held=$(data_v3)
-for member in m1 m2 m3; do end_by_hand "$member" KILL; done
+for member in m1 m2 m3; do stop_manually "$member" KILL; done
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" "members-of-two-minors"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
@@ -76,7 +76,7 @@ assert_eq "$(data_v3)" "$held" "data"
 "$TESTS/cluster/stop" "$SPEC"
 
 # A manual upgrade saved no binary for rollback, so quorate installs the release.
-say "back to 3.1.20 after a manual upgrade to 3.2.32"
+log "back to 3.1.20 after a manual upgrade to 3.2.32"
 mixed back 3.1.20 3.2.32
 put_data_v3
 held=$(data_v3)
@@ -87,7 +87,7 @@ for member in m1 m2 m3; do serves "$member" 3.1.20 || fail "$member is not at 3.
 assert_eq "$(data_v3)" "$held" "data"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "3.5.33 with the v2 API, and 3.6.14"
+log "3.5.33 with the v2 API, and 3.6.14"
 mixed v2 3.5.33 3.6.14 'settings = { enable-v2 = "true" }'
 run_expect 1 quorate plan -var release=3.6.14
 all_live "plan"

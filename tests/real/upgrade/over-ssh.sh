@@ -34,7 +34,7 @@ no_masters() { ! pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 start_sshd sshd m1 m2 m3
-say "3.1.20 -> 3.2.32"
+log "3.1.20 -> 3.2.32"
 roll ssh31 3.1.20 3.2.32
-say "2.1.1 -> 2.2.5"
+log "2.1.1 -> 2.2.5"
 roll ssh21 2.1.1 2.2.5

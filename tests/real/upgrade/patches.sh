@@ -16,7 +16,7 @@ apply 3.5.16
 etcdctl3 put begun yes >/dev/null
 start_writer patches "$(endpoints)" --api v3
 
-say "rollback while patch versions are mixed"
+log "rollback while patch versions are mixed"
 in_background apply -auto-approve -var release=3.5.33
 journal_reaches "$RUN" 1 "$(entry_of outcome start)"
 kill -INT "$RUN"
@@ -25,11 +25,11 @@ assert_eq "$(versions)" "3.5.16 3.5.33" "versions after the interruption"
 run_expect 0 quorate rollback -auto-approve -var release=3.5.33
 at_version 3.5.16
 
-say "the patch that 3.6 requires is installed first"
+log "the patch that 3.6 requires is installed first"
 run_expect 2 quorate plan -detailed-exitcode -var release=3.6.14
 assert_contains "$OUT" "3.5.16 -> 3.5.33"
 run_expect 0 quorate apply -auto-approve -var release=3.6.14
 note_done "3.5.16 -> 3.5.33 -> 3.6.14: "
 at_version 3.6.14
 stop_writer patches
-nothing_left 3.6.14
+assert_no_changes 3.6.14

@@ -6,7 +6,7 @@
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-plan_says() {
+plan_contains() {
   run_expect 0 quorate plan -var release=3.2.32
   assert_contains "$OUT" "$1"
 }
@@ -22,7 +22,7 @@ use_process_spec held 'hold_before = "no-return"'
 squat() {
   python3 -m http.server --bind 127.0.0.1 "$(endpoint m1 | sed 's/.*://')" >/dev/null 2>&1 &
   squatter=$!
-  on_exit end_process "$squatter"
+  on_exit stop_child "$squatter"
   wait_for 10 "the port is in use" curl -fsS -o /dev/null "$(endpoint m1)"
 }
 unsquat() {
@@ -30,12 +30,12 @@ unsquat() {
   wait "$squatter" || true
 }
 
-say "a port is in use"
+log "a port is in use"
 squat
 refused 3.1.20 ports-free "$(endpoint m1)"
 unsquat
 
-say "a port is taken during the creation"
+log "a port is taken during the creation"
 in_background apply -auto-approve -var release=3.1.20
 journal_reaches "$RUN" 1 "$(entry_of intent stage)"
 kill -STOP "$RUN"
@@ -48,7 +48,7 @@ unsquat
 apply 3.1.20
 put_data_v3
 
-say "a missing binary"
+log "a missing binary"
 pid=$(pid_of m2)
 rm "$SPEC/members/m2/etcd"
 for version in 3.1.20 3.2.32; do
@@ -57,15 +57,15 @@ for version in 3.1.20 3.2.32; do
   assert_contains "$OUT$ERR" "cp /proc/$pid/exe $SPEC/members/m2/etcd"
 done
 cp "/proc/$pid/exe" "$SPEC/members/m2/etcd"
-nothing_left 3.1.20
+assert_no_changes 3.1.20
 
-say "interrupted before the pause"
+log "interrupted before the pause"
 in_background apply -auto-approve -var release=3.2.32
 journal_reaches "$RUN" 2 "$(entry_of intent stop)"
 kill -INT "$RUN"
 run_ended 130
 assert_eq "$(versions)" "1 3.1.20 2 3.2.32"
-plan_says 'the run pauses here (hold_before = "no-return")'
+plan_contains 'the run pauses here (hold_before = "no-return")'
 # A saved plan can be applied from any directory, but the command that continues it needs the spec.
 run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
 run_expect 0 "$QUORATE" apply "$WORK/saved"
@@ -75,5 +75,5 @@ assert_eq "$(versions)" "1 3.1.20 2 3.2.32" "versions after the pause"
 # Files that the previous run staged are not sent again, or reported as sent.
 assert_eq "$(jq -c 'select(.effect.effect == "stage" and .entry == "outcome") | .result.detail | [.bytes, .already_there]' "$(journal)")" "[0,1]"
 held=$(basename "$(dirname "$(journal)")")
-plan_says "run $held paused here"
+plan_contains "run $held paused here"
 apply 3.2.32

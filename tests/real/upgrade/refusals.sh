@@ -18,26 +18,26 @@ versions() {
 
 # A process that is running but unresponsive, first alone and then with another member down. A stopped member could be
 # started (two-members-down.sh), but a hung one cannot.
-unhealthy_members_are_reported() {
+unhealthy_members() {
   local pid
   pid=$(pid_of m2)
   kill -STOP "$pid"
   refused 3.2.32 member-answers "the process of m2 runs and etcd does not answer"
   kill -CONT "$pid"
-  wait_for 20 "m2 responds again" answers m2
-  end_by_hand m2 KILL
+  wait_for 20 "m2 responds again" responds m2
+  stop_manually m2 KILL
   pid=$(pid_of m3)
   kill -STOP "$pid"
   refused 3.2.32 member-answers "the process of m3 runs and etcd does not answer"
   kill -CONT "$pid"
-  start_by_hand m2
-  for member in m1 m2 m3; do wait_for 20 "$member responds again" answers "$member"; done
+  start_manually m2
+  for member in m1 m2 m3; do wait_for 20 "$member responds again" responds "$member"; done
 }
 
 # An upgrade is refused while a member is down, because the user must find out why. Apply starts the member if the
 # version is unchanged.
 a_member_that_is_down() {
-  end_by_hand m2 KILL
+  stop_manually m2 KILL
   # If it was the leader, wait for the election.
   wait_for 30 "a plan without m2" has_a_plan 3.1.20
   refused 3.2.32 members-healthy "m2 is down" "as long as the spec declares 3.1.20"
@@ -53,7 +53,7 @@ has_a_plan() {
 }
 
 # The same spec in another directory would create new members on the ports of the running ones.
-in_another_folder() {
+in_another_directory() {
   local here=$SPEC
   mkdir "$WORK/elsewhere"
   cp "$SPEC"/*.hcl "$SPEC"/*.hclvars "$WORK/elsewhere/"
@@ -89,14 +89,14 @@ saved_plans() {
   local flags=$SPEC/members/m3/args
   cp "$flags" "$WORK/flags"
   echo "--snapshot-count=5000" >>"$flags"
-  end_by_hand m3
-  start_by_hand m3
-  wait_for 20 "m3 responds again" answers m3
+  stop_manually m3
+  start_manually m3
+  wait_for 20 "m3 responds again" responds m3
   stale "m3: options was"
   cp "$WORK/flags" "$flags"
-  end_by_hand m3
-  start_by_hand m3
-  wait_for 20 "m3 responds again" answers m3
+  stop_manually m3
+  start_manually m3
+  wait_for 20 "m3 responds again" responds m3
   # Change the member list by adding a member that never starts. etcd adds one only after all members have been
   # connected for a while.
   wait_for 30 "a fourth member is registered" registered
@@ -109,7 +109,7 @@ saved_plans() {
   start_writer saving "$(endpoints)"
   run_expect 0 quorate apply "$WORK/saved"
   stop_writer saving
-  nothing_left 3.2.32
+  assert_no_changes 3.2.32
   # A plan that was already applied is stale.
   stale "m1: version was 3.1.20, is 3.2.32"
 }
@@ -140,10 +140,10 @@ listens_on_a_name() {
   # Reconfigure the members manually.
   local member
   for member in m1 m2 m3; do
-    end_by_hand "$member"
+    stop_manually "$member"
     sed -i "s|^\(--listen-client-urls=http://\)[^:]*:|\1$name:|" "$SPEC/members/$member/args"
-    start_by_hand "$member"
-    wait_for 20 "$member responds again" answers "$member"
+    start_manually "$member"
+    wait_for 20 "$member responds again" responds "$member"
   done
   wait_for 30 "all members agree on the leader" nothing_to_do 3.1.20
   refused 3.2.32 listen-urls-are-ips "http://$name:" m1 m2 m3
@@ -156,14 +156,14 @@ listens_on_a_name() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27
 use_process_spec refusals
 apply 3.1.20
-say "the same spec in another directory"
-in_another_folder
-say "versions"
+log "the same spec in another directory"
+in_another_directory
+log "versions"
 versions
-say "members"
-unhealthy_members_are_reported
+log "members"
+unhealthy_members
 a_member_that_is_down
-say "saved plans"
+log "saved plans"
 saved_plans
-say "listen URLs by name"
+log "listen URLs by name"
 listens_on_a_name

@@ -12,10 +12,10 @@
 with_options() {
   local member=$1
   shift
-  end_by_hand "$member"
+  stop_manually "$member"
   printf '%s\n' "$@" >>"$SPEC/members/$member/args"
-  start_by_hand "$member"
-  wait_for 30 "$member responds with its new options" answers "$member"
+  start_manually "$member"
+  wait_for 30 "$member responds with its new options" responds "$member"
 }
 args() { cat "$SPEC/members/$1/args"; }
 argv() { tr '\0' '\n' <"/proc/$(pid_of "$1")/cmdline" | tail -n +2; }
@@ -56,14 +56,14 @@ refused_with() {
 in_a_config_file() {
   local member=$1 config=$SPEC/members/$1/etcd.yml
   shift
-  end_by_hand "$member"
+  stop_manually "$member"
   { sed -n -e 's/^--\([a-z-]*\)=\([0-9]*\)$/\1: \2 # was an argument/p' -e t -e 's/^--\([a-z-]*\)=\(.*\)$/\1: "\2" # was an argument/p' \
     "$SPEC/members/$member/args" && printf '%s\n' "$@"; } >"$config"
   chmod 640 "$config"
   # --data-dir is only for the fake binary, which looks for it. etcd ignores flags when it has a config file.
   printf '%s\n' "--config-file=$config" "--data-dir=$SPEC/members/$member/data" >"$SPEC/members/$member/args"
-  start_by_hand "$member"
-  wait_for 30 "$member responds" answers "$member"
+  start_manually "$member"
+  wait_for 30 "$member responds" responds "$member"
 }
 
 # This rollback removes a member from the cluster and adds it again, which must also restore its options file.
@@ -86,14 +86,14 @@ from_2_3_to_3_0() {
   done
   GONE=(addr bind-addr peer-addr peer-bind-addr experimental-v3demo experimental-gRPC-addr experimental-auto-compaction-retention)
   refused_with "${GONE[@]/#/--}"
-  say "upgrade two members, then roll back despite a kill"
+  log "upgrade two members, then roll back despite a kill"
   before=$(args m1 && args m2 && args m3)
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.0.17 -var hold_before=no-return
   in_background rollback "${rewrite[@]}" -var release=3.0.17
   journal_reaches "$RUN" 1 "$(entry_of outcome leave-cluster)"
   kill -9 "$RUN"
   run_ended 137
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
   run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.0.17
   assert_contains "$OUT" "is not back at 2.3.8 yet"
   run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.0.17
@@ -155,7 +155,7 @@ from_3_4_to_3_5() {
   runs_with m1 --log-level=debug --log-outputs=stderr --backend-bbolt-freelist-type map
   at_version 3.5.33
 
-  say "roll back to the rollback points"
+  log "roll back to the rollback points"
   run_expect 0 quorate rollback -points -auto-approve -var release=3.5.33
   at_version 3.4.23
   assert_eq "$(args m1)" "$before" "the file after the rollback"
@@ -174,7 +174,7 @@ from_3_5_to_3_6() {
     proxy-refresh-interval proxy-write-timeout)
   refused_with "${options[@]}"
 
-  say "rollback with mixed versions"
+  log "rollback with mixed versions"
   before=$(args m1)
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.14 -var hold_before=no-return
   runs_with m1
@@ -183,7 +183,7 @@ from_3_5_to_3_6() {
   assert_eq "$(args m1)" "$before" "the file after the rollback"
   assert_eq "$(argv m1)" "$before" "the arguments of m1"
 
-  say "the complete upgrade"
+  log "the complete upgrade"
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.14
   runs_with m1
   at_version 3.6.14
@@ -208,16 +208,16 @@ from_3_6_to_3_7() {
   printf '# checked\nETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true\n' >"$SPEC/members/m3/env"
   with_options m3 --experimental-memory-mlock=false
 
-  say "a config file"
+  log "a config file"
   in_a_config_file m2 "experimental-initial-corrupt-check: true" "# lease" "experimental-corrupt-check-time: 600000000000" \
     "experimental-enable-lease-checkpoint: false"
 
-  say "a binary that fails to start"
+  log "a binary that fails to start"
   before=$(args m1 && args m3)
   file=$(cat "$config")
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.7.1 -var "releases=$WORK/exits" -var ready_timeout=5s
   assert_contains "$OUT" "this disk does not please me"
-  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   at_version 3.6.14
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "rewrite-settings") | .result.result' "$(journal)")" \
     "done" "result of the rewrite before the start"
@@ -225,13 +225,13 @@ from_3_6_to_3_7() {
   assert_eq "$(argv m1 && argv m3)" "$before" "the members' arguments"
   assert_eq "$(cat "$config")" "$file" "the config file"
 
-  say "a file that changed after planning"
+  log "a file that changed after planning"
   run_expect 0 quorate plan -out="$WORK/stale.plan" -var release=3.7.1 -var settings_policy=rewrite
   echo "# me" >>"$config"
   run_expect 1 quorate apply "$WORK/stale.plan"
   assert_contains "$OUT$ERR" "m2: files that set its options was"
 
-  say "the complete upgrade"
+  log "the complete upgrade"
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.1
   runs_with m1 --enable-distributed-tracing --peer-skip-client-san-verification --corrupt-check-time=10m \
     --feature-gates=CompactHashCheck=true,LeaseCheckpoint=true,LeaseCheckpointPersist=true,InitialCorruptCheck=true,StopGRPCServiceOnDefrag=true,TxnModeWriteWithSharedBuffer=true
@@ -243,7 +243,7 @@ corrupt-check-time: 600000000000
   assert_eq "$(cat "$SPEC/members/m3/env")" $'# checked\nETCD_FEATURE_GATES=InitialCorruptCheck=true' "the variables of m3"
   at_version 3.7.1
   [[ -z $(find "$SPEC/members" -name '*.quorate-new') ]] || fail "a staged file was left behind"
-  nothing_left 3.7.1
+  assert_no_changes 3.7.1
 }
 
 # Settings that the spec declares for existing members are refused if the spec keeps settings. Otherwise they are
@@ -256,7 +256,7 @@ declared() {
   run_expect 1 quorate plan -var release=3.5.33 -var "$count"
   assert_contains "$OUT$ERR" settings-as-declared
   assert_contains "$OUT$ERR" 'settings = "rewrite"'
-  say "declared options"
+  log "declared options"
   start_writer declared "$(endpoints)" --api v3
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33 -var "$count"
   note_done "declared options: "
@@ -266,19 +266,19 @@ declared() {
   run_expect 0 quorate plan -detailed-exitcode -var settings_policy=rewrite -var release=3.5.33 -var "$count"
   run_expect 0 quorate drift -var release=3.5.33 -var "$count" -var verify=hash
 
-  say "a value that etcd cannot parse, and one that it fails to start with"
+  log "a value that etcd cannot parse, and one that it fails to start with"
   before=$(running)
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="many"}'
   assert_eq "$(running)" "$before" "processes after an invalid value"
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   assert_contains "$OUT" "runs with its old options again"
-  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   GONE=(log-outputs)
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # A member that was down also gets its old file back, and starts with it.
-  end_by_hand m3 KILL
+  stop_manually m3 KILL
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
-  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # Kill the run right after the rewrite. The next run finds the member down with the new options, and restores the old
   # ones.
@@ -288,10 +288,10 @@ declared() {
   run_ended 137
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   assert_contains "$OUT" "runs with its old options again"
-  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # With valid settings, a stopped member starts with them, and the others are restarted in the same run.
-  end_by_hand m3 KILL
+  stop_manually m3 KILL
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="6000"}'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=6000; done
 }
@@ -301,7 +301,7 @@ BAD_VERSION=3.7.1 BAD_BESIDE=3.6.14 bad_release "$WORK/exits" EVERYWHERE=0 HANGS
 # Arguments select the parts to run.
 for part in "${@:-from_2_3_to_3_0 from_3_2_to_3_3 from_3_3_to_3_4 from_3_4_to_3_5 from_3_5_to_3_6 from_3_6_to_3_7 declared}"; do
   for one in $part; do
-    say "${one//_/ }"
+    log "${one//_/ }"
     "$one"
     [[ $one != from_3_4_to_3_5 ]] || "$TESTS/cluster/stop" "$SPEC"
   done

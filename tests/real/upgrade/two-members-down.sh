@@ -26,7 +26,7 @@ two_down() {
     UP=$(leader)
   fi
   mapfile -t DOWN < <(printf '%s\n' m1 m2 m3 | grep -vx "$UP")
-  for member in "${DOWN[@]}"; do end_by_hand "$member" KILL; done
+  for member in "${DOWN[@]}"; do stop_manually "$member" KILL; done
 }
 
 # starts_both VERSION: checks that the plan starts both members and names no leader.
@@ -43,7 +43,7 @@ starts_both() {
 # With an unchanged version, apply only starts the members.
 brought_up() {
   local version=$1 before
-  say "$version: restarted"
+  log "$version: restarted"
   use_process_spec "up-$version" 'verify = "hash"'
   apply "$version"
   two_down "$version"
@@ -59,7 +59,7 @@ brought_up() {
 
 # A rung starts only after the members are up again.
 upgraded() {
-  say "$1 -> $2: refused, restarted, then upgraded"
+  log "$1 -> $2: refused, restarted, then upgraded"
   use_process_spec "rung-$1" 'verify = "hash"'
   apply "$1"
   "put_data_$3" "$(endpoint m1)"

@@ -31,15 +31,15 @@ for i in {1..160}; do curl -fsS -m 20 -o /dev/null -X PUT -d "value=$i" "$(endpo
 start_writer settle "$(endpoints)" --workers 1 --readers 1
 for member in m1 m2 m3; do wait_for 30 "$member has a raft snapshot over 50 MB" has_large_snapshot "$member"; done
 # 2.1 reports itself unhealthy while it writes a snapshot.
-for member in m1 m2 m3; do wait_for 60 "$member is healthy" answers "$member"; done
-say "plan"
+for member in m1 m2 m3; do wait_for 60 "$member is healthy" responds "$member"; done
+log "plan"
 run_expect 2 quorate plan -detailed-exitcode -var release=2.2.5
 cp "$WORK/OUT" "$WORK/plan.txt"
 assert_contains "$OUT" "v2 data"
 run_expect 2 quorate plan -detailed-exitcode -json -var release=2.2.5
 gates=$(jq -c 'select(.type == "plan") | [.plan.rungs[].steps[].after[] | select(.type == "v2-settle") | .span]' "$WORK/OUT")
 assert_eq "$gates" '["3s","3s","3s"]' "settle gates"
-say "apply"
+log "apply"
 apply 2.2.5
 stop_writer settle
 # The run waited 3 s after each member.

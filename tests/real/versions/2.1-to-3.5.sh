@@ -54,7 +54,7 @@ assert_eq "$(grep -c '^Done in ' "$WORK/run")" 8 "rungs done"
 stop_writer v2
 stop_writer v3
 at_version 3.5.33
-nothing_left 3.5.33
+assert_no_changes 3.5.33
 for member in m1 m2 m3; do assert_eq "$(data_v2 "$(endpoint "$member")")" "$V2" "v2 data of $member"; done
 assert_eq "$(data_v3)" "$V3" "v3 data"
 assert_eq "$(backups)" "v2 v2 v2 v2+v3 v2+v3 v2+v3 v2+v3 v2+v3" "backup contents"

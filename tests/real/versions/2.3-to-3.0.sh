@@ -40,10 +40,10 @@ a_new_binary_does_not_come_up() {
   others=$(grep -v "/$first/etcd" <<<"$before")
   assert_eq "$(running | grep -v "/$first/etcd")" "$others" "the other members' processes"
   at_version 2.3.8
-  nothing_left 2.3.8
+  assert_no_changes 2.3.8
   # The option for joining applied to one start only, and is not in the configuration.
   assert_not_contains "$(cat "$SPEC/members/$first/args")" existing
-  end_by_hand "$first"
+  stop_manually "$first"
   run_expect 0 quorate apply -auto-approve -var release=2.3.8
   at_version 2.3.8
 }
@@ -71,7 +71,7 @@ killed_at() {
   journal_reaches "$RUN" 1 "$(entry_of "$1" "$2")"
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || true
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
   assert_file "$SPEC/members/$3/data.quorate-replacing"
 }
 
@@ -133,20 +133,20 @@ apply 2.3.8
 put_data_v2 "$(endpoint m1)"
 V2=$(data_v2 "$(endpoint m2)")
 start_writer w "$(endpoints)" --api v2
-say "3.0 fails to start"
+log "3.0 fails to start"
 a_new_binary_does_not_come_up
-say "upgrade two members, then roll back"
+log "upgrade two members, then roll back"
 two_up_and_back
-say "upgrade one member, and kill its rollback after the removal and before the start"
+log "upgrade one member, and kill its rollback after the removal and before the start"
 killed_twice
-say "the last member fails to start"
+log "the last member fails to start"
 the_last_one_does_not_come_up
-say "up"
+log "up"
 apply 3.0.17
 at_version 3.0.17
 stop_writer w
 assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
 run_expect 1 quorate rollback -auto-approve -var release=3.0.17
 assert_contains "$OUT$ERR" "-points"
-say "roll back a completed upgrade to the rollback points"
+log "roll back a completed upgrade to the rollback points"
 points_of_all

@@ -12,7 +12,7 @@ use_process_spec one_apply 'soak = "0s"' 'verify = "hash"'
 apply 3.4.23
 put_data_v3
 data=$(data_v3)
-ask_for_health
+send_health_requests
 before=$(journals)
 start_writer climb "$(endpoints)" --api v3
 apply 3.7.1

@@ -20,9 +20,9 @@ killed_after_one() {
   journal_reaches "$RUN" 1 "$(entry_of outcome start)"
   kill -9 "$RUN"
   wait "$RUN" 2>/dev/null || true
-  wait_for 60 "the host scripts have exited" scripts_ended
-  for member in m1 m2 m3; do [[ -n $(pid_of "$member") ]] || start_by_hand "$member"; done
-  for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done
+  wait_for 60 "the host scripts have exited" scripts_exited
+  for member in m1 m2 m3; do [[ -n $(pid_of "$member") ]] || start_manually "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done
 }
 
 "$TESTS/fixtures/get" 3.4.45 >/dev/null || skip "etcd 3.4.32 and later is available only as an upstream release, and upstream is unreachable"
@@ -32,30 +32,30 @@ apply 3.6.14
 put_data_v3
 v3=$(data_v3)
 
-say "refused unless settings may be rewritten"
+log "refused unless settings may be rewritten"
 refused 3.4.45 downgrade-3.5-3.4 'settings = "rewrite"' "declare 3.5.33, to stop before this rung"
 echo 'settings_policy = "rewrite"' >>"$SPEC/test.auto.hclvars"
 
-say "downgrade by two minor versions"
+log "downgrade by two minor versions"
 start_writer down "$(endpoints)" --api v3
 apply 3.4.45
 at_version 3.4.45
 set_on 3
 assert_eq "$(data_v3)" "$v3" "v3 data"
 
-say "upgrade again, which removes the option"
+log "upgrade again, which removes the option"
 apply 3.5.33
 at_version 3.5.33
 set_on 0
 
-say "a downgrade that is killed after one member and reversed"
+log "a downgrade that is killed after one member and reversed"
 killed_after_one 3.4.45
 set_on 1
 apply 3.5.33
 at_version 3.5.33
 set_on 0
 
-say "a downgrade that is killed after one member and finished"
+log "a downgrade that is killed after one member and finished"
 killed_after_one 3.4.45
 apply 3.4.45
 at_version 3.4.45

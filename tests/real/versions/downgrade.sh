@@ -23,15 +23,15 @@ killed() {
   runs=$(find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l)
   "$QUORATE" -chdir="$SPEC" apply -auto-approve -var "release=$version" >"$WORK/killed" 2>&1 </dev/null &
   APPLY=$!
-  on_exit end_process "$APPLY"
+  on_exit stop_child "$APPLY"
   wait_for 60 "the run's journal" more_journals "$runs"
   wait_for 90 "$*" "$@"
   kill -9 "$APPLY" 2>/dev/null || true
   wait "$APPLY" 2>/dev/null || status=$?
   [[ $status == 137 ]] || fail "apply exited with $status: $(tail "$WORK/killed")"
-  wait_for 60 "the host scripts have exited" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_exited
   # The run may have stopped the next member before it was killed.
-  for member in m1 m2 m3; do [[ -n $(pid_of "$member") ]] || start_by_hand "$member"; done
+  for member in m1 m2 m3; do [[ -n $(pid_of "$member") ]] || start_manually "$member"; done
   # A plan is refused until the members agree (cluster-version-decided).
   wait_for 20 "one cluster version" one_cluster_version
 }
@@ -40,7 +40,7 @@ one_cluster_version() { [[ $(each_version etcdcluster | wc -w) == 2 ]]; }
 # each_version FIELD: prints the members' values of etcdserver, etcdcluster or storage on one line, with counts.
 each_version() {
   local member
-  for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done
   for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | jq -r ".$1"; done | sort | uniq -c | sed 's/^ *//' | paste -sd' '
 }
 backup_tools() { jq -r .tools_version "$(find "$SPEC/.quorate/backups" -name manifest.json | sort | tail -n 1)"; }
@@ -54,10 +54,10 @@ with_option() {
   restart_with "$member" "sed -i '\$d'"
 }
 restart_with() {
-  end_by_hand "$1"
+  stop_manually "$1"
   eval "$2 '$SPEC/members/$1/args'"
-  start_by_hand "$1"
-  wait_for 20 "$1 responds" answers "$1"
+  start_manually "$1"
+  wait_for 20 "$1 responds" responds "$1"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 3.7.1
@@ -66,11 +66,11 @@ apply 3.7.1
 put_data_v3
 v3=$(data_v3)
 
-say "refusals"
+log "refusals"
 refused 3.3.27 no-step-down "etcd takes a 3.7 cluster down to 3.4 by itself, and no further" " restore BACKUP"
 with_option m1 --feature-gates=FastLeaseKeepAlive=true refused 3.6.14 feature-gates-3.6 FastLeaseKeepAlive
 
-say "a downgrade that is killed twice"
+log "a downgrade that is killed twice"
 start_writer down "$(endpoints)" --api v3
 run_expect 2 quorate plan -detailed-exitcode -var release=3.5.33
 assert_contains "$OUT" "3.7.1 -> 3.6.14 -> 3.5.33"
@@ -86,21 +86,21 @@ apply 3.5.33
 at_version 3.5.33
 assert_eq "$(data_v3)" "$v3" "v3 data"
 
-say "upgrade again"
+log "upgrade again"
 apply 3.6.14
 at_version 3.6.14
 assert_eq "$(each_version storage)" "3 3.6.0" "storage versions"
 
-say "a downgrade that is reversed after one member"
+log "a downgrade that is reversed after one member"
 killed 3.5.33 has outcome start 1
 apply 3.6.14
 assert_contains "$APPLIED" "the downgrade to 3.5 is cancelled"
 at_version 3.6.14
-say "a downgrade that is reversed before the first member"
+log "a downgrade that is reversed before the first member"
 killed 3.5.33 has outcome enable-downgrade 1
 apply 3.6.14
 at_version 3.6.14
-say "an older binary that fails to start"
+log "an older binary that fails to start"
 BAD_VERSION=3.5.33 BAD_BESIDE=3.6.14 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
 run_expect 1 quorate apply -auto-approve -var release=3.5.33 -var "releases=$WORK/exits"
 assert_contains "$OUT" "runs its old binary again"

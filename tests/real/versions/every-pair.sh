@@ -14,7 +14,7 @@
 . "$TESTS/specs/rollback.sh"
 
 # Prints how many members run each version, such as `2 3.1.20, 1 3.2.32`.
-who_runs() {
+running_versions() {
   local member
   for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | text_field etcdserver; done |
     sort | uniq -c | awk '{ printf "%s%s %s", sep, $1, $2; sep = ", " }'
@@ -22,14 +22,14 @@ who_runs() {
 
 # back FROM TO NUMBER COMMAND...: checks that NUMBER members run TO, and rolls them back with COMMAND.
 back() {
-  assert_eq "$(who_runs)" "$(printf '%s\n%s\n' "$((3 - $3)) $1" "$3 $2" | awk '{ printf "%s%s", sep, $0; sep = ", " }')" "versions before the rollback"
+  assert_eq "$(running_versions)" "$(printf '%s\n%s\n' "$((3 - $3)) $1" "$3 $2" | awk '{ printf "%s%s", sep, $0; sep = ", " }')" "versions before the rollback"
   run_expect 0 quorate "${@:4}" -auto-approve
   at_version "$1"
 }
 
 rung() {
   local from=$1 to=$2 api=$3 writer=r${1//./}
-  say "$from -> $to"
+  log "$from -> $to"
   use_process_spec "$writer" 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"' 'settings = { snapshot-count = "2000" }'
   apply "$from"
   if [[ $to == *-* ]]; then
@@ -58,7 +58,7 @@ rung() {
     at_version "$from"
   fi
   stop_writer "$writer"
-  members_hold_the_same "$api"
+  assert_same_data "$api"
   "$TESTS/cluster/stop" "$SPEC"
 }
 
@@ -72,7 +72,7 @@ wrote_first() {
 # 3.5 treats members as removed if it replays the whole log into a database that was never written. 3.1.17 and later
 # panic if a raft snapshot is ahead of such a database.
 nothing_written() {
-  say "nothing written before 3.5"
+  log "nothing written before 3.5"
   use_process_spec unwritten 'soak = "0s"' 'verify = "hash"'
   apply 3.4.23
   apply 3.5.33
@@ -80,7 +80,7 @@ nothing_written() {
   ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
   "$TESTS/cluster/stop" "$SPEC"
 
-  say "only v2 keys before 3.1"
+  log "only v2 keys before 3.1"
   local i
   use_process_spec onlyv2 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"' 'settings = { snapshot-count = "40" }'
   # Each quorum read adds a log entry in 3.0, and the backup needs a gap between two raft snapshots.
@@ -90,7 +90,7 @@ nothing_written() {
   for ((i = 0; i < 40; i++)); do curl -fsS -m 5 -o /dev/null -X PUT -d value=$i "$(endpoint m1)/v2/keys/data/last"; done
   apply 3.1.20
   wrote_first v2-only-data-3.1
-  members_hold_the_same v2
+  assert_same_data v2
   "$TESTS/cluster/stop" "$SPEC"
 }
 
@@ -100,17 +100,17 @@ cluster_version_is() {
 }
 
 # If that has already happened, the backup detects it before any member is stopped for 3.6.
-taken_for_removed() {
+marked_as_removed() {
   local member release
-  say "members that the database marks as removed"
+  log "members that the database marks as removed"
   use_process_spec removed 'soak = "0s"' 'settings = { snapshot-count = "2000" }'
   apply 3.4.23
   release=$("$TESTS/fixtures/get" 3.5.33)
   for member in m1 m2 m3; do
-    end_by_hand "$member"
+    stop_manually "$member"
     cp --remove-destination "$release/etcd" "$SPEC/members/$member/etcd"
-    start_by_hand "$member"
-    wait_for 30 "$member responds" answers "$member"
+    start_manually "$member"
+    wait_for 30 "$member responds" responds "$member"
   done
   wait_for 30 "the cluster is at 3.5" cluster_version_is 3.5.0
   etcdctl3 put written too-late >/dev/null
@@ -137,5 +137,5 @@ for rung in "${rungs[@]}"; do
 done
 if [[ ${1:-} != from-3.3 ]]; then
   nothing_written
-  taken_for_removed
+  marked_as_removed
 fi

@@ -19,12 +19,12 @@ from_3_0_to_3_5() {
   v3=$(data_v3)
   start_writer v3 "$(endpoints)" --api v3
 
-  say "-until with a version that is not on the path"
+  log "-until with a version that is not on the path"
   run_expect 1 quorate apply -auto-approve -var release=3.5.33 -until 3.6
   assert_contains "$ERR" "no rung of this plan leads to 3.6, only to 3.1, 3.2, 3.3, 3.4, 3.5"
   at_version 3.0.17
 
-  say "until 3.2, pausing before each point of no return"
+  log "until 3.2, pausing before each point of no return"
   local hold=(-auto-approve -var release=3.5.33 -until 3.2 -var hold_before=no-return)
   run_expect 0 quorate apply "${hold[@]}"
   assert_eq "$(running | wc -l)" 3 "running members"
@@ -40,9 +40,9 @@ from_3_0_to_3_5() {
   assert_contains "$OUT" "No changes up to 3.2."
   run_expect 0 quorate apply -auto-approve -var release=3.5.33 -until 3.2
 
-  say "a saved plan, and Ctrl-C in its second rung"
+  log "a saved plan, and Ctrl-C in its second rung"
   run_expect 2 quorate plan -detailed-exitcode -out="$WORK/climb.plan" -var release=3.5.33
-  as_schemas_say "$WORK/climb.plan"
+  assert_matches_schema "$WORK/climb.plan"
   assert_contains "$OUT" "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
   before=$(runs)
   quorate apply "$WORK/climb.plan" >"$WORK/climb.out" 2>&1 &
@@ -57,7 +57,7 @@ from_3_0_to_3_5() {
   assert_eq "$status" 130 "exit status"
   assert_contains "$(cat "$WORK/climb.out")" "3.3.27"
 
-  say "the remaining rungs"
+  log "the remaining rungs"
   apply 3.5.33
   stop_writer v3
   at_version 3.5.33
@@ -69,5 +69,5 @@ from_3_0_to_3_5() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33
-say "3.0.17 -> 3.5.33"
+log "3.0.17 -> 3.5.33"
 from_3_0_to_3_5

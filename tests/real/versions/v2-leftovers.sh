@@ -47,38 +47,38 @@ cleared_by() {
   [[ $(snapshots) -ge 3 ]] || fail "raft snapshots: $(snapshots)"
 }
 
-born_on_3_4() {
-  local v3 began=$SECONDS
+created_on_3_4() {
+  local v3 start_time=$SECONDS
   use_process_spec quiet 'soak = "0s"' 'verify = "hash"'
   apply 3.4.23
   put_data_v3
   v3=$(data_v3)
-  ask_for_health
+  send_health_requests
   run_expect 2 quorate plan -detailed-exitcode -var release=3.7.1
   assert_contains "$OUT" "3.4.23 -> 3.5.33 -> 3.6.14 -> 3.7.1"
   assert_contains "$OUT" "clears leftover-v2-entries-3.6"
   assert_contains "$OUT" "clears leftover-v2-entries-3.7"
   apply 3.5.33
   assert_eq "$(snapshots)" 0 "raft snapshots before clearing"
-  say "3.6 without clearing"
+  log "3.6 without clearing"
   fails_without 3.6.14 "detected disallowed v2 WAL"
   at_version 3.5.33
-  say "interrupted while clearing"
+  log "interrupted while clearing"
   in_background apply -auto-approve -var release=3.7.1 -until 3.6
   journal_reaches "$RUN" 1 "$(entry_of intent take-raft-snapshots)"
   kill -INT "$RUN"
   run_ended 130
   assert_eq "$(clearing)" left-off
-  say "3.6 and 3.7 with clearing"
+  log "3.6 and 3.7 with clearing"
   start_writer quiet "$(endpoints)" --api v3
-  began=$SECONDS
+  start_time=$SECONDS
   run_expect 0 quorate apply -auto-approve -var release=3.7.1 -until 3.6
   note_done
   cleared_by 100000
   # The snapshots also cover the v2 entries that 3.5 wrote at startup.
   apply 3.7.1
   assert_eq "$(clearing)" skipped "clearing the log before 3.7"
-  echo "note: 3.5.33 to 3.7.1 in $((SECONDS - began)) s"
+  echo "note: 3.5.33 to 3.7.1 in $((SECONDS - start_time)) s"
   stop_writer quiet
   at_version 3.7.1
   assert_eq "$(data_v3)" "$v3" "v3 data"
@@ -86,14 +86,14 @@ born_on_3_4() {
 
 plan_mentions() { has_text "$(quorate plan -var release=3.6.14)" "$1"; }
 
-born_on_3_5() {
+created_on_3_5() {
   local v3
   use_process_spec young 'soak = "0s"' 'verify = "hash"'
   apply 3.5.33
   put_data_v3
   v3=$(data_v3)
-  ask_for_health
-  say "a cluster created on 3.5 needs no no-ops, and its plan reports open watches"
+  send_health_requests
+  log "a cluster created on 3.5 needs no no-ops, and its plan reports open watches"
   etcdctl3 watch data/1 >/dev/null 2>&1 &
   wait_for 20 "the plan counts the watch" plan_mentions "open watch streams (1 now)"
   pkill -P $!
@@ -101,10 +101,10 @@ born_on_3_5() {
   apply 3.6.14
   assert_eq "$(clearing)" skipped
   assert_eq "$(snapshots)" 0 "raft snapshots"
-  say "3.7 without clearing"
+  log "3.7 without clearing"
   fails_without 3.7.1 "unmarshal should never fail"
   at_version 3.6.14
-  say "3.7 with clearing"
+  log "3.7 with clearing"
   apply 3.7.1
   cleared_by 10000
   at_version 3.7.1
@@ -113,17 +113,17 @@ born_on_3_5() {
 
 # with_v2_api CMD...: runs CMD while m1 temporarily serves the v2 API.
 with_v2_api() {
-  end_by_hand m1
+  stop_manually m1
   printf '%s\n' --enable-v2=true >>"$SPEC/members/m1/args"
-  start_by_hand m1
-  wait_for 20 "m1 responds" answers m1
+  start_manually m1
+  wait_for 20 "m1 responds" responds m1
   "$@"
   run_expect 1 quorate plan -var release=3.6.14
   assert_contains "$OUT$ERR" v2-api-off
-  end_by_hand m1
+  stop_manually m1
   sed -i '$d' "$SPEC/members/m1/args"
-  start_by_hand m1
-  wait_for 20 "m1 responds" answers m1
+  start_manually m1
+  wait_for 20 "m1 responds" responds m1
 }
 
 put_v2() { curl -fsS -m 5 -o /dev/null -X PUT -d value=x "${@:2}" "$(endpoint m1)/v2/keys/$1"; }
@@ -150,7 +150,7 @@ with_v2_keys() {
 }
 
 # A key that the members' files did not reveal is found in the raft snapshot, before any member is stopped.
-with_v2_keys_out_of_sight() {
+with_undetected_v2_keys() {
   local before
   use_process_spec unseen 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
   apply 3.5.33
@@ -170,16 +170,16 @@ with_v2_keys_out_of_sight() {
 
 # Keys that all members serve block the upgrade until the spec allows deleting them. They are then backed up and
 # deleted.
-given_up() {
+v2_keys_deleted() {
   local member given=(-var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete) runs
   use_process_spec given_up 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "200" }'
   apply 3.5.33
   etcdctl3 put begun yes >/dev/null
   for member in m1 m2 m3; do
-    end_by_hand "$member"
+    stop_manually "$member"
     echo --enable-v2=true >>"$SPEC/members/$member/args"
-    start_by_hand "$member"
-    wait_for 20 "$member responds" answers "$member"
+    start_manually "$member"
+    wait_for 20 "$member responds" responds "$member"
   done
   # Write enough for a raft snapshot, so that the later keys are only in the log.
   curl -fsS -m 60 -X PUT -d value=x "$(endpoint m1)/v2/keys/a%20dir/key?time=[1-210]" >/dev/null
@@ -210,15 +210,15 @@ given_up() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14 3.7.1
 own_modules
 if [[ $# -gt 0 ]]; then "$@" && exit; fi
-born_on_3_5
+created_on_3_5
 "$TESTS/cluster/stop" "$SPEC"
-say "v2 keys"
+log "v2 keys"
 with_v2_keys
 "$TESTS/cluster/stop" "$SPEC"
 rest_only_in_full_suite
-born_on_3_4
+created_on_3_4
 "$TESTS/cluster/stop" "$SPEC"
-with_v2_keys_out_of_sight
+with_undetected_v2_keys
 "$TESTS/cluster/stop" "$SPEC"
-say "v2 keys that the spec allows deleting"
-given_up
+log "v2 keys that the spec allows deleting"
+v2_keys_deleted
