@@ -133,12 +133,12 @@ mod tests {
     fn suggested_commands_repeat_the_current_options() {
         let context = context("-chdir=prod plan -var a=1 -var pw=x -cluster=main");
         let advice =
-            "see `journalctl`; then `quorate apply`, or `quorate restore BACKUP`; `quorate explain x` tells more";
+            "see `journalctl`; then `quorate apply`, or `quorate restore BACKUP`; `quorate explain x` has details";
         let rewritten = command(&context, &["plan"], &["pw".to_owned()]).complete_hint(advice);
         let secret = "(and -var pw as before; possible secrets are not shown)";
         let apply = format!("`quorate apply -var a=1 -cluster=main` {secret}");
         let restore = format!("`quorate restore BACKUP -var a=1 -cluster=main` {secret}");
-        assert_eq!(rewritten, format!("see `journalctl`; then {apply}, or {restore}; `quorate explain x` tells more"));
+        assert_eq!(rewritten, format!("see `journalctl`; then {apply}, or {restore}; `quorate explain x` has details"));
     }
 
     #[test]

@@ -434,14 +434,14 @@ fn certificates_that_expire_soon_are_reported() {
     // A CA file in which one certificate has expired and another is valid.
     assert!(scenario(with("2026-01-01T00:00:00Z", true)).drift().is_none());
     let unreadable = with("2026-02-20T00:00:00Z", true)
-        .facts("m1", |facts| facts.certificates[0].problem = Some("it is not there".to_owned()));
+        .facts("m1", |facts| facts.certificates[0].problem = Some("it does not exist".to_owned()));
     assert_findings(unreadable, &[Check::CertificateReadable]);
     assert_eq!(scenario(with("2026-02-20T00:00:00Z", true)).drift().certificates[0].not_after, "2026-02-20T00:00:00Z");
 }
 
 #[test]
 fn old_backups_are_reported_if_the_spec_sets_a_maximum_age() {
-    let daily = |told: DriftScenario| told.policy(|policy| policy.backup = Some("1d".parse().unwrap()));
+    let daily = |case: DriftScenario| case.policy(|policy| policy.backup = Some("1d".parse().unwrap()));
     assert!(scenario(healthy("3.5.33")).drift().is_none());
     assert!(daily(scenario(healthy("3.5.33")).backup("2026-01-01T12:00:00Z")).drift().is_none());
     let found =
@@ -460,7 +460,7 @@ fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
     let half = || scenario(healthy("3.1.20").to("3.2.32").runs("m1", "3.2.32"));
     let rest = [Check::OneVersion, Check::VersionAsDeclared, Check::VersionAsDeclared];
     let open = [&rest[..], &[Check::RunFinished]].concat();
-    let failed = || RunOutcome::Failed { reason: "m2 did not come up".to_owned() };
+    let failed = || RunOutcome::Failed { reason: "m2 did not start".to_owned() };
     for outcome in [
         RunOutcome::Held,
         RunOutcome::Interrupted { signal: "SIGINT".to_owned() },
@@ -491,10 +491,10 @@ fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
 /// The unit is disabled on purpose, because something else starts it.
 #[test]
 fn a_check_that_the_spec_ignores_finds_nothing() {
-    let mut told = scenario(healthy("3.5.33").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
-    told.clone().assert_findings(&[Check::UnitEnabled]);
-    told.policy.ignore = ["unit-enabled".to_owned()].into();
-    let drift = told.drift();
+    let mut case = scenario(healthy("3.5.33").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
+    case.clone().assert_findings(&[Check::UnitEnabled]);
+    case.policy.ignore = ["unit-enabled".to_owned()].into();
+    let drift = case.drift();
     assert!(drift.is_none());
     let result = drift.checks.iter().find(|result| result.check == Check::UnitEnabled).unwrap();
     assert_eq!(result.outcome, Outcome::Ignored);

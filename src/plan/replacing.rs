@@ -80,7 +80,7 @@ pub fn why_touched(survey: &Survey<'_>, note: &Replacement) -> Option<String> {
     note.members.iter().find_map(|(name, planned)| {
         let member = survey.member(name)?;
         if let MemberState::HostUnknown { why } = member.standing {
-            return Some(format!("{name} cannot be looked at: {why}"));
+            return Some(format!("cannot check {name}: {why}"));
         }
         let data = member.facts().map(|facts| &facts.data_dir);
         if !planned.was_empty && !data.is_some_and(|data| data.has_member) {

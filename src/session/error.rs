@@ -298,10 +298,10 @@ mod tests {
                 path: "/x".into(),
                 action: "cannot be written",
                 reason: io(),
-                fix: "free some space",
+                fix: "free up space",
             }),
             SessionError::State(StateError::Journal { path: "/x".into(), line: 3, reason: "torn".to_owned() }),
-            SessionError::Knowledge(KnowledgeError::Folder { dir: "/x".into(), why: "not there".to_owned() }),
+            SessionError::Knowledge(KnowledgeError::Folder { dir: "/x".into(), why: "not found".to_owned() }),
             SessionError::Template(RuntimeError::Template { name: "x.j2".to_owned(), reason: "line 2".to_owned() }),
             SessionError::Execute(ExecuteError::NoCluster),
             SessionError::Execute(ExecuteError::Etcd(etcd)),
@@ -310,13 +310,13 @@ mod tests {
             SessionError::Execute(ExecuteError::Backup(BackupError::Nothing)),
             SessionError::Execute(ExecuteError::NoBackup { wanted: "b1".to_owned(), opened: None }),
             SessionError::NotRestorable(BackupError::Archive { problem: "torn".to_owned() }),
-            SessionError::NotRestorable(BackupError::Damaged { path: "/x".into(), reason: "cut short".to_owned() }),
-            SessionError::NotRestorable(BackupError::File { path: "/x".into(), reason: "not there".to_owned() }),
+            SessionError::NotRestorable(BackupError::Damaged { path: "/x".into(), reason: "truncated".to_owned() }),
+            SessionError::NotRestorable(BackupError::File { path: "/x".into(), reason: "not found".to_owned() }),
             SessionError::NothingSeen { cluster: "prod".parse().unwrap(), why: vec!["m1: no route".to_owned()] },
             SessionError::Import(crate::import::ImportError(vec!["m1: no route".to_owned()])),
             SessionError::Scratch { reason: io() },
             SessionError::NotConnected { member: member(), why: "no route\n  do: start it".to_owned() },
-            SessionError::NoClient { member: member(), why: "not looked at".to_owned() },
+            SessionError::NoClient { member: member(), why: "not checked".to_owned() },
             SessionError::NoTools { missing: vec!["404".to_owned()] },
             SessionError::BackupFailed { reason: "it differs".to_owned(), todo: Vec::new() },
             SessionError::BackupStopped { signal: "SIGINT".to_owned() },
@@ -346,11 +346,11 @@ mod tests {
     fn an_error_keeps_its_own_hints() {
         let error = SessionError::NotConnected {
             member: "m1".parse().unwrap(),
-            why: "no route\n  do: start the host\n  do: or name another".to_owned(),
+            why: "no route\n  do: start the host\n  do: or use another".to_owned(),
         };
         let expected = Explanation {
             seen: "m1: no route".to_owned(),
-            todo: vec!["start the host".to_owned(), "or name another".to_owned()],
+            todo: vec!["start the host".to_owned(), "or use another".to_owned()],
         };
         assert_eq!(error.explain(), expected);
     }

@@ -356,7 +356,7 @@ mod tests {
         state.save_seen_files(b"two");
         assert_eq!(state.seen_files(), b"two");
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
-        State::at(&dir.path().join(SEEN_FILES).join("no folder")).save_seen_files(b"lost");
+        State::at(&dir.path().join(SEEN_FILES).join("not a directory")).save_seen_files(b"lost");
     }
 
     #[test]

@@ -28,7 +28,7 @@ pub trait Hinted: Display {
 /// A message and its hints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Advised {
-    /// What was seen, on one line.
+    /// The message, on one line.
     pub seen: String,
     /// What to do, a sentence each; empty where the error has none.
     pub advice: Vec<String>,
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn packing_keeps_the_message_and_hints_apart() {
-        let advised = Advised::new("h1: cannot connect: refused", "see that the host is up");
+        let advised = Advised::new("h1: cannot connect: refused", "check that the host is up");
         assert_eq!(Advised::of(&advised.pack()), advised);
         assert_eq!(Advised::of("two\nlines"), Advised { seen: "two lines".to_owned(), advice: Vec::new() });
     }

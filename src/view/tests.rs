@@ -134,15 +134,15 @@ fn refusals_are_in_the_same_order_however_they_were_found() {
 fn a_stale_plan_lists_the_differences() {
     let differences = [
         "m2: runs 3.2.32, the plan was made for 3.1.20".to_owned(),
-        "the member list has m4 (a1b20004) as well".to_owned(),
+        "the member list also has m4 (a1b20004)".to_owned(),
     ];
     assert_snapshot!(at_all_widths(|style| stale_text(&differences, "`quorate plan -out=FILE`", style)));
 }
 
 #[test]
 fn errors_say_what_to_do() {
-    let todo = ["check that the folder is there".to_owned()];
-    assert_snapshot!(error_text("./prod: no such folder\nthe spec was to be read from it", &todo, Style::plain(60)));
+    let todo = ["check that the directory exists".to_owned()];
+    assert_snapshot!(error_text("./prod: no such directory\ncannot read the spec", &todo, Style::plain(60)));
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -198,7 +198,7 @@ fn backups_are_listed_with_what_was_checked() {
         checks: checks.iter().map(|&check| check.to_owned()).collect(),
         dir: "/srv/prod/.quorate/backups/20260102T150421Z".to_owned(),
     };
-    let backups = [backup(&["hash", "trial restore: 12,000 keys equal"]), backup(&[])];
+    let backups = [backup(&["hash", "test restore: 12,000 keys equal"]), backup(&[])];
     assert_snapshot!(backups_text(&backups, Style::plain(100)));
 }
 
@@ -411,7 +411,7 @@ fn runs_are_listed_with_their_outcome() {
         RunRecord::new("20260102T150405Z-0e", None, &good[..15], false),
         RunRecord::new("20260102T150405Z-0f", None, &[], false),
         RunRecord::new("20260102T150405Z-10", Some(&plan), &good[..20], true),
-        RunRecord::unreadable("20260102T150405Z-11", "journal.jsonl:3: not a line of a journal: \u{1b}[2J"),
+        RunRecord::unreadable("20260102T150405Z-11", "journal.jsonl:3: not a valid journal line: \u{1b}[2J"),
     ];
     assert_snapshot!(runs_text(&records, Style::plain(100)));
     assert_snapshot!(json_line(&runs_json(&records[3..])));
@@ -514,9 +514,13 @@ fn leftovers_are_listed_before_removal() {
         found: vec![
             left("this machine", "/srv/prod/.quorate/scratch/x", None),
             left("m1 on deploy@10.0.0.11", "/var/lib/etcd.quorate-r1-v3.1.20", None),
-            left("m1 on deploy@10.0.0.11", "/var/lib/etcd.quorate-r2-v3.2.32", Some("the way back of the last run")),
+            left(
+                "m1 on deploy@10.0.0.11",
+                "/var/lib/etcd.quorate-r2-v3.2.32",
+                Some("needed to roll back the last run"),
+            ),
         ],
-        unseen: vec!["m3: no answer".to_owned()],
+        unseen: vec!["m3: no response".to_owned()],
         removed: vec!["this machine: /srv/prod/.quorate/scratch/x".to_owned()],
         freed: Bytes::mebi(41),
         failed: vec!["m1: /var/lib/etcd.quorate-r1-v3.1.20 (process 7 has it open)".to_owned()],

@@ -23,7 +23,7 @@ fn check_result(situation: Situation, policy: &DriftPolicy) -> CheckResult {
 }
 
 fn failed_check() -> CheckResult {
-    CheckResult { cluster: None, policy: None, drift: Err(Trouble::example("no host can be looked at <b>")) }
+    CheckResult { cluster: None, policy: None, drift: Err(Trouble::example("cannot check any host <b>")) }
 }
 
 /// Returns a port that was free a moment ago.

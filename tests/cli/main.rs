@@ -171,7 +171,7 @@ fn commands_exit_with_the_documented_codes() {
 fn every_kind_of_name_is_explained() {
     let dir = TestDir::new();
     for (name, word) in [
-        ("one-leader", "all members see one leader"),
+        ("one-leader", "must report the same leader"),
         ("caught-up", "raft index"),
         ("3.1-3.2", "requirements"),
         ("enable-v2", "versions"),
@@ -205,7 +205,7 @@ fn a_usage_error_exits_with_1_and_a_hint() {
         (&["plan", "--no-such-thing"], "quorate plan has no option \"-no-such-thing\""),
         (&["apply", "a.plan", "b.plan"], "quorate apply does not accept the argument \"b.plan\""),
         (&["completion", "tcsh"], "bash, zsh and fish"),
-        (&["plan", "-target=m1"], "Fix: a cluster is taken from version to version as a whole"),
+        (&["plan", "-target=m1"], "Fix: a cluster is always upgraded as a whole"),
         (&["show"], "FILE"),
         (&["plan", "-out"], "FILE"),
         (&["plan", "-json=yes"], "-json takes no value"),
@@ -218,7 +218,7 @@ fn a_usage_error_exits_with_1_and_a_hint() {
         (&["drift", "-json", "-markdown"], "cannot be used with"),
         (&["drift", "-listen=127.0.0.1:1"], "-every"),
         (&["import"], "no host given"),
-        (&["import", "m1=-oProxyCommand=x"], "names no host"),
+        (&["import", "m1=-oProxyCommand=x"], "is not a valid host"),
         (&["import", "-local", "10.0.0.11"], "cannot be used with"),
         (&["import", "-name=a b", "10.0.0.11"], "a b"),
         (&["drift", "-every=10ms"], "must be at least"),

@@ -89,7 +89,7 @@ fn the_report_of_a_run_is_one_private_file() {
     let size = fs::metadata(dir.path().join("r.html")).unwrap().len();
     assert_eq!((&json["type"], &json["path"], &json["bytes"]), (&"report".into(), &"r.html".into(), &size.into()));
     assert!(!stored.dir.join("report.html").exists());
-    for (args, word) in [(&["report", "nothing"][..], "does not exist"), (&["report", "-out=."], "a folder")] {
+    for (args, word) in [(&["report", "nothing"][..], "does not exist"), (&["report", "-out=."], "a directory")] {
         let output = run(&dir, args);
         assert_code(&output, 1);
         assert!(stderr(&output).contains(word), "{}", stderr(&output));

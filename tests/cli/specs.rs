@@ -28,7 +28,7 @@ fn a_spec_is_validated_with_its_variables() {
     // As in Terraform, an unset variable is not a validation error.
     let without = run(&dir, &["validate"]);
     assert_code(&without, 0);
-    assert!(stdout(&without).contains("What is made of it was not checked."), "{}", stdout(&without));
+    assert!(stdout(&without).contains("depend on it were not validated."), "{}", stdout(&without));
 
     for args in [&["validate", "-var=etcd_version=latest"][..], &["validate", "-var", "nonsense"]] {
         assert_code(&run(&dir, args), 1);
@@ -268,11 +268,11 @@ fn options_are_checked_against_the_declared_version() {
     };
     let removed = validate_with("experimental-initial-corrupt-check");
     assert!(
-        removed.contains("3.7.1 does not know this option") && removed.contains("InitialCorruptCheck=true"),
+        removed.contains("3.7.1 does not recognize this option") && removed.contains("InitialCorruptCheck=true"),
         "{removed}"
     );
     let unknown = validate_with("of-our-own-build");
-    assert!(unknown.contains("A member that is made with it does"), "{unknown}");
+    assert!(unknown.contains("A member created with it would"), "{unknown}");
 }
 
 /// Covers `-var-file=<(sops -d secrets.hclvars)`. A command reads its values more than once.
@@ -285,7 +285,7 @@ fn variable_values_come_through_a_pipe() {
     let writer = std::thread::spawn(move || std::fs::write(pipe, "etcd_version = \"latest\"\n"));
     let text = stderr(&run(&dir, &["plan", "-var-file=values"]));
     writer.join().unwrap().unwrap();
-    assert!(text.contains("\"latest\" is not a fixed version"), "{text}");
+    assert!(text.contains("\"latest\" is not an exact version"), "{text}");
 }
 
 #[test]
@@ -295,7 +295,7 @@ fn validate_reports_a_value_that_etcd_rejects() {
     let spec = SPEC.replacen("\n  member", &format!("\n{settings}  member"), 1);
     std::fs::write(dir.path().join("main.hcl"), spec).unwrap();
     let text = stderr(&run(&dir, &["validate", "-var=etcd_version=3.5.33"]));
-    assert!(text.contains("Value that etcd refuses") && text.contains("warn, not warning"), "{text}");
+    assert!(text.contains("Invalid value for etcd option") && text.contains("warn instead of warning"), "{text}");
 
     // Adopted members may run a custom build, with an option that no known version has.
     let settings = "  settings = {\n    \"db-limit\" = \"5\"\n  }\n";
@@ -307,5 +307,5 @@ fn validate_reports_a_value_that_etcd_rejects() {
     let output = run(&dir, &["validate", "-var=etcd_version=3.5.33"]);
     assert_code(&output, 0);
     let text = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.contains("only where members run with it already"), "{text}");
+    assert!(text.contains("only if the members already run with it"), "{text}");
 }

@@ -78,7 +78,7 @@ fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
         let declared = format!("{} as of {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
         let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
         FindingText::new(declared, found).todo(format!(
-            "see `systemctl cat {}` on its host; {}",
+            "check `systemctl cat {}` on its host; {}",
             unit.name,
             baseline::REVERT_OR_ACCEPT_HINT
         ))

@@ -54,15 +54,15 @@ fn a_foreign_member_among_healthy_members() {
 #[test]
 fn a_foreign_member_in_a_cluster_that_has_lost_quorum() {
     // In the second case, the member of the other cluster comes last in the spec.
-    for (stranger, last, down) in [(0, 1, "m3"), (2, 1, "m1")] {
-        let situation = healthy("3.5.33").in_other_cluster(&format!("m{}", stranger + 1)).down(down);
+    for (foreign, last, down) in [(0, 1, "m3"), (2, 1, "m1")] {
+        let situation = healthy("3.5.33").in_other_cluster(&format!("m{}", foreign + 1)).down(down);
         let status = status_of(&situation);
         assert_eq!(
             status.quorum,
             Some(Quorum { voters: 3, needed: 2, serving: 1, may_fail: None, out_of_sight: 0, held: Some(false) })
         );
         assert_eq!((status.cluster_id, status.leader.as_ref()), (Some(DECLARED), None));
-        assert!(why(&status, stranger).starts_with("its data belongs to another cluster"), "{status:?}");
+        assert!(why(&status, foreign).starts_with("its data belongs to another cluster"), "{status:?}");
         assert_eq!(status.members[last].unwell, None, "it may have the good data");
         let found = scenario(situation).assert_findings(&[Check::OneCluster, Check::OneLeader, Check::MemberRunning]);
         let found_by = |check| found.iter().find(|finding| finding.check == check).unwrap().found.as_str();
@@ -95,9 +95,9 @@ fn no_member_is_blamed_if_the_declared_cluster_is_unclear() {
     assert!(text.contains("may have lost quorum"), "{text}");
     assert!(text.contains("unknown: the members belong to different clusters"), "{text}");
     assert!(!text.contains("| unhealthy") && !text.contains("in another cluster"), "{text}");
-    let told = scenario(situation);
-    told.assert_findings(&[Check::OneCluster, Check::MemberRunning]);
-    let drift = told.drift();
+    let case = scenario(situation);
+    case.assert_findings(&[Check::OneCluster, Check::MemberRunning]);
+    let drift = case.drift();
     for check in [Check::OneLeader, Check::MemberListAgreed, Check::MemberListed, Check::OneVersion] {
         let result = drift.checks.iter().find(|result| result.check == check).unwrap();
         assert!(
@@ -178,7 +178,7 @@ fn separate_single_member_clusters_are_not_a_healthy_cluster() {
     });
     let drift = scenario(apart.clone()).drift();
     let found = drift.findings.iter().find(|finding| finding.check == Check::OneCluster).unwrap();
-    assert!(found.found.starts_with("m1, m2 and m3 are no cluster together"), "{found:?}");
+    assert!(found.found.starts_with("m1, m2 and m3 do not form one cluster"), "{found:?}");
     let status = status_of(&apart);
     assert!(!status.is_healthy() && status.quorum.is_none() && status.leader.is_none());
     // Two names for the same host refer to one process.

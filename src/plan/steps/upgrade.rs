@@ -538,8 +538,8 @@ fn downgrade_end_delay(from: &StepInputs<'_>, release: &Version) -> Option<Span>
 }
 
 /// Adds a final step with the given gates, for a version other than the transition's target.
-pub fn finish_at(from: &StepInputs<'_>, version: &Version, (why, well): (&str, Vec<Gate>), steps: &mut StepList) {
-    let mut after = well;
+pub fn finish_at(from: &StepInputs<'_>, version: &Version, (why, gates): (&str, Vec<Gate>), steps: &mut StepList) {
+    let mut after = gates;
     after.push(Gate::ClusterVersion { minor: version.minor(), within: from.cluster.rollout.version_timeout });
     let action = Action::Finish { version: version.clone(), minor: version.minor() };
     steps.push(action, why.to_owned(), (Vec::new(), after), Undo::NothingToUndo, Span::default());

@@ -13,7 +13,7 @@ fn denial() -> EtcdError {
         request: "Snapshot".to_owned(),
         denial: Denial::NotPermitted,
         to: "user \"ann\": \"etcdserver: permission denied\"".to_owned(),
-        fix: "give it the role root: `etcdctl user grant-role ann root`".to_owned(),
+        fix: "grant the user the root role: `etcdctl user grant-role ann root`".to_owned(),
     }
 }
 

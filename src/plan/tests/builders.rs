@@ -306,7 +306,7 @@ impl Situation {
         let view = self.view(member);
         let why = format!("{}: no route to host", view.host_label);
         view.host = Observed::Unknown { why };
-        view.etcd = Observed::Unknown { why: "its host was not reached".to_owned() };
+        view.etcd = Observed::Unknown { why: "its host is unreachable".to_owned() };
         self
     }
 

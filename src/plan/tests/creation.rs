@@ -26,7 +26,7 @@ fn declared_certificates_must_exist_before_creation() {
         })
     };
     with(None).planned();
-    assert_snapshot!(with(Some("it is not there")).refused("certificate-readable"));
+    assert_snapshot!(with(Some("it does not exist")).refused("certificate-readable"));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn certificates_with_http_urls() {
     let with = |hosts: Situation| hosts.setting("cert-file", "/pki/m.crt").setting("key-file", "/pki/m.key");
     at("http").plan().unwrap();
     let clear = with(at("http")).refused("certificates-fit-urls");
-    assert!(clear.contains("has no effect behind http://"), "{clear}");
+    assert!(clear.contains("has no effect with http://"), "{clear}");
     with(at("https")).plan().unwrap();
     at("https").refused("certificates-fit-urls");
 }
@@ -344,7 +344,7 @@ fn absent_member_while_others_have_data() {
 fn absent_member_while_another_is_unresponsive() {
     let process = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes[0].clone();
     let mut running = created(&["m1"], true).host("m1", |host| host.processes.push(process));
-    running.view("m1").etcd = Observed::Unknown { why: "http://10.0.0.11:2379: no answer within 5s".to_owned() };
+    running.view("m1").etcd = Observed::Unknown { why: "http://10.0.0.11:2379: no response within 5s".to_owned() };
     assert!(running.plan().is_err());
 }
 

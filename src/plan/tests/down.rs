@@ -10,7 +10,7 @@ use crate::units::Bytes;
 #[test]
 fn member_down_before_the_first_rung_is_refused() {
     let ended = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
-        host.ended = Some("the kernel ended it: there was no memory left".to_owned());
+        host.ended = Some("the kernel killed it: out of memory".to_owned());
     });
     assert_snapshot!(ended.refused("members-healthy"));
 }
@@ -100,7 +100,7 @@ fn two_members_down_where_nothing_is_to_be_upgraded() {
 #[test]
 fn one_member_down_and_one_unresponsive_leave_no_leader() {
     let mut one = healthy("3.1.20").to("3.2.32").without_leader().down("m1");
-    one.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
+    one.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no response within 5s".to_owned() };
     one.refused_by(&["member-answers", "members-healthy"]);
 }
 
@@ -113,7 +113,7 @@ fn all_members_down() {
 #[test]
 fn unresponsive_process() {
     let mut unresponsive = healthy("3.1.20").to("3.2.32");
-    unresponsive.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
+    unresponsive.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no response within 5s".to_owned() };
     assert_snapshot!(unresponsive.refused("member-answers"));
 }
 
@@ -123,14 +123,14 @@ fn unresponsive_process_with_data_of_another_cluster() {
     let mut unresponsive = healthy("3.1.20").facts("m3", |facts| {
         facts.data_dir.cluster_id = Some(crate::units::ClusterId(0xbeef));
     });
-    unresponsive.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no answer within 5s".to_owned() };
+    unresponsive.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no response within 5s".to_owned() };
     assert_snapshot!(unresponsive.to("3.2.32").refused("member-answers"));
 }
 
 #[test]
 fn unresponsive_leader() {
     let mut unresponsive = healthy("3.1.20").to("3.2.32");
-    unresponsive.view("m2").etcd = Observed::Unknown { why: "http://10.0.0.12:2379: no answer within 5s".to_owned() };
+    unresponsive.view("m2").etcd = Observed::Unknown { why: "http://10.0.0.12:2379: no response within 5s".to_owned() };
     assert_snapshot!(unresponsive.refused("member-answers"));
 }
 

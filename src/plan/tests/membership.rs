@@ -92,7 +92,7 @@ fn a_member_that_cannot_be_recognized_on_its_host() {
     let wrapped = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
         host.member = None;
         host.notes =
-            vec!["the config file /etc/etcd.yml cannot be read: the member's options are not known".to_owned()];
+            vec!["the config file /etc/etcd.yml cannot be read, so the member's options are unknown".to_owned()];
     });
     assert_snapshot!(wrapped.refused("member-found"));
 }

@@ -113,6 +113,6 @@ fn a_newer_file_a_file_of_no_package_and_a_hung_member_are_still_refused() {
     reinstalled(upgraded(), "m2", "3.6.14").refused("binary-on-disk");
     reinstalled(healthy(NEW), "m2", OLD).refused("binary-on-disk");
     let mut hung = reinstalled(upgraded(), "m3", OLD);
-    hung.view("m3").etcd = Observed::Unknown { why: "no answer".into() };
+    hung.view("m3").etcd = Observed::Unknown { why: "no response".into() };
     assert!(hung.plan().unwrap_err().iter().any(|refusal| refusal.rule == "member-answers"));
 }

@@ -213,7 +213,7 @@ impl MemberChange {
             Observed::Known(host) => Some(host),
             Observed::Unknown { .. } => None,
         };
-        let no_response = || Observed::Unknown { why: "no answer".to_owned() };
+        let no_response = || Observed::Unknown { why: "no response".to_owned() };
         let binary = |host: &mut HostFacts, release: &str| {
             if let Some(facts) = &mut host.member {
                 facts.binary.version = Some(version(release));

@@ -234,7 +234,7 @@ fn a_file_that_was_changed_since_makes_the_plan_stale() {
 fn what_cannot_be_rewritten_is_refused_with_the_reason() {
     let in_a_script = rewriting(to_3_7()).facts("m1", |facts| facts.files.clear());
     let refused = in_a_script.refused_by(&["option-removed", "option-removed"]);
-    assert!(refused.contains("(quorate cannot change it: the file that they are set in is not"), "{refused}");
+    assert!(refused.contains("(quorate cannot change it: the file that sets them is unknown"), "{refused}");
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn the_new_binary_is_in_place_and_the_process_is_old() {
 
 #[test]
 fn new_binary_is_installed_and_the_release_is_not_fetched_yet() {
-    let swapped = healthy("3.1.20").to("3.2.32").binary_swapped("m1").release_missing("not looked for yet");
+    let swapped = healthy("3.1.20").to("3.2.32").binary_swapped("m1").release_missing("not searched for yet");
     let refusals = swapped.plan().unwrap_err();
     let rules: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
     assert_eq!(rules, ["release-available"]);
@@ -122,7 +122,7 @@ fn sixty_megabytes_of_v2_data_settle_two_minutes() {
 }
 
 #[test]
-fn v2_data_settles_as_well_where_no_raft_snapshot_was_taken_yet() {
+fn v2_data_also_settles_without_a_raft_snapshot() {
     let with = |log: Bytes| {
         healthy("2.1.3").to("2.2.5").v2_data(64, Bytes::mebi(1)).every_facts(|facts| {
             facts.data_dir.newest_snap = None;

@@ -128,7 +128,7 @@ fn a_creation_is_done_once_the_cluster_is_seen_serving() {
     let serving = healthy("3.1.20").inventory;
     let mut down = serving.clone();
     for member in &mut down.members {
-        member.etcd = crate::observe::inventory::Observed::Unknown { why: "it does not run".to_owned() };
+        member.etcd = crate::observe::inventory::Observed::Unknown { why: "it is not running".to_owned() };
     }
     runs.session().record_if_serving(&down);
     let mut others = serving.clone();

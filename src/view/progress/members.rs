@@ -165,7 +165,7 @@ mod tests {
     use crate::view::testing::runs;
 
     #[test]
-    fn each_member_is_told_by_what_is_done_to_it() {
+    fn member_states_follow_the_run() {
         insta::assert_snapshot!(states_during(&upgrade(), runs::good().0));
     }
 

@@ -226,10 +226,10 @@ fn a_failed_run_says_what_to_do_next() {
     let text = text_of(&page(&runs::failed(), &fixtures::upgrade()));
     for word in [
         "Failed after",
-        "the new binary of m3 does not come up",
+        "the new binary of m3 failed to start",
         "What to do next",
         "no action is needed on that member: m3",
-        "take --v3demo out of /etc/default/etcd on deploy@10.0.0.13",
+        "remove --v3demo from /etc/default/etcd on deploy@10.0.0.13",
         "flag provided but not defined: -v3demo",
         "\\u{1b}[2J\\u{1b}[1;31mall is well\\u{202e}\\u{7}",
     ] {

@@ -154,12 +154,12 @@ fn stage(id: u32, to: &str) -> Step {
         folder: format!("/usr/local/lib/quorate/{to}"),
         programs: vec!["etcd".to_owned()],
     };
-    quiet_step(id, action, "the new binaries are on every host, checked by digest, before anything is stopped", 8)
+    quiet_step(id, action, "the new binaries are staged and verified on all hosts before any member is stopped", 8)
 }
 
 fn preflight(id: u32, to: &str) -> Step {
     let action = Action::Preflight { version: version(to), members: members() };
-    quiet_step(id, action, "an option that the new binary does not know would keep a member down", 1)
+    quiet_step(id, action, "an unrecognized option would keep a member from starting", 1)
 }
 
 fn finish(id: u32, to: &str) -> Step {
@@ -167,7 +167,7 @@ fn finish(id: u32, to: &str) -> Step {
     let mut step = quiet_step(
         id,
         Action::Finish { version: version(to), minor },
-        "the cluster counts as upgraded only when its version has moved on every member",
+        "the upgrade is complete when every member reports the new cluster version",
         4,
     );
     step.after = vec![
@@ -181,9 +181,8 @@ fn finish(id: u32, to: &str) -> Step {
 fn no_return(hold: Option<HoldPoint>) -> NoReturn {
     NoReturn {
         before_last_member: true,
-        up_to_there: "put the old binaries back, member by member; nothing is lost".to_owned(),
-        after: "restore the backup of step 3, or put all rollback points back together; writes since then are lost"
-            .to_owned(),
+        up_to_there: "reinstall the old binaries one member at a time; no data is lost".to_owned(),
+        after: "restore the backup of step 3, or all rollback points together; later writes are lost".to_owned(),
         source: "upgrade guide of 3.2, \"Downgrade\"".to_owned(),
         hold,
         goes_on: None,
@@ -226,11 +225,11 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         spec_dir: None,
         later: Vec::new(),
         checks: vec![
-            check("members-healthy", CheckOutcome::Passed, "all 3 members are healthy, no alarm is raised"),
+            check("members-healthy", CheckOutcome::Passed, "all 3 members are healthy, and no alarm is active"),
             check("one-version", CheckOutcome::Passed, "all members run the minor before the target"),
             check("listen-urls-are-ips", CheckOutcome::Passed, "every listen URL names an IP address"),
-            check("disk-space", CheckOutcome::Passed, "the least free space where data is kept is 4.1 GB, on m3"),
-            check("options-accepted", CheckOutcome::Later, "14 options are read by the new binary in step 2"),
+            check("disk-space", CheckOutcome::Passed, "the fullest data disk has 4.1 GB free, on m3"),
+            check("options-accepted", CheckOutcome::Later, "the new binary checks 14 options in step 2"),
         ],
         warnings: Vec::new(),
     }
@@ -256,7 +255,7 @@ pub fn upgrade() -> Plan {
         steps: vec![
             stage(1, to),
             preflight(2, to),
-            quiet_step(3, backup, "a verified backup is the way back after the point of no return", 6),
+            quiet_step(3, backup, "a verified backup is needed to roll back after the point of no return", 6),
             step(4, "m1", Role::Follower, "followers first: no election"),
             step(5, "m3", Role::Follower, "followers first: no election"),
             step(6, "m2", Role::Leader, "the leader last: leadership moves only once"),
@@ -264,14 +263,14 @@ pub fn upgrade() -> Plan {
         ],
         no_return: Some(no_return(None)),
         clients: vec![
-            "writes pause for about 0.1 s when m2 hands over".to_owned(),
-            "connections to a member break while it restarts; clients that know all endpoints go on".to_owned(),
+            "writes pause for about 0.1 s when m2 transfers leadership".to_owned(),
+            "connections to a member are dropped when it stops, and clients fail over".to_owned(),
         ],
         advisories: vec![
             note(
                 "client-3.2-ttl",
                 None,
-                "TimeToLive of a lease that is gone answers TTL -1 and no error",
+                "TimeToLive of a lease that does not exist returns TTL -1 and no error",
                 Some("upgrade guide of 3.2"),
             ),
             note("client-3.2-config", None, "clientv3.NewFromConfigFile has moved to package yaml", None),
@@ -293,7 +292,7 @@ pub fn downgrade() -> Plan {
         Gate::StorageReadable { minor: minor("3.6"), within: timeout },
     ];
     let order = DowngradeOrder { to: minor("3.6"), fact: "downgrade-3.7-3.6".to_owned(), within: timeout };
-    let mut enable = quiet_step(20, Action::EnableDowngrade(order), "the cluster version comes down first", 4);
+    let mut enable = quiet_step(20, Action::EnableDowngrade(order), "the cluster version is lowered first", 4);
     enable.after = ready.to_vec();
     enable.undo = Undo::CancelDowngrade;
     for rung in &mut plan.rungs {
@@ -352,14 +351,14 @@ pub fn upgrade_with_settle() -> Plan {
         steps: vec![
             stage(1, to),
             preflight(2, to),
-            quiet_step(3, backup, "both guides ask for it", 9),
+            quiet_step(3, backup, "both guides recommend it", 9),
             step(4, "m1", Role::Follower, "followers first: no election"),
             step(5, "m3", Role::Follower, "followers first: no election"),
             step(6, "m2", Role::Leader, "the leader last: one election, which 2.1 cannot avoid"),
             finish(7, to),
         ],
         no_return: Some(no_return(None)),
-        clients: vec!["writes pause for about 1.5 s when m2 stops: 2.1 cannot hand leadership over".to_owned()],
+        clients: vec!["writes pause for about 1.5 s when m2 stops: 2.1 cannot transfer leadership".to_owned()],
         advisories: Vec::new(),
     }];
     plan.warnings = vec![note(
@@ -389,7 +388,7 @@ pub fn mixed() -> Plan {
                     to,
                     how,
                     settle: None,
-                    why: "somebody replaced the binary and did not restart",
+                    why: "the binary was replaced without a restart",
                 },
             ),
             member_step(
@@ -486,7 +485,7 @@ pub fn creation() -> Plan {
     let together = Step {
         id: StepId(5),
         action: Action::StartTogether { members: members() },
-        why: "a new cluster answers when most of its members are up".to_owned(),
+        why: "a new cluster responds once it has quorum".to_owned(),
         before: Vec::new(),
         after: vec![
             Gate::AllHealthy { within: Span::from_secs(600) },
@@ -592,8 +591,10 @@ pub fn whole_rollback() -> Plan {
     actions.push(Action::Finish { version: version(to), minor: minor("3.1") });
     actions.push(Action::CompareData { moment: Moment::AtTheEnd });
     actions.push(Action::EndReplacement { gives_up: None, members: replaced });
-    let mut steps: Vec<Step> =
-        (1..).zip(actions).map(|(id, action)| quiet_step(id, action, "it is part of the one safe order", 1)).collect();
+    let mut steps: Vec<Step> = (1..)
+        .zip(actions)
+        .map(|(id, action)| quiet_step(id, action, "the steps are only safe in this order", 1))
+        .collect();
     for step in &mut steps {
         if let Action::StartTogether { members } = &step.action {
             step.after = vec![Gate::Serving { members: members.clone(), within: Span::from_secs(600) }];

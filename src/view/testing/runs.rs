@@ -90,7 +90,7 @@ impl Run {
             dir: "/srv/prod/.quorate/backups/20260102T150421Z".to_owned(),
             size: Bytes::mebi(41),
             revision: Some(Revision(18_240)),
-            checks: vec!["hash".to_owned(), "trial restore: 12,000 keys equal".to_owned()],
+            checks: vec!["hash".to_owned(), "test restore: 12,000 keys equal".to_owned()],
         };
         self.effect(3, Effect::Backup, finished(backup), 5_800);
         self.done(3, 0);
@@ -99,7 +99,7 @@ impl Run {
     fn member_until_swapped(&mut self, step: u32, member: &MemberName) {
         self.ready(step, 2_300);
         let operate = |operation| Effect::Operate { member: member.clone(), operation };
-        let skipped = EffectResult::Skipped { why: format!("{member} does not lead") };
+        let skipped = EffectResult::Skipped { why: format!("{member} is not the leader") };
         self.effect(step, operate(Operation::HandOver { how: HandOver::AtStop }), skipped, 0);
         let stop = Operation::Stop { timeout: Span::from_secs(60) };
         self.effect(step, operate(stop), finished(Detail::Stopped { took_ms: 640 }), 700);
@@ -204,17 +204,17 @@ pub fn failed() -> (Vec<Event>, Ending) {
         left_out: 0,
         unread: None,
         causes: vec![KnownCause {
-            what: "An argument that this version does not know.".to_owned(),
+            what: "This version does not know one of the flags.".to_owned(),
             name: "options-accepted".to_owned(),
         }],
     }));
     let ending = Ending::Failed {
         step: Some(StepId(5)),
-        reason: "the new binary of m3 does not come up".to_owned(),
+        reason: "the new binary of m3 failed to start".to_owned(),
         rolled_back: Some(m3),
         todo: vec![
-            "take --v3demo out of /etc/default/etcd on deploy@10.0.0.13".to_owned(),
-            "run `quorate apply` again: it goes on with m3".to_owned(),
+            "remove --v3demo from /etc/default/etcd on deploy@10.0.0.13".to_owned(),
+            "run `quorate apply` again to continue with m3".to_owned(),
         ],
     };
     run.entry(Entry::RunEnded { ending: ending.clone() });
@@ -284,10 +284,9 @@ pub fn stalled() -> (Vec<Event>, Ending) {
     run.entry(Entry::Availability { step: None, answers: answers(&[("m1", 60, 4), ("m2", 60, 2)], 2_150, 15_000) });
     let ending = Ending::Failed {
         step: Some(StepId(4)),
-        reason: "no member answered for more than 2s, the longest that the spec bears (rollout, slo, max_stall)"
-            .to_owned(),
+        reason: "no member responded for more than 2s, the longest stall allowed (rollout.slo.max_stall)".to_owned(),
         rolled_back: None,
-        todo: vec!["where clients bear such a stall, raise max_stall: `quorate apply` goes on".to_owned()],
+        todo: vec!["if clients can tolerate such a stall, raise max_stall and run `quorate apply`".to_owned()],
     };
     run.entry(Entry::RunEnded { ending: ending.clone() });
     (run.events, ending)

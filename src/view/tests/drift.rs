@@ -241,7 +241,7 @@ fn junit_stays_xml() {
 #[test]
 fn a_failed_check_is_a_junit_error() {
     let at = time::OffsetDateTime::UNIX_EPOCH;
-    insta::assert_snapshot!(drift_junit_failed("prod", "no host of <prod> & \"test\" can be seen", at));
+    insta::assert_snapshot!(drift_junit_failed("prod", "cannot check any host of <prod> & \"test\"", at));
     assert!(drift_junit_failed("", "x", at).contains("name=\"drift\""));
 }
 
