@@ -1,4 +1,4 @@
-//! Backups of real etcd members that are written to all the while. Needs `QUORATE_TEST_ETCD`.
+//! Backups of real etcd members under concurrent writes. Needs `QUORATE_TEST_ETCD`.
 
 mod compaction;
 mod refused;

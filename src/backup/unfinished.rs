@@ -58,10 +58,10 @@ mod tests {
         let backup = tempfile::tempdir().unwrap();
         assert_eq!(unfinished_restore(backup.path()), None);
         end_restore(backup.path()).unwrap();
-        begin_restore(backup.path(), "a long record of somebody").unwrap();
+        begin_restore(backup.path(), "a long record of an earlier run").unwrap();
         // The first restore was killed, and another one starts.
-        begin_restore(backup.path(), "somebody else").unwrap();
-        assert_eq!(unfinished_restore(backup.path()).as_deref(), Some("somebody else"));
+        begin_restore(backup.path(), "another run").unwrap();
+        assert_eq!(unfinished_restore(backup.path()).as_deref(), Some("another run"));
         end_restore(backup.path()).unwrap();
         assert_eq!(unfinished_restore(backup.path()), None);
     }

@@ -67,13 +67,14 @@ pub(crate) async fn eventually<T, E: std::fmt::Display, Fut: Future<Output = Res
     }
 }
 
-/// Where real binaries are: `QUORATE_TEST_ETCD` names a folder with `VERSION/etcd` or `KEY/VERSION/etcd` in it.
+/// Returns the directory of a real etcd release. `QUORATE_TEST_ETCD` names a directory that contains `VERSION/etcd` or
+/// `KEY/VERSION/etcd`.
 pub(crate) fn release(version: &str) -> PathBuf {
     let root = PathBuf::from(std::env::var_os("QUORATE_TEST_ETCD").expect("QUORATE_TEST_ETCD is not set"));
     let nested = std::fs::read_dir(&root).into_iter().flatten().flatten().map(|entry| entry.path());
     let found =
         std::iter::once(root.clone()).chain(nested).map(|dir| dir.join(version)).find(|dir| dir.join("etcd").is_file());
-    found.unwrap_or_else(|| panic!("no etcd {version} below {}", root.display()))
+    found.unwrap_or_else(|| panic!("no etcd {version} under {}", root.display()))
 }
 
 /// A real single-member cluster. It is killed on drop.

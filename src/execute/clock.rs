@@ -103,6 +103,6 @@ mod tests {
 
     #[tokio::test]
     async fn a_fast_observation_reports_no_progress() {
-        CLOCK.report_while(Duration::ZERO, std::future::ready(()), || panic!("told")).await;
+        CLOCK.report_while(Duration::ZERO, std::future::ready(()), || panic!("progress was reported")).await;
     }
 }

@@ -248,7 +248,7 @@ fn storage_version(observation: &GateObservation, minor: Minor, judgement: &mut 
 fn blame_unresponsive(observation: &GateObservation, judgement: &mut Judgement) {
     for (name, observed) in &observation.members {
         if let Observed::Unknown { why } = observed {
-            let sentence = format!("{name} does not answer: {why}");
+            let sentence = format!("{name} does not respond: {why}");
             if !judgement.waiting.contains(&sentence) {
                 judgement.blame(name, sentence);
             }
@@ -399,7 +399,7 @@ fn runs_version(
 
 fn blame_unresponsive_member(observation: &GateObservation, member: &MemberName, judgement: &mut Judgement) {
     let why = observation.members.get(member).and_then(Observed::why).unwrap_or("it was not queried");
-    let sentence = format!("{member} does not answer: {why}");
+    let sentence = format!("{member} does not respond: {why}");
     if !judgement.waiting.contains(&sentence) {
         judgement.blame(member, sentence);
     }

@@ -156,13 +156,13 @@ pub(super) async fn transfer_leadership(
         let observation = observer.observation(&[], false).await;
         match (observation.leader(), &requested) {
             (Some(leader), None) if *leader == action.member => {
-                let (heir, id) = transferee(action, &observation, observer)?;
+                let (successor, id) = transferee(action, &observation, observer)?;
                 performer.world.member(&action.member)?.client.move_leader(id).await?;
-                requested = Some(heir);
+                requested = Some(successor);
                 continue;
             }
-            (Some(leader), Some(heir)) if *leader != action.member => {
-                return Ok(done(Detail::HandedOver { to: heir.clone() }));
+            (Some(leader), Some(successor)) if *leader != action.member => {
+                return Ok(done(Detail::HandedOver { to: successor.clone() }));
             }
             (Some(leader), None) if *leader != action.member => return Ok(skipped("it is not the leader")),
             // Either the transfer is still pending, or no leader is visible and it may be this member.

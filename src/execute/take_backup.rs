@@ -27,7 +27,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         return Ok(refused);
     }
     let last_reported = Mutex::new(u64::MAX);
-    let progress = |progress: Progress| tell(world, events, step, action, progress, &last_reported);
+    let progress = |progress: Progress| report_progress(world, events, step, action, progress, &last_reported);
     let taken = world.backups.take(performer.plan, performer.run, action, &progress).await?;
     if let Some(problem) = &taken.prune_problem {
         performer.notice(format!("cannot remove older backups: {problem}"));
@@ -124,7 +124,7 @@ async fn check_removed_members(
     }))
 }
 
-fn tell(
+fn report_progress(
     world: &Environment<'_>,
     events: Events<'_>,
     step: &Step,

@@ -214,13 +214,13 @@ impl Wait {
         let since_reported =
             self.last_reported.map_or(Duration::MAX, |last_reported| now.saturating_sub(last_reported));
         // If all gates pass and only the final health check remains, there is nothing to report.
-        let tell = since_reported >= PROGRESS_INTERVAL
+        let should_report = since_reported >= PROGRESS_INTERVAL
             && self.elapsed(now) >= PROGRESS_INTERVAL
             && !judgement.waiting.is_empty();
-        if tell {
+        if should_report {
             self.last_reported = Some(now);
         }
-        Verdict::Wait { tell: tell.then_some(judgement.waiting) }
+        Verdict::Wait { tell: should_report.then_some(judgement.waiting) }
     }
 
     #[doc(hidden)]

@@ -58,7 +58,7 @@ fn check_loaded(result: Result<Loaded, Diagnostics>, from: &[u8]) {
 }
 
 /// The text that marks an internal error in a diagnostic.
-const INTERNAL_ERROR: &str = "mistake in quorate";
+const INTERNAL_ERROR: &str = "bug in quorate";
 
 fn check_diagnostics(diagnostics: &[Diagnostic], from: &[u8]) {
     let all = || diagnostics.iter().map(|one| one as &dyn miette::Diagnostic);
@@ -88,7 +88,7 @@ pub fn layout(bytes: &[u8]) {
     let once = match format(text) {
         Ok(once) => once,
         Err(error) => {
-            assert_ne!(error[0].summary, "Cannot be laid out", "{text:?}");
+            assert_ne!(error[0].summary, "Failed to format file", "{text:?}");
             check_diagnostics(&error, bytes);
             return;
         }

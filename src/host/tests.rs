@@ -262,12 +262,12 @@ async fn file_with_a_wrong_digest_is_discarded() {
         let target_dir = dir.path().join("to");
         let target = target_dir.join("etcd");
         let remote = target.to_str().unwrap().to_owned();
-        let error = host.send_file(&source, &remote, 0o755, sha256(b"as promised"), &|_| {}).await.unwrap_err();
+        let error = host.send_file(&source, &remote, 0o755, sha256(b"as expected"), &|_| {}).await.unwrap_err();
         assert!(error.to_string().contains("different digest"), "{error}");
         assert_eq!(std::fs::read_dir(&target_dir).unwrap().count(), 0, "nothing is left");
 
         std::fs::write(&target, b"old").unwrap();
-        host.send_file(&source, &remote, 0o755, sha256(b"as promised"), &|_| {}).await.unwrap_err();
+        host.send_file(&source, &remote, 0o755, sha256(b"as expected"), &|_| {}).await.unwrap_err();
         assert_eq!(std::fs::read(&target).unwrap(), b"old", "the existing file is unchanged");
 
         let error =

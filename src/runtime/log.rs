@@ -44,7 +44,7 @@ pub async fn log_lines_since(
     member_runtime(host, site).log_lines_since(cursor, max_lines).await
 }
 
-/// Runs a runtime's log script for the unit or folder `service`.
+/// Runs a runtime's log script for the unit or directory `service`.
 pub(super) async fn read(
     host: &Host,
     script: Text,

@@ -19,7 +19,7 @@ use crate::units::MemberName;
 pub(crate) trait MemberRuntime: Send + Sync {
     /// Changes what the member runs.
     fn installer(&self) -> &dyn Installer;
-    /// Whether the member runs under an account of its own, which must own any data that is created for it.
+    /// Whether the member runs under a dedicated account, which must own any data that is created for it.
     fn has_service_account(&self) -> bool;
     /// How long to watch a start, for a member that may take `ready_timeout` to serve.
     fn start_watch(&self, ready_timeout: Duration) -> Duration;

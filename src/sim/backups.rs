@@ -20,16 +20,16 @@ use crate::sim::scenario::DATA_SIZE;
 use crate::sim::world::{Backup, MemberNo, ReleaseNo, TICK};
 use crate::units::{MemberId, MemberName, Minor, Revision, Sha256};
 
-/// Clusters that are made of a backup on the controller have their own numbers, apart from those of runs.
+/// Clusters that are assembled from a backup on the controller are numbered separately from runs.
 const ASSEMBLED: u32 = 1_000_000;
 
-/// What is in the backup of a seed.
+/// The content of a seed's backup.
 #[derive(Debug, Clone, Copy)]
 pub struct Saved {
     pub version: ReleaseNo,
     pub revision: u64,
     pub digest: u64,
-    /// Of the cluster that it was taken from.
+    /// The value in the cluster that was backed up.
     pub cluster_version: Minor,
 }
 
@@ -75,7 +75,7 @@ impl ActiveRun<'_> {
             (self.sim.mutated(Mutation::OldBackup), !self.sim.mutated(Mutation::BackupNotVerified));
         let world = &mut self.sim.world;
         if !world.responds(no) {
-            return Err(failed(&action.member, "the member stopped answering"));
+            return Err(failed(&action.member, "the member stopped responding"));
         }
         if is_old {
             taken.revision = taken.revision.saturating_sub(1 + world.rng.below(5));

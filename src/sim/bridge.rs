@@ -93,7 +93,7 @@ impl<'a> ActiveRun<'a> {
     pub fn maybe_suspend(&mut self) {
         if self.effect.is_none() {
             let before = self.sim.world.now;
-            self.sim.stand_still();
+            self.sim.suspend();
             if self.sim.mutated(Mutation::OldLooks) {
                 self.missed += self.sim.world.now - before;
             }
@@ -163,7 +163,7 @@ impl<'a> Bridge<'a> {
         }
     }
 
-    /// Waits for `span` virtual milliseconds.
+    /// Waits for this many virtual milliseconds.
     pub async fn pass(&self, duration: u64) {
         let due = self.world(|world| world.now) + duration;
         poll_fn(|_| {

@@ -79,10 +79,10 @@ impl Sim {
 
     /// Runs `quorate rollback`, and chooses the rollback points if it reports that writes would be lost.
     pub(super) fn roll_back(&mut self) -> Result<Applied, Halt> {
-        match self.say(Command::Rollback(RollbackMethod::Swap))? {
-            Applied::Choices { points: true } => self.say(Command::Rollback(RollbackMethod::Points)),
+        match self.run_command(Command::Rollback(RollbackMethod::Swap))? {
+            Applied::Choices { points: true } => self.run_command(Command::Rollback(RollbackMethod::Points)),
             Applied::Refused(why) if why.iter().any(|refusal| refusal.rule == "served-meanwhile") => {
-                self.say(Command::Rollback(RollbackMethod::Points))
+                self.run_command(Command::Rollback(RollbackMethod::Points))
             }
             other => Ok(other),
         }

@@ -1,5 +1,5 @@
-//! The controller: looks, plans, and performs the plan with the product's own planner and driver. It may
-//! die before and after every instruction; what it knows is lost then, what it did stays.
+//! The simulated controller. It observes, plans and executes with the production planner and driver. It can crash
+//! before or after any instruction, which loses its state but not the effects of its actions.
 
 use std::collections::BTreeMap;
 
@@ -17,16 +17,16 @@ use crate::sim::render::Renderer;
 use crate::sim::scenario::Scenario;
 use crate::sim::world::World;
 
-/// Why a controller does not go on.
+/// Why a controller stopped.
 #[derive(Debug, Clone, Copy)]
 pub enum Halt {
     /// It was killed.
     Died,
-    /// A promise was broken: the seed is over.
+    /// An invariant was violated, which ends the seed.
     Broken,
 }
 
-/// What a person says.
+/// A command that the user runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Command {
     #[default]
@@ -35,23 +35,23 @@ pub enum Command {
     Restore(Begin),
 }
 
-/// How one command ended.
+/// The outcome of one command.
 #[derive(Debug)]
 pub enum Applied {
     NothingToDo,
-    /// What is possible was told, and nothing done: whether all members have their rollback points.
+    /// The rollback options were listed and nothing was changed. `points` is whether all members have rollback points.
     Choices {
         points: bool,
     },
     Refused(Vec<Refusal>),
-    /// The saved plan no longer holds.
+    /// The saved plan is stale.
     Stale,
-    /// Another controller is at work.
+    /// Another controller holds the lock.
     Locked,
     Ended(Ending),
 }
 
-/// How much was tried.
+/// Counts of what a trial exercised.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Counts {
     pub applies: u32,
@@ -61,11 +61,11 @@ pub struct Counts {
     pub faults: u32,
     pub put_back: u32,
     pub completed: u32,
-    /// Runs that did all of their rung.
+    /// Runs that completed their rung.
     pub rungs: u32,
     pub refused: u32,
     pub points_put_back: u32,
-    /// Members on which an older binary took the place of the new one, one by one.
+    /// Members that were moved to an older binary one at a time.
     pub swapped_back: u32,
     /// Times the data of a whole cluster was replaced.
     pub replaced: u32,
@@ -76,18 +76,18 @@ pub struct Sim {
     pub scenario: Scenario,
     pub renderer: Renderer,
     pub mutation: Option<Mutation>,
-    /// After so many instructions the controller dies.
+    /// The controller crashes after this many instructions.
     pub fuse: Option<u32>,
     pub counts: Counts,
-    /// How the last `apply` ended, where it was the last.
+    /// The outcome of the last command, if the trial ended with it.
     pub last: Option<Applied>,
     pub(super) past: PastRuns,
-    /// What was backed up, where a seed is about that.
+    /// The backed-up state, if the trial uses a backup.
     pub(super) saved: Option<Saved>,
-    /// Clusters that were made of it on the controller, by the run that did.
+    /// The clusters that were assembled from the backup on the controller, by run.
     pub(super) packed: BTreeMap<String, u32>,
     pub(super) assembled: u32,
-    /// The newest run, where it was held.
+    /// The latest run, if it was paused.
     pub(super) held: Option<Held>,
     /// The newest run has not succeeded.
     pub(super) cut_off: bool,
@@ -120,7 +120,7 @@ impl Sim {
         self.mutation == Some(mutation)
     }
 
-    /// Between any two of these the controller may die, be suspended, or meet another one.
+    /// One instruction. Between any two, the controller may crash, be suspended, or race with another controller.
     pub fn instruction(&mut self) -> Result<(), Halt> {
         self.world.instructions += 1;
         self.world.inject_due_faults();
@@ -130,7 +130,7 @@ impl Sim {
         if !self.nested {
             if let Some(fuse) = &mut self.fuse {
                 if *fuse == 0 {
-                    self.world.log(|_| "the controller dies".to_owned());
+                    self.world.log(|_| "the controller crashes".to_owned());
                     return Err(Halt::Died);
                 }
                 *fuse -= 1;
@@ -142,16 +142,17 @@ impl Sim {
         Ok(())
     }
 
-    /// A closed laptop. Not between the last look at the clock and the command itself: that gap cannot be closed.
-    pub(super) fn stand_still(&mut self) {
+    /// Suspends the controller, like a closed laptop. This never happens between the last reading of the clock and a
+    /// command, because no check can close that gap.
+    pub(super) fn suspend(&mut self) {
         let span = std::mem::take(&mut self.world.suspended_for);
         if span > 0 {
-            self.world.log(|_| format!("the controller stands still for {} s", span / 1000));
+            self.world.log(|_| format!("the controller is suspended for {} s", span / 1000));
             self.world.advance(span);
         }
     }
 
-    /// Somebody else says `apply`, while this one is at work.
+    /// Another user runs `apply` while this controller is running.
     fn second_controller(&mut self) -> Result<(), Halt> {
         self.nested = true;
         let applied = self.apply();
@@ -164,40 +165,40 @@ impl Sim {
 
     /// `quorate apply`.
     pub fn apply(&mut self) -> Result<Applied, Halt> {
-        self.say(Command::Apply)
+        self.run_command(Command::Apply)
     }
 
-    /// One command, from the lock to its end.
-    pub(super) fn say(&mut self, command: Command) -> Result<Applied, Halt> {
+    /// Runs one command, from taking the lock to its outcome.
+    pub(super) fn run_command(&mut self, command: Command) -> Result<Applied, Halt> {
         if self.locked && !self.mutated(Mutation::LockIgnored) {
-            self.world.log(|_| "another controller is at work: refused".to_owned());
+            self.world.log(|_| "refused: another controller holds the lock".to_owned());
             return Ok(Applied::Locked);
         }
-        // The lock lives in the controller's connections: it goes when the controller goes, however that is.
+        // The lock is tied to the controller's connections, so it is released however the controller exits.
         let before = std::mem::replace(&mut self.locked, true);
         self.world.invariants.controllers += 1;
         if self.world.invariants.controllers > 1 {
-            self.world.violate("one-controller", "two controllers are at work".to_owned());
+            self.world.violate("one-controller", "two controllers are running".to_owned());
         }
-        let applied = self.look_plan_execute(command);
+        let applied = self.run_rungs(command);
         self.world.invariants.controllers -= 1;
         self.locked = before;
         self.counts.applies += 1;
         if self.world.invariants.broken.is_some() { Err(Halt::Broken) } else { applied }
     }
 
-    /// One rung after the other, as `apply` does it.
-    fn look_plan_execute(&mut self, command: Command) -> Result<Applied, Halt> {
+    /// Runs the rungs in order, as `apply` does.
+    fn run_rungs(&mut self, command: Command) -> Result<Applied, Halt> {
         loop {
-            let (applied, more) = self.one_leg(command)?;
+            let (applied, more) = self.run_rung(command)?;
             if !more || !matches!(applied, Applied::Ended(Ending::Succeeded)) {
                 return Ok(applied);
             }
         }
     }
 
-    /// And whether a rung was foreseen after it.
-    fn one_leg(&mut self, command: Command) -> Result<(Applied, bool), Halt> {
+    /// Also returns whether another rung was forecast after this one.
+    fn run_rung(&mut self, command: Command) -> Result<(Applied, bool), Halt> {
         self.instruction()?;
         let span = self.world.rng.between(200, 1500);
         self.world.advance(span);
@@ -222,7 +223,8 @@ impl Sim {
                 return Ok((Applied::NothingToDo, false));
             }
             Decision::Choices { points } => {
-                self.world.log(|_| "the cluster version has moved: a person has to choose".to_owned());
+                self.world
+                    .log(|_| "the cluster version has advanced, so the user must choose how to roll back".to_owned());
                 return Ok((Applied::Choices { points }, false));
             }
             Decision::Refused(refusals) => {
@@ -240,7 +242,7 @@ impl Sim {
             self.step_over(mutation, &mut plan);
         }
         self.world.log(|_| format!("a plan of {} steps", plan.steps().count()));
-        // Only the plan of an upgrade can be saved; any may wait until a person says yes.
+        // Only an upgrade plan can be saved, but any plan may wait for the user's approval.
         let waits = if self.scenario.saves_plans {
             self.let_time_pass(600);
             command == Command::Apply
@@ -255,7 +257,7 @@ impl Sim {
             inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
             let differs = replacing::differs(&plan, &inventory).is_some();
             if differs || !basis::differences(&plan.basis, &basis::from_inventory(&inventory)).is_empty() {
-                self.world.log(|_| "the plan no longer holds".to_owned());
+                self.world.log(|_| "the plan is stale".to_owned());
                 return Ok((Applied::Stale, false));
             }
         }
@@ -265,7 +267,7 @@ impl Sim {
         Ok((Applied::Ended(ending), !plan.later.is_empty()))
     }
 
-    /// Members are taken to what is to be declared only after this.
+    /// Members move to the declared version only after this.
     fn step_over(&self, mutation: Mutation, plan: &mut Plan) {
         let next = self.world.releases.get(self.world.declared + 1);
         let Some(next) = next.filter(|_| mutation == Mutation::StepsOver) else { return };
@@ -282,8 +284,8 @@ impl Sim {
         }
     }
 
-    pub(super) fn let_time_pass(&mut self, most_ticks: u64) {
-        let span = self.world.rng.between(0, most_ticks) * 100;
+    pub(super) fn let_time_pass(&mut self, max_ticks: u64) {
+        let span = self.world.rng.between(0, max_ticks) * 100;
         self.world.advance(span);
     }
 }

@@ -1,4 +1,4 @@
-//! The simulated etcd API: what members answer, and what requests do to the model.
+//! The simulated etcd API: members' responses, and the effects of requests on the model.
 
 use std::time::Duration;
 
@@ -21,11 +21,11 @@ use crate::sim::world::{MemberNo, Release, TICK, World};
 use crate::spec::model::Toggle;
 use crate::units::{MemberId, MemberName, Minor, Revision, Sha256};
 
-/// How long a look takes, and one in which somebody does not answer at all.
-const LOOK_TAKES: u64 = 20;
-const LOOK_IN_VAIN_TAKES: u64 = 1500;
+/// The duration of an observation, normally and when a member is unresponsive.
+const OBSERVATION_TIME: u64 = 20;
+const UNRESPONSIVE_OBSERVATION_TIME: u64 = 1500;
 
-/// Of a read through the quorum.
+/// The timeout of a quorum read.
 const READ_TIMEOUT: u64 = 5000;
 
 /// The chance, in percent, that a batch of no-ops makes a member take a raft snapshot.
@@ -36,7 +36,8 @@ pub fn key_digest(revision: u64, digest: u64) -> KeyDigest {
     KeyDigest { revision: Some(Revision(revision)), keys: revision, digest: Sha256::of(&digest.to_le_bytes()) }
 }
 
-/// The v2 keys of the same. Simulated clients use the v3 API where there is one, and otherwise overwrite one v2 key.
+/// The v2 keys of a member whose writes have this digest. Simulated clients use the v3 API if it exists, and otherwise
+/// overwrite one v2 key.
 pub fn v2_tree(release: &Release, revision: u64, digest: u64) -> V2Tree {
     if release.v3 {
         return V2Tree { index: 0, nodes: Vec::new() };
@@ -48,8 +49,8 @@ pub fn v2_tree(release: &Release, revision: u64, digest: u64) -> V2Tree {
 #[async_trait]
 impl Observer for Bridge<'_> {
     async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)> {
-        let in_vain = self.world(|world| (0..world.members.len()).any(|no| !world.reachable(no)));
-        self.pass(if in_vain { LOOK_IN_VAIN_TAKES } else { LOOK_TAKES }).await;
+        let any_unreachable = self.world(|world| (0..world.members.len()).any(|no| !world.reachable(no)));
+        self.pass(if any_unreachable { UNRESPONSIVE_OBSERVATION_TIME } else { OBSERVATION_TIME }).await;
         self.with(|run| {
             let hides_version = run.is_rolling_back() && run.sim.mutated(Mutation::PutBackTooLate);
             let sim = &mut *run.sim;
@@ -71,7 +72,7 @@ impl Observer for Bridge<'_> {
                 let look = GateObservation { members: answers.iter().cloned().collect(), ..GateObservation::default() };
                 run.notes.saw_no_leader = look.leader().is_none();
             }
-            // The answers are on their way, and age while the controller is suspended.
+            // The responses are in flight, and age while the controller is suspended.
             run.maybe_suspend();
             answers
         })
@@ -126,7 +127,7 @@ impl<'a> SimMember<'a> {
         answer: impl FnOnce(&mut ActiveRun<'a>) -> Option<T> + Send,
     ) -> Result<T, EtcdError> {
         let is_reachable = self.bridge.world(|world| world.reachable(self.no));
-        self.bridge.pass(if is_reachable { LOOK_TAKES } else { CONNECT_TIMEOUT }).await;
+        self.bridge.pass(if is_reachable { OBSERVATION_TIME } else { CONNECT_TIMEOUT }).await;
         let endpoint = || self.label.to_owned();
         self.bridge.with(|run| {
             if !run.sim.world.responds(self.no) {
@@ -231,8 +232,8 @@ impl EtcdAdmin for SimMember<'_> {
         let no = self.no;
         self.propose("MoveLeader", |run| {
             let world = &mut run.sim.world;
-            let heir = world.members.iter().position(|member| member.id == to);
-            heir.is_some_and(|heir| world.members[no].leads() && world.transfer_leadership(heir))
+            let transferee = world.members.iter().position(|member| member.id == to);
+            transferee.is_some_and(|transferee| world.members[no].leads() && world.transfer_leadership(transferee))
         })
         .await
     }

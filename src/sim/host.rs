@@ -23,7 +23,7 @@ use crate::sim::scenario::DATA_SIZE;
 use crate::sim::world::{MemberNo, World};
 use crate::units::{Bytes, RaftIndex};
 
-/// A command on a host that is not reached fails after so long.
+/// A command on an unreachable host fails after this time.
 pub const CONNECT_TIMEOUT: u64 = 3000;
 
 impl World {
@@ -33,7 +33,7 @@ impl World {
 }
 
 impl<'a> SimMember<'a> {
-    /// One command on a host: it takes time, and may not get there, or not come back.
+    /// Runs one command on a host. It takes time, and either the command or its response may be lost.
     pub async fn command<T: Send>(
         &self,
         operation: &'static str,
@@ -266,7 +266,7 @@ impl MemberHost for SimMember<'_> {
         .await
     }
 
-    /// Two renames, and whatever may come in between.
+    /// Two renames, with a possible failure between them.
     async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
         let no = self.no;
         let moved = self.command("move the data aside", |run| {

@@ -146,10 +146,10 @@ impl World {
         for no in (0..truth.members.len()).filter(|&no| no != stopped) {
             let (name, member) = (&self.members[no].name, &truth.members[no]);
             if !member.serves {
-                return Some(format!("{name} does not serve"));
+                return Some(format!("{name} is not serving"));
             }
             if !member.is_healthy || member.follows != leader {
-                return Some(format!("{name} has no leader, or another one"));
+                return Some(format!("{name} has no leader or a different one"));
             }
             let behind = (ahead.saturating_sub(member.commit)) as u64 * self.scale;
             if behind > QUORUM_LAG.0 {

@@ -55,13 +55,13 @@ impl<'a> ActiveRun<'a> {
         self.instruction().then_some(())?;
         self.maybe_suspend();
         let plan = self.plan;
-        self.sim.world.log(|_| told(plan, &entry));
+        self.sim.world.log(|_| describe_entry(plan, &entry));
         self.sim.past.write(&entry);
         self.sim.counts.entries += 1;
         let entry = self.mutate(entry);
         self.journal.push(entry.clone());
         if self.journal.len() > MAX_ENTRIES {
-            self.sim.world.violate("run-ends", format!("a run is not over after {MAX_ENTRIES} journal entries"));
+            self.sim.world.violate("run-ends", format!("a run did not finish within {MAX_ENTRIES} journal entries"));
         }
         self.instruction().then_some(entry)
     }
@@ -91,9 +91,9 @@ impl<'a> ActiveRun<'a> {
     fn gates_passed_before(&mut self, step: &Step) {
         let Action::Member(action) = &step.action else { return };
         let Some(no) = number_of(&self.sim.world, &action.member) else { return };
-        let all_well = step.before.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
-        let is_way_back = self.hand.command != Command::Apply;
-        let others = if is_way_back && !all_well { Others::HaveQuorum } else { Others::Healthy };
+        let all_healthy = step.before.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
+        let is_rollback = self.hand.command != Command::Apply;
+        let others = if is_rollback && !all_healthy { Others::HaveQuorum } else { Others::Healthy };
         let truth = self.judged_on(&step.before);
         self.sim.world.record_ready(no, &truth, &self.hand, others);
     }
@@ -104,7 +104,7 @@ impl<'a> ActiveRun<'a> {
             Action::Member(action) => {
                 let Some(no) = number_of(&self.sim.world, &action.member) else { return };
                 self.hand.finished[no] = true;
-                // One that is started together with others gets its settings in a step of its own, before.
+                // A member that is started together with others gets its settings in an earlier, separate step.
                 let starts = |one: &Operation| matches!(one, Operation::Start { .. } | Operation::StartJoining { .. });
                 if action.operations.iter().any(starts) {
                     self.sim.check_member_done(no, &truth);
@@ -112,7 +112,7 @@ impl<'a> ActiveRun<'a> {
             }
             Action::Finish { version, .. } => {
                 let to = self.sim.world.release(version).unwrap_or(self.sim.world.declared);
-                self.sim.check_done("the rung is said to be done", to, &truth);
+                self.sim.check_done("the rung is reported as complete", to, &truth);
             }
             _ => {}
         }
@@ -138,7 +138,7 @@ impl<'a> ActiveRun<'a> {
             }
             (Effect::Operate { operation: Operation::Start { .. }, member }, _) => {
                 if let Some(replacement) = self.plan.replacement().filter(|one| one.then.contains(member)) {
-                    // All hosts were told that the first quorum has served.
+                    // Every host has recorded that the first quorum has served.
                     sim.world.invariants.replacing.joined =
                         Some(replacement.id.as_deref().map_or(self.number, run_number));
                 }
@@ -193,7 +193,9 @@ impl<'a> ActiveRun<'a> {
         let forgotten = usize::from(self.sim.mutated(Mutation::LastEntryForgotten));
         let engine = self.replay(&self.journal[..self.journal.len() - forgotten]);
         if engine.directive() != (Directive::Perform { step, effect: effect.clone() }) {
-            self.sim.world.violate("fold", "the engine rebuilt from its journal is another one".to_owned());
+            self.sim
+                .world
+                .violate("fold", "the engine rebuilt from its journal differs from the running one".to_owned());
         }
     }
 
@@ -240,8 +242,8 @@ impl AvailabilityProbe for SimProbe<'_> {
     }
 }
 
-/// An entry of the journal, in one line.
-fn told(plan: &Plan, entry: &Entry) -> String {
+/// Describes a journal entry in one line.
+fn describe_entry(plan: &Plan, entry: &Entry) -> String {
     let called = |id: &StepId| match plan.step(*id).map(|step| &step.action) {
         Some(Action::Member(action)) => format!("step {} ({})", id.0, action.member),
         _ => format!("step {}", id.0),
@@ -252,15 +254,15 @@ fn told(plan: &Plan, entry: &Entry) -> String {
         Entry::Intent { step, effect } => format!("{}: about to {effect:?}", called(step)),
         Entry::Outcome { step, result, .. } => format!("{}: {result:?}", called(step)),
         Entry::StepDone { step, .. } => format!("{} is done", called(step)),
-        Entry::StepUndone { step, .. } => format!("{} is undone", called(step)),
+        Entry::StepUndone { step, .. } => format!("{} was rolled back", called(step)),
         Entry::GateFailed { step, stage, reasons, .. } => {
-            format!("{}: gates ({stage:?}) do not hold: {}", called(step), reasons.join("; "))
+            format!("{}: gates ({stage:?}) failed: {}", called(step), reasons.join("; "))
         }
-        Entry::StopRequested { signal } => format!("a person asks to stop ({signal})"),
-        Entry::LockLost { reason } => format!("a lock is lost: {reason}"),
-        Entry::Availability { .. } => "what clients met".to_owned(),
-        Entry::StallTooLong { stalled_ms, .. } => format!("no member answered for {stalled_ms} ms"),
-        Entry::FellSilent { members } => format!("no answer any more: {members:?}"),
-        Entry::RunEnded { ending } => format!("the run ends: {ending:?}"),
+        Entry::StopRequested { signal } => format!("the user requested a stop ({signal})"),
+        Entry::LockLost { reason } => format!("a lock was lost: {reason}"),
+        Entry::Availability { .. } => "client availability".to_owned(),
+        Entry::StallTooLong { stalled_ms, .. } => format!("no member responded for {stalled_ms} ms"),
+        Entry::FellSilent { members } => format!("stopped responding: {members:?}"),
+        Entry::RunEnded { ending } => format!("the run ended: {ending:?}"),
     }
 }

@@ -1,11 +1,13 @@
-//! Sim: a model of hosts and a cluster, in which the very planner and engine of the product run in virtual time, with
-//! faults and crashes drawn from a seed. For tests alone: no product code uses it.
+//! A deterministic simulation of hosts and a cluster. It runs in virtual time, with faults and crashes drawn from a
+//! seed. Only tests use it.
 //!
-//! A seed goes in, and a report comes out: how much was tried, and the first invariant that failed. The same seed always gives
-//! the same result. The planner, engine, driver and effects are the production code. The model implements the interfaces below
-//! them: runtime, host, etcd, backups, journal and clock.
+//! The input is a seed. The output is a report of what was exercised and of the first invariant that was violated, if
+//! any. The same seed always gives the same result.
 //!
-//! It never touches a file, a clock or a network, and prints nothing.
+//! The planner, engine, driver and effects are the production code. The model implements the interfaces below them:
+//! runtime, host, etcd, backups, journal and clock.
+//!
+//! It never touches a file, a clock or the network, and prints nothing.
 
 mod backups;
 mod bridge;
@@ -249,7 +251,7 @@ impl Sim {
                 "replacement-under-way" => {
                     // The next attempt observes the result.
                     let _result = match self.saved {
-                        Some(_) => self.say(Command::Restore(Begin::GoOn)),
+                        Some(_) => self.run_command(Command::Restore(Begin::GoOn)),
                         None => self.roll_back(),
                     };
                 }

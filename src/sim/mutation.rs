@@ -137,7 +137,7 @@ mutations! {
     NoteIgnored = ("note-ignored", Rollback, ["only-its-own"]),
     /// if not all members stop, those that did stay down
     StopAllHalfway = ("stop-all-halfway", Rollback, ["left-down"]),
-    /// one member is restored from something else
+    /// one member is restored from different data
     RestoresAnother = ("restores-another", Restore, ["as-in-backup", "nothing-lost"]),
     /// a stop request is honored while all members are down
     StopWhileDown = ("stop-while-down", Rollback, ["left-down"]),

@@ -1,5 +1,5 @@
-//! What the product sees of the model: an `Inventory` for the planner, answers for the gates. Both are made of the truth
-//! as far as it can be seen; what cannot be reached is unknown.
+//! Renders the model as the product would observe it: an `Inventory` for the planner, and responses for the gates. Both
+//! show the true state of everything that is reachable, and the rest is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -133,7 +133,7 @@ impl World {
 }
 
 impl Sim {
-    /// Nothing was replaced yet: whoever was stopped and can be reached runs again.
+    /// No data was replaced yet, so every reachable member that was stopped must be running again.
     pub(super) fn check_started_again(&mut self, stopped: &[MemberNo]) {
         let world = &self.world;
         let is_left = |no: &&MemberNo| {
@@ -149,7 +149,7 @@ impl Sim {
         }
     }
 
-    /// By the truth of the model: the newest of the copies.
+    /// The newest of the copies, according to the model's true state.
     pub(super) fn goal(&self, note: &Replacement) -> Option<Checkpoint> {
         match note.kind {
             ReplacementKind::Rollback => {

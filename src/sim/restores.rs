@@ -46,7 +46,7 @@ impl Sim {
                 1 => Command::Restore(Begin::Anew),
                 _ => Command::Restore(Begin::GoOn),
             };
-            match self.say(command) {
+            match self.run_command(command) {
                 Err(Halt::Died) => self.counts.deaths += 1,
                 Err(Halt::Broken) => return Vec::new(),
                 Ok(_) => {}
@@ -155,7 +155,7 @@ impl Sim {
             if attempt > 1 {
                 self.fix_binaries();
             }
-            let result = self.say(Command::Restore(begin))?;
+            let result = self.run_command(Command::Restore(begin))?;
             begin = Begin::GoOn;
             match &result {
                 Applied::Ended(crate::journal::Ending::Succeeded) => return Ok(true),

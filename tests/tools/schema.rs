@@ -1,6 +1,6 @@
-//! `schema FILE...`: holds each line of JSON that quorate wrote against the schema of its type; a `manifest.json` as a
-//! whole against that of backups. Lines that are no JSON object are left out; a file without any is a failure, for then
-//! nothing was looked at.
+//! `schema FILE...` validates each line of JSON that quorate wrote against the schema of its type, and a
+//! `manifest.json` as a whole against the backup schema. Lines that are not JSON objects are skipped. A file without
+//! any fails, because nothing was checked.
 
 use std::process::ExitCode;
 

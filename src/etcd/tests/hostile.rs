@@ -280,7 +280,7 @@ async fn late_refusal_is_still_a_dial_error() {
     };
     let client = Client::new(endpoint);
     for error in [client.version().await.unwrap_err(), client.status().await.unwrap_err()] {
-        assert!(matches!(&error, EtcdError::Dial { reason, .. } if reason.contains("nobody there")), "{error}");
+        assert!(matches!(&error, EtcdError::Dial { reason, .. } if reason.contains("nothing is listening")), "{error}");
     }
 }
 
@@ -292,7 +292,7 @@ impl tokio::io::AsyncRead for Refused {
         _: &mut std::task::Context<'_>,
         _: &mut tokio::io::ReadBuf<'_>,
     ) -> std::task::Poll<std::io::Result<()>> {
-        let error = std::io::Error::new(std::io::ErrorKind::ConnectionRefused, "nobody there");
+        let error = std::io::Error::new(std::io::ErrorKind::ConnectionRefused, "nothing is listening");
         std::task::Poll::Ready(Err(error))
     }
 }

@@ -1,5 +1,5 @@
-//! Logging in to real etcd, from 3.0 to 3.7: who is let in, who is not, and that a restart is survived. Needs
-//! `QUORATE_TEST_ETCD`.
+//! Tests logins to real etcd from 3.0 to 3.7: who is authorized, who is not, and that a client survives a restart.
+//! Needs `QUORATE_TEST_ETCD`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The client against real etcd, from 2.1 to 3.7. Needs `QUORATE_TEST_ETCD`.
+//! Tests the client against real etcd from 2.1 to 3.7. Needs `QUORATE_TEST_ETCD`.
 
 use std::time::Duration;
 

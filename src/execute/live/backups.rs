@@ -1,4 +1,4 @@
-//! Backups of a real cluster, stored in the folder that the spec names.
+//! Backups of a real cluster, stored in the directory that the spec names.
 
 use std::path::Path;
 use std::time::Duration;

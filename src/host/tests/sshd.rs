@@ -21,7 +21,7 @@ pub(crate) struct Sshd {
 }
 
 impl Sshd {
-    /// Starts one, with `options` added to its configuration.
+    /// Starts an sshd with `options` added to its configuration.
     pub(crate) fn start(options: &str) -> Self {
         assert!(Path::new(SSHD).exists(), "{SSHD} is not installed");
         // As root, sshd needs its privilege separation directory, which packages only create at boot.

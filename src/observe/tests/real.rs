@@ -1,4 +1,4 @@
-//! Looks at real clusters of plain processes on this machine. Needs `QUORATE_TEST_ETCD`.
+//! Observes real clusters of plain processes on this machine. Needs `QUORATE_TEST_ETCD`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Members that run as plain processes, each in a folder of its own.
+//! Members that run as plain processes, each in its own directory.
 
 use std::time::Duration;
 

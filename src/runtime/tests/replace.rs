@@ -306,7 +306,7 @@ async fn data_is_moved_aside_and_replaced_by_an_empty_directory() {
     let before = inspect_data(host, member.to(), ID).await.unwrap();
     assert!(before.holds_data && before.has_database && !before.set_aside);
     // Without the marker file, nothing would explain the empty directory.
-    assert!(set_data_aside(host, member.to(), ID).await.unwrap_err().to_string().contains("note"));
+    assert!(set_data_aside(host, member.to(), ID).await.unwrap_err().to_string().contains("marker file"));
     mark_replacement(host, member.to(), MARKER).await.unwrap();
     let mode = |path: &str| std::os::unix::fs::MetadataExt::mode(&fs::metadata(path).unwrap());
     fs::set_permissions(&member.data, std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();

@@ -87,7 +87,7 @@ fn no_argument_is_added_to_a_shell_that_does_more_than_start_etcd() {
 }
 
 #[test]
-fn words_that_a_variable_puts_on_the_command_line_change_in_its_file() {
+fn arguments_from_an_environment_file_are_edited_in_that_file() {
     let before = "DAEMON_ARGS=\"--name m1 --enable-v2 --proxy off\"\n";
     let result =
         from_to(&by_environment(&["--name", "m1", "--enable-v2", "--proxy", "off"], before), "3.5.33", "3.6.14");
@@ -144,7 +144,7 @@ fn variables_of_a_unit_keep_their_lines_order_and_quotes() {
 }
 
 #[test]
-fn words_that_a_variable_of_the_unit_puts_on_the_command_line_change_there() {
+fn arguments_from_a_unit_variable_are_edited_in_the_unit() {
     let before = "[Service]\nEnvironment=\"OPTS=--name m1 --debug\"\nExecStart=/usr/bin/etcd $OPTS\n";
     let result = from_to(&unit(&["--name", "m1", "--debug"], before), "3.4.23", "3.5.33");
     assert_eq!(reasons(&result), Vec::<&str>::new());
@@ -177,7 +177,7 @@ fn uneditable_unit_variables_are_left_to_the_user() {
 }
 
 #[test]
-fn a_unit_keeps_all_but_the_words_that_change() {
+fn editing_a_unit_preserves_everything_but_the_changed_arguments() {
     let args = [
         "--name",
         "h1",

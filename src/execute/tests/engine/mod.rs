@@ -43,7 +43,7 @@ fn gates_passed(stage: GateStage, step: StepId, leader: &str) -> Entry {
 
 fn gates_failed(stage: GateStage, step: StepId, culprits: &[&str]) -> Entry {
     let culprits: Vec<_> = culprits.iter().map(|culprit| name(culprit)).collect();
-    let reasons = vec!["it does not hold".to_owned()];
+    let reasons = vec!["the gate failed".to_owned()];
     Entry::GateFailed {
         step,
         stage,
@@ -272,7 +272,7 @@ proptest! {
 
 #[test]
 fn an_errors_hint_reaches_the_user() {
-    let advice = "free space there, then run it again";
+    let advice = "free up space there, then run this again";
     let (_, ending) = run(&upgrade(), "m2", |directive| match directive {
         Directive::Perform { step, effect: Effect::Stage } => Some(Entry::Outcome {
             step: step.id,
