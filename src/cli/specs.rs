@@ -36,7 +36,7 @@ fn invalid_settings(settings: &BTreeMap<String, String>, version: &Version) -> V
     let slips = slips.filter(|slip| known.flag(&slip.option).is_some());
     let as_unfit = |InvalidSetting { option, must, fix, .. }: InvalidSetting| {
         let is_value = known.has_flag(&option, version);
-        let detail = if is_value { format!("{must} {fix}") } else { format!("{must}. Instead, {fix}.") };
+        let detail = if is_value { format!("{must} {fix}") } else { format!("{must}, so {fix}.") };
         let is_obsolete = settings.get(&option).is_some_and(|value| is_obsolete(&option, value, version, known));
         UnfitSetting { option, is_value, is_obsolete, detail }
     };

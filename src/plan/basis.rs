@@ -123,7 +123,7 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
         }
         field("binary path", or_unknown(before.binary_path.as_ref()), or_unknown(after.binary_path.as_ref()));
         field("binary", short(before.binary_sha256), short(after.binary_sha256));
-        field("options", short(before.options_sha256), short(after.options_sha256));
+        field("digest of its options", short(before.options_sha256), short(after.options_sha256));
         if before.next_start_sha256 != after.next_start_sha256 {
             let describe = |digest: Option<Sha256>| {
                 digest.map_or_else(|| "the same as running".to_owned(), |digest| digest.short())
@@ -134,8 +134,8 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
                 describe(after.next_start_sha256),
             );
         }
-        let paths = |paths: &[String]| if paths.is_empty() { "nothing".to_owned() } else { paths.join(" and ") };
-        field("what its account cannot access", paths(&before.denied), paths(&after.denied));
+        let paths = |paths: &[String]| if paths.is_empty() { "none".to_owned() } else { paths.join(" and ") };
+        field("list of files that its account cannot access", paths(&before.denied), paths(&after.denied));
         field("unit file", short(before.unit_sha256), short(after.unit_sha256));
         if before.certificates_sha256.is_some() {
             field(

@@ -71,7 +71,7 @@ fn every_error_names_a_rule_that_explain_knows() {
         assert_code(&output, 1);
         let text = stderr(&output);
         assert!(text.contains(&format!("Details: quorate explain {rule}\n")), "{args:?}: {text}");
-        assert!(text.contains("Fix: ") || text.contains("do: "), "{args:?}: {text}");
+        assert!(text.contains("Fix: "), "{args:?}: {text}");
         assert_code(&run(&dir, &["explain", rule]), 0);
     }
 }
@@ -223,7 +223,7 @@ fn an_invalid_modules_directory_is_reported_with_a_hint() {
     let output = with_modules(&dir, "./nowhere");
     assert_eq!(output.status.code(), Some(1));
     let text = stderr(&output);
-    assert!(text.contains("nowhere") && text.contains("do: "), "{text}");
+    assert!(text.contains("nowhere") && text.contains("Fix: "), "{text}");
 
     std::fs::create_dir_all(dir.path().join("own/etcd")).unwrap();
     std::fs::write(dir.path().join("own/etcd/mine.hcl"), "flag \"x\" {\n}\n").unwrap();

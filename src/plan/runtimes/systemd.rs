@@ -69,7 +69,7 @@ fn unit(
     unit_state(&|| unit_as_declared(cluster, systemd, member), unit, member, findings);
     stop_timeout(cluster, unit, member, knowledge, findings);
     if !unit.takes_along.is_empty() {
-        let (stop_verb, be_verb) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
+        let (stop_verb, be_verb) = if unit.takes_along.len() == 1 { ("stops", "is") } else { ("stop", "are") };
         let dependents = unit.takes_along.join(", ");
         let text = format!("{dependents} {stop_verb} with {}, and {be_verb} restarted after it", unit.name);
         findings.warn(PlanRule::UnitTakesAlong, Some(&member.view.name), text, None);

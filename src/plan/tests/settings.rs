@@ -233,7 +233,7 @@ fn a_file_that_was_changed_since_makes_the_plan_stale() {
 #[test]
 fn what_cannot_be_rewritten_is_refused_with_the_reason() {
     let in_a_script = rewriting(to_3_7()).facts("m1", |facts| facts.files.clear());
-    let refused = in_a_script.refused_by(&["option-removed", "option-removed"]);
+    let refused = unwrapped(&in_a_script.refused_by(&["option-removed", "option-removed"]));
     assert!(refused.contains("(quorate cannot change it: the file that sets them is unknown"), "{refused}");
 }
 
@@ -459,7 +459,7 @@ fn advice_for_a_config_file_names_the_section() {
         in_file(&format!("{misplaced}client-transport-security:\n  ca-file: /ca\n")).refused("option-that-guards")
     );
     let warnings = in_file(misplaced).plan().unwrap().warnings;
-    let output = "expects `client-cert-auth: true` below client-transport-security";
+    let output = "expects `client-cert-auth: true` under client-transport-security";
     assert!(warnings.iter().any(|note| note.text.ends_with(output)), "{warnings:?}");
     in_file("auto-compaction-retention:\nclient-transport-security:\n  ca-file: null\n").plan().unwrap();
 }

@@ -168,7 +168,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
         ),
         Action::DeleteV2Keys { keys, others, .. } => {
             let others = others.iter().map(|other| format!(", {other}")).collect::<String>();
-            format!("all {} keys of the v2 API{others}, which the next minor version does not support", grouped(*keys))
+            format!("all {} v2 keys{others}, which the next minor version does not support", grouped(*keys))
         }
         Action::TakeRaftSnapshots(snapshots) => {
             let (members, no_ops) = (member_list(plan, snapshots.members.keys()), grouped(snapshots.no_ops));

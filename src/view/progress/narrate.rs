@@ -221,7 +221,7 @@ impl Narrator {
             EffectResult::AlreadyDone { why } => said(Tone::Plain, format!("{head}{name}: already done, {why}")),
             EffectResult::LeftOff => {
                 let took = milliseconds(took_ms);
-                said(Tone::Plain, format!("{head}{name}: cancelled after {took}; the next run starts it from scratch"))
+                said(Tone::Plain, format!("{head}{name}: canceled after {took}; the next run starts it from scratch"))
             }
             EffectResult::Refused { reason, todo } => Utterance::Said {
                 tone: Tone::Bad,
@@ -307,7 +307,7 @@ fn done(detail: &Detail, doing: &str) -> String {
             format!("{} raft no-ops; raft snapshots reach: {}", grouped(*no_ops), joined(each))
         }
         Detail::DowngradeEnabled { to } => format!("the members confirm the downgrade to {to}"),
-        Detail::DowngradeCancelled { to } => format!("the members confirm that the downgrade to {to} is cancelled"),
+        Detail::DowngradeCancelled { to } => format!("the members confirm that the downgrade to {to} is canceled"),
         Detail::HandedOver { to } => format!("leadership transferred to {to}"),
         Detail::Prepared { kept } => {
             let each = kept.iter().map(|(member, path)| format!("{member} {path}"));
