@@ -21,12 +21,12 @@ killed_at() {
 # killed_when_marked ARGS...: runs quorate, and kills it once all members have their marker files but before any data is
 # replaced.
 killed_when_marked() {
-  touch "$WORK/before-notes"
+  touch "$WORK/before-markers"
   in_background "$@"
   journal_reaches "$RUN" 1 "$(entry_of intent mark-replacement)"
   kill -STOP "$RUN"
   # Scripts that have started keep running on the hosts. Resume quorate briefly until it has started the rest.
-  until sleep 0.3 && [[ $(find "$SPEC"/members/m? -maxdepth 1 -name 'data.quorate-replacing' -newer "$WORK/before-notes" | wc -l) == 3 ]]; do
+  until sleep 0.3 && [[ $(find "$SPEC"/members/m? -maxdepth 1 -name 'data.quorate-replacing' -newer "$WORK/before-markers" | wc -l) == 3 ]]; do
     kill -CONT "$RUN" || fail "quorate exited before it had marked all members: $(tail -n 5 "$WORK/run")"
     sleep 0.01
     kill -STOP "$RUN"

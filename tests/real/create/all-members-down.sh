@@ -25,7 +25,7 @@ kill -INT "$RUN"
 run_ended 130
 for member in m1 m2 m3; do stop_manually "$member" KILL; done
 run_expect 0 quorate apply -auto-approve -var release=3.5.33
-assert_contains "$OUT" "all are started as they are"
+assert_contains "$OUT" "All members are started unchanged"
 apply 3.5.33
 at_version 3.5.33
 assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key written earlier"
@@ -33,4 +33,4 @@ assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key written earli
 log "an endpoint with no listener"
 port=$("$TESTS/tools/free-ports" 1)
 run_expect 1 "$QUORATE" import "http://127.0.0.1:$port"
-assert_contains "$ERR" "no etcd there serves clients on port $port"
+assert_contains "$ERR" "no etcd serves clients on port $port"

@@ -86,7 +86,7 @@ run_documented rewrite-settings 0 "quorate explain experimental-initial-corrupt-
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)
   commands "$page" | sed "s/^/$page: /"
-done | sort -u >"$WORK/said"
-[[ $(wc -l <"$WORK/said") -gt 25 ]] || fail "too few commands were found in the pages"
-left=$(comm -23 "$WORK/said" <(sort -u "$WORK/typed"))
+done | sort -u >"$WORK/documented"
+[[ $(wc -l <"$WORK/documented") -gt 25 ]] || fail "too few commands were found in the pages"
+left=$(comm -23 "$WORK/documented" <(sort -u "$WORK/typed"))
 [[ -z $left ]] || fail "commands in docs/how-to that this test does not run: $left"

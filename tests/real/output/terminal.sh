@@ -108,10 +108,9 @@ nothing_live_is_left() {
   assert_eq "$left" "" "leftover live lines"
 }
 
-# What is live stands at the bottom of each capture, in one piece: one line for each place where something goes on, and
-# one line of each member; none of them broken. After a change of the size that holds as soon as it is drawn anew.
-# A capture may find the terminal in the middle of what it was sent; the one after it does not.
-# assert_live_area_intact [SIZE...]: and there are captures with the members in each of these sizes.
+# assert_live_area_intact [SIZE...]: checks that every capture ends with the live area, which has one unbroken line for
+# each activity and each member. After a resize, this applies once the area is redrawn. A capture may catch a redraw
+# halfway, but the next one must not. Each SIZE must have enough captures that show the members.
 assert_live_area_intact() {
   local file size at before='' changed=0 torn=0 half=0 last='' bad
   for file in "$PANE"/seen/*; do
@@ -241,9 +240,9 @@ a_value_is_asked_for() {
 an_observation_is_interrupted() {
   kill -STOP "$(pid_of m2)"
   in_tmux new-session -d -x 100 -y 40 -s looks "bash -c '\"$QUORATE\" -chdir=\"$SPEC\" plan -var release=3.2.32; exec cat'"
-  wait_for 30 "the live line" pane_contains looks "looks at the members"
+  wait_for 30 "the live line" pane_contains looks "checking the members"
   in_tmux send-keys -t looks C-c
-  wait_for 10 "the live line is erased" gone_from looks "looks at the members"
+  wait_for 10 "the live line is erased" gone_from looks "checking the members"
   kill -CONT "$(pid_of m2)"
   wait_for 20 "m2 responds" responds m2
 }

@@ -36,7 +36,7 @@ back_and_up() {
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \
     "members stopped for the rollback"
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
-  assert_contains "$OUT" "all members run $from already"
+  assert_contains "$OUT" "all members already run $from"
   apply "$to"
   at_version "$to"
   "$TESTS/cluster/stop" "$SPEC"
@@ -51,11 +51,11 @@ saved() {
   run_expect 0 quorate plan -rollback -out="$WORK/back.plan" -var release=3.2.32
   assert_matches_schema "$WORK/back.plan"
   run_expect 0 quorate show "$WORK/back.plan"
-  assert_contains "$OUT" "back from 3.2.32 to 3.1.20"
+  assert_contains "$OUT" "roll back from 3.2.32 to 3.1.20"
   run_expect 1 quorate plan -rollback -points -var release=3.2.32
   assert_contains "$OUT$ERR" points-needed
   run_expect 1 quorate plan -points -var release=3.2.32
-  assert_contains "$OUT$ERR" "they need -rollback"
+  assert_contains "$OUT$ERR" "-points and -to require -rollback"
   run_expect 0 quorate apply "$WORK/back.plan"
   at_version 3.1.20
   run_expect 1 quorate apply "$WORK/back.plan"

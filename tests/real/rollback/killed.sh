@@ -28,8 +28,8 @@ killed_at() {
 
 # Finishes a killed run, and checks that only `rollback` can do so.
 finished() {
-  local notes=$1
-  if [[ $notes == notes ]]; then
+  local markers=$1
+  if [[ $markers == markers ]]; then
     assert_file "$SPEC/members/m1/data.quorate-replacing"
     refused 3.2.32 replacement-under-way
     refused 3.1.20 replacement-under-way
@@ -55,14 +55,14 @@ finished() {
 
 # turn MARKERS POINT...: see killed_at for POINT.
 turn() {
-  local notes=$1 stopped
+  local markers=$1 stopped
   shift
   log "killed: $*"
   start_sequence v3
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   stopped=$(last_stop)
   killed_at "$@"
-  finished "$notes"
+  finished "$markers"
   nothing_lost_before "$stopped" v3
   assert_no_changes 3.1.20
 }
@@ -77,13 +77,13 @@ a_member_came_up_by_itself() {
   stopped=$(last_stop)
   killed_at 3 outcome replace-binary
   # Pick a member outside the first quorum, whose vote could let the second-longest log win.
-  local note=$SPEC/members/m1/data.quorate-replacing member phase
-  member=$(jq -r '.then[0]' "$note")
-  phase=$(jq -r .phase "$note")
+  local marker=$SPEC/members/m1/data.quorate-replacing member phase
+  member=$(jq -r '.then[0]' "$marker")
+  phase=$(jq -r .phase "$marker")
   [[ $phase != joining ]] || fail "the rollback got too far before it was killed"
   start_manually "$member"
   wait_for 20 "the member writes to its data" newer_than_its_point "$member"
-  finished notes
+  finished markers
   assert_contains "$(find "$SPEC/members/$member" -maxdepth 1 -name 'data.quorate-replaced-*.2')" .2
   nothing_lost_before "$stopped" v3
 }
@@ -100,10 +100,10 @@ put_data_v3
 turn none 1 outcome ready-data
 # The simulation covers every line.
 case $((RANDOM % 2)) in
-  0) turn notes 1 outcome replace-data ;;
-  1) turn notes 1 outcome start-together ;;
+  0) turn markers 1 outcome replace-data ;;
+  1) turn markers 1 outcome start-together ;;
 esac
-turn notes $((RANDOM % 2 + 2)) outcome mark-replacement
+turn markers $((RANDOM % 2 + 2)) outcome mark-replacement
 # By line 20, all hosts have their marker files.
-turn notes $((RANDOM % 15 + 20))
+turn markers $((RANDOM % 15 + 20))
 a_member_came_up_by_itself

@@ -85,10 +85,10 @@ cycles() {
   find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" ! -path "$point" -exec rm -r {} +
   touch "$point"/member/wal/*.wal
   run_expect 1 quorate rollback -points -to "$1" -auto-approve -var "release=$2"
-  assert_contains "$OUT$ERR" "was written to after it was taken"
+  assert_contains "$OUT$ERR" "was modified after it was taken"
   rm -r "$point" "$point.json"
   run_expect 1 quorate rollback -points -to "$1" -auto-approve -var "release=$2"
-  assert_contains "$OUT$ERR" "m2: no rollback point of $1"
+  assert_contains "$OUT$ERR" "m2: no rollback point for $1"
   at_version "$2"
   "$TESTS/cluster/stop" "$SPEC"
 }

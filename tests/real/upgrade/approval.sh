@@ -51,4 +51,4 @@ assert_contains "$OUT" "No changes."
 
 log "without a terminal"
 run_expect 1 quorate apply -var release=3.2.32
-assert_contains "$ERR" "nobody can be asked"
+assert_contains "$ERR" "standard input is not a terminal"

@@ -42,7 +42,7 @@ the_run_has_its_figures() {
   jq -e '.strip.members | map_values(contains(".")) | all' <<<"$whole" >/dev/null || fail "strip: $whole"
   assert_eq "$(of_journal 'map(select(.entry == "availability")) | last | .step')" null "the last entry covers the whole run"
   [[ $(of_journal 'map(select(.entry == "availability" and .step != null)) | length') -ge 3 ]] || fail "too few per-step statistics"
-  grep -q 'What clients met' "$(dirname "$(journal)")/report.html" || fail "no availability statistics in the report"
+  grep -q '<h2>Client availability</h2>' "$(dirname "$(journal)")/report.html" || fail "no availability statistics in the report"
   assert_eq "$(etcdctl3 get quorate-availability)" "" "the probe key after reads"
 }
 
@@ -65,7 +65,7 @@ a_long_stall_ends_the_run_with_no_member_down() {
   local output
   output=$(collapse_whitespace "$(cat "$WORK/run")")
   assert_contains "$output" "no member responded for"
-  assert_contains "$output" "apply -var release=3.3.27\` goes on with what is left"
+  assert_contains "$output" "apply -var release=3.3.27\`, which continues with the remaining steps"
   assert_contains "$output" "quorate -chdir=$SPEC rollback"
   assert_eq "$(running | wc -l)" 3 "running members"
   assert_eq "$(of_journal 'map(select(.entry == "intent" and .effect.operation.type == "stop")) | length')" 1 "stopped members"
@@ -102,7 +102,7 @@ an_election_that_takes_too_long_ends_the_run_safely() {
   output=$(collapse_whitespace "$OUT$ERR")
   assert_contains "$output" "no member responded for"
   assert_contains "$output" "max_stall"
-  assert_contains "$output" 'apply -var release=2.2.5` goes on with what is left'
+  assert_contains "$output" 'apply -var release=2.2.5`, which continues with the remaining steps'
   assert_contains "$output" "quorate -chdir=$SPEC rollback"
   assert_eq "$(of_journal 'map(select(.entry == "stall-too-long")) | length')" 1 "stalls in the journal"
   assert_eq "$(running | wc -l)" 3 "running members"

@@ -21,7 +21,7 @@ from_3_1_to_3_2() {
   assert_eq "$(data_v2 "$(endpoint m2)")" "$v2" "v2 data"
   assert_eq "$(data_v3)" "$v3" "v3 data"
   upgraded 3.2.32 3.1.20
-  assert_contains "$APPLIED" "trial restore"
+  assert_contains "$APPLIED" "test restore"
 }
 
 from_2_1_to_2_2() {

@@ -64,7 +64,7 @@ done
 log "3.1.20 and 3.2.32, all down"
 mixed down 3.1.20 3.2.32
 put_data_v3
-held=$(data_v3)
+data=$(data_v3)
 for member in m1 m2 m3; do stop_manually "$member" KILL; done
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" "members-of-two-minors"
@@ -72,19 +72,19 @@ run_expect 0 quorate apply -auto-approve -var release=3.2.32
 serves m1 3.2.32 || fail "m1 was not restarted on its previous version"
 serves m2 3.1.20 || fail "m2 was not restarted on its previous version"
 apply 3.2.32
-assert_eq "$(data_v3)" "$held" "data"
+assert_eq "$(data_v3)" "$data" "data"
 "$TESTS/cluster/stop" "$SPEC"
 
 # A manual upgrade saved no binary for rollback, so quorate installs the release.
 log "back to 3.1.20 after a manual upgrade to 3.2.32"
 mixed back 3.1.20 3.2.32
 put_data_v3
-held=$(data_v3)
+data=$(data_v3)
 rm -rf "$SPEC/members/.quorate"
 apply 3.1.20
-assert_contains "$APPLIED" "no etcd 3.1.20 was kept there"
+assert_contains "$APPLIED" "etcd 3.1.20 was not kept on these hosts"
 for member in m1 m2 m3; do serves "$member" 3.1.20 || fail "$member is not at 3.1.20"; done
-assert_eq "$(data_v3)" "$held" "data"
+assert_eq "$(data_v3)" "$data" "data"
 "$TESTS/cluster/stop" "$SPEC"
 
 log "3.5.33 with the v2 API, and 3.6.14"

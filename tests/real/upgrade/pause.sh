@@ -16,7 +16,7 @@ versions() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
-use_process_spec held 'hold_before = "no-return"'
+use_process_spec paused 'hold_before = "no-return"'
 
 # squat: listens on m1's port. unsquat: releases it.
 squat() {
@@ -74,6 +74,6 @@ assert_contains "$OUT" "quorate -chdir=$(cd "$SPEC" && pwd -P) apply -var releas
 assert_eq "$(versions)" "1 3.1.20 2 3.2.32" "versions after the pause"
 # Files that the previous run staged are not sent again, or reported as sent.
 assert_eq "$(jq -c 'select(.effect.effect == "stage" and .entry == "outcome") | .result.detail | [.bytes, .already_there]' "$(journal)")" "[0,1]"
-held=$(basename "$(dirname "$(journal)")")
-plan_contains "run $held paused here"
+paused=$(basename "$(dirname "$(journal)")")
+plan_contains "run $paused paused here"
 apply 3.2.32

@@ -8,7 +8,7 @@
 
 versions() {
   refused 3.0.17 no-step-down "m1 runs 3.1.20"
-  refused 9.9.9 release-known "nothing is known of 9.9"
+  refused 9.9.9 release-known "quorate has no knowledge of 9.9"
   # A patch version that no source has.
   run_expect 1 quorate plan -var release=3.2.99
   assert_contains "$OUT$ERR" "3.2.99"
@@ -22,13 +22,13 @@ unhealthy_members() {
   local pid
   pid=$(pid_of m2)
   kill -STOP "$pid"
-  refused 3.2.32 member-answers "the process of m2 runs and etcd does not answer"
+  refused 3.2.32 member-answers "the process of m2 is running, but etcd does not respond"
   kill -CONT "$pid"
   wait_for 20 "m2 responds again" responds m2
   stop_manually m2 KILL
   pid=$(pid_of m3)
   kill -STOP "$pid"
-  refused 3.2.32 member-answers "the process of m3 runs and etcd does not answer"
+  refused 3.2.32 member-answers "the process of m3 is running, but etcd does not respond"
   kill -CONT "$pid"
   start_manually m2
   for member in m1 m2 m3; do wait_for 20 "$member responds again" responds "$member"; done
@@ -40,7 +40,7 @@ a_member_that_is_down() {
   stop_manually m2 KILL
   # If it was the leader, wait for the election.
   wait_for 30 "a plan without m2" has_a_plan 3.1.20
-  refused 3.2.32 members-healthy "m2 is down" "as long as the spec declares 3.1.20"
+  refused 3.2.32 members-healthy "m2 is down" "if the spec declares 3.1.20"
   apply 3.1.20
   has_a_plan 3.2.32 || fail "no plan after m2 was started"
 }
@@ -103,7 +103,7 @@ saved_plans() {
   local added
   added=$(etcdctl3 member list | sed -n 's|^\([0-9a-f]*\),.*http://127.0.0.1:9,.*|\1|p')
   stale "the member list was"
-  refused 3.2.32 member-started "was added and has never started"
+  refused 3.2.32 member-started "was added but has never started"
   etcdctl3 member remove "$added"
   # The plan is accepted again once the cluster is back in its original state.
   start_writer saving "$(endpoints)"
@@ -111,7 +111,7 @@ saved_plans() {
   stop_writer saving
   assert_no_changes 3.2.32
   # A plan that was already applied is stale.
-  stale "m1: version was 3.1.20, is 3.2.32"
+  stale "m1: version was 3.1.20, is now 3.2.32"
 }
 
 # not_a_plan WHAT CMD...: checks that both apply and show reject the output of CMD as a plan.

@@ -229,7 +229,7 @@ from_3_6_to_3_7() {
   run_expect 0 quorate plan -out="$WORK/stale.plan" -var release=3.7.1 -var settings_policy=rewrite
   echo "# me" >>"$config"
   run_expect 1 quorate apply "$WORK/stale.plan"
-  assert_contains "$OUT$ERR" "m2: files that set its options was"
+  assert_contains "$OUT$ERR" "m2: digest of its settings files was"
 
   log "the complete upgrade"
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.1

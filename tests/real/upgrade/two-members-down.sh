@@ -49,7 +49,7 @@ brought_up() {
   two_down "$version"
   starts_both "$version"
   run_expect 1 quorate backup -var "release=$version"
-  assert_contains "$OUT$ERR" "1 of 3 voters serve, and 2 are a quorum"
+  assert_contains "$OUT$ERR" "1 of 3 voters are up; quorum is 2"
   before=$(pid_of "$UP")
   apply "$version"
   assert_eq "$(pid_of "$UP")" "$before" "the process of $UP, which was up"
@@ -64,7 +64,7 @@ upgraded() {
   apply "$1"
   "put_data_$3" "$(endpoint m1)"
   two_down "$1"
-  refused "$2" members-healthy "${DOWN[0]} is down" "${DOWN[1]} is down" "as long as the spec declares $1"
+  refused "$2" members-healthy "${DOWN[0]} is down" "${DOWN[1]} is down" "if the spec declares $1"
   starts_both "$1"
   apply "$1"
   apply "$2"
