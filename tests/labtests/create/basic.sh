@@ -37,9 +37,9 @@ existing_traces() {
   log "h2 has a stopped member with another unit and path"
   lab_etcd 3.1.20 --hosts h2 --unit kv.service --binary /opt/kv/etcd-v3.1.20 --data /var/lib/docker/volumes/infra_etcd/_data
   on_host h2 systemctl stop kv.service
-  not_created "h2" "/etc/systemd/system/kv.service, which starts an etcd" "member data in /var/lib/docker/volumes/infra_etcd/_data"
+  not_created "h2" "/etc/systemd/system/kv.service, which starts etcd" "member data in /var/lib/docker/volumes/infra_etcd/_data"
   run_expect 1 quorate apply "$WORK/new.plan"
-  assert_contains "$OUT$ERR" "/etc/systemd/system/kv.service, which starts an etcd"
+  assert_contains "$OUT$ERR" "/etc/systemd/system/kv.service, which starts etcd"
   "$TESTS/lab/remove-etcd"
   log "h2 has member data but no unit"
   on_host h2 'mkdir -p /var/lib/etcd/member/snap /var/lib/etcd/member/wal && echo x >/var/lib/etcd/member/snap/db'
@@ -57,7 +57,7 @@ existing_traces() {
   log "h2 has a drop-in without its unit"
   on_host h2 'mkdir /etc/systemd/system/etcd.service.d &&
     printf "[Service]\nExecStart =\nExecStart = /opt/etcd/etcd --name x\n" >/etc/systemd/system/etcd.service.d/override.conf'
-  not_created "h2" "/etc/systemd/system/etcd.service.d/override.conf, which starts an etcd"
+  not_created "h2" "/etc/systemd/system/etcd.service.d/override.conf, which starts etcd"
   on_host h2 rm -r /etc/systemd/system/etcd.service.d
   log "h2 has a unit with the same name that was never started"
   on_host h2 'printf "[Service]\nExecStart=/bin/true\n" >/etc/systemd/system/etcd.service && systemctl daemon-reload'
@@ -66,13 +66,13 @@ existing_traces() {
   clear_host h2
   log "h2 has a program called etcd at the new binary's path"
   on_host h2 cp /bin/true /usr/local/bin/etcd
-  not_created "h2" "there is a /usr/local/bin/etcd already, which does not say that it is etcd"
+  not_created "h2" "/usr/local/bin/etcd already exists and does not identify itself as etcd"
   run_expect 1 quorate apply "$WORK/new.plan"
   run_expect 0 on_host h1 test ! -e /usr/local/lib/quorate
   on_host h2 rm /usr/local/bin/etcd
   log "the data disk of h2 is not mounted"
   on_host h2 'echo "/dev/sdz1 /var/lib/etcd ext4 nofail 0 2" >>/etc/fstab'
-  not_created h2 "/etc/fstab has a disk for /var/lib/etcd, which is not mounted"
+  not_created h2 "/etc/fstab lists a disk for /var/lib/etcd that is not mounted"
   on_host h2 'sed -i /sdz1/d /etc/fstab'
   log "h2 is unreachable"
   "$TESTS/lab/power" h2 off
@@ -149,5 +149,5 @@ keys_of_root
 created
 log "a creation with a mistake in the spec"
 each_lab_host clear_host
-use_lab_spec mended create
+use_lab_spec fixed create
 fixed_creation

@@ -40,13 +40,14 @@ plan_fails_with() {
 unreachable() {
   # sshd responds, but etcd does not.
   on_host h2 'systemctl kill --signal=STOP etcd.service'
-  plan_fails_with member-answers "the process of h2 runs and etcd does not answer" "its process is suspended" "kill -CONT"
+  plan_fails_with member-answers "the process of h2 is running, but etcd does not respond" \
+    "its process was suspended" "kill -CONT"
   assert_not_contains "$OUT$ERR" host-reachable
   on_host h2 'systemctl kill --signal=CONT etcd.service'
   wait_for 30 "all are healthy" all_healthy
   # The reverse: etcd responds to its peers, but SSH is blocked.
   cut_controller ip daddr 10.77.0.12 tcp dport 22
-  plan_fails_with host-reachable "h2" "timed out" "see that the host is up"
+  plan_fails_with host-reachable "h2" "timed out" "check that the host is up"
   assert_not_contains "$OUT$ERR" member-answers
   is_healthy h2 >/dev/null || fail "h2 is not healthy"
   repair
@@ -69,12 +70,12 @@ refused_account() {
 
 accounts() {
   local jump=$WORK/jump_config
-  refused_account "sudo wants a password" 'user = "asksudo"' 'become = "sudo"'
+  refused_account "sudo requires a password" 'user = "asksudo"' 'become = "sudo"'
   # sudo asks for a password before it reports that a user is not in sudoers.
-  refused_account "sudo wants a password" 'user = "nosudo"' 'become = "sudo"'
-  refused_account "the host accepts none of our keys for this user" 'user = "nobody"'
+  refused_account "sudo requires a password" 'user = "nosudo"' 'become = "sudo"'
+  refused_account "the host accepts none of the offered keys for this user" 'user = "nobody"'
   on_host h2 'usermod -s /usr/sbin/nologin nosudo'
-  refused_account "the account's login shell ended" 'user = "nosudo"'
+  refused_account "the account's login shell exited" 'user = "nosudo"'
   on_host h2 'mv /usr/bin/sudo /usr/bin/sudo.kept'
   refused_account "there is no sudo on the host" 'user = "deploy"' 'become = "sudo"'
   on_host h2 'mv /usr/bin/sudo.kept /usr/bin/sudo'
@@ -143,7 +144,7 @@ version_that_does_not_move() {
   first=$(current_member)
   "$TESTS/lab/power" "$first" freeze
   resume
-  wait_in_run "the unresponsive host is named" grep "the host of $first to answer" "$WORK/apply"
+  wait_in_run "the unresponsive host is named" grep "the host of $first to respond" "$WORK/apply"
   "$TESTS/lab/power" "$first" thaw
   suspend_at outcome stop 3
   last=$(current_member)
@@ -152,7 +153,7 @@ version_that_does_not_move() {
   # that the member opens itself.
   cut ip daddr "$address" tcp dport 2380 'tcp flags & (syn | ack) == syn'
   resume
-  ended 1 "not yet at 3.2" "$last does not answer" "on its peer URL (http://$address:2380)"
+  ended 1 "not yet at 3.2" "$last does not respond to the leader" "on its peer URL (http://$address:2380)"
   assert_eq "$(rolled_back_members)" "" "rolled-back members"
   repair
   # The cluster version changes once the leader can query the member again. Until then, apply has something to wait for.

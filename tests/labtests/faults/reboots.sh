@@ -34,7 +34,7 @@ loses_power() {
 not_enabled() {
   on_host h3 'systemctl --quiet disable etcd.service'
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  assert_contains "$OUT" "etcd.service is not enabled on h3: after a reboot of the host the member stays down"
+  assert_contains "$OUT" "etcd.service is not enabled on h3, so the member stays down after a reboot"
   on_host h3 'systemctl --quiet enable etcd.service'
 }
 

@@ -23,7 +23,7 @@ lab_etcd 3.1.20
 for host in h1 h2 h3; do lock_usr "$host"; done
 use_lab_spec read-only adopt 'soak = "0s"' 'verify = "hash"'
 
-refused 3.2.32 store-writable "nothing can be written to /usr/local/lib/quorate" "store_dir"
+refused 3.2.32 store-writable "/usr/local/lib/quorate is not writable" "store_dir"
 sed -i 's|runtime "systemd" { adopt = true }|runtime "systemd" {\n    adopt     = true\n    store_dir = "/opt/quorate"\n  }|' "$SPEC/cluster.hcl"
 apply 3.2.32
 lab_at_version 3.2.32

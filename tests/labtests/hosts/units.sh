@@ -64,13 +64,13 @@ refusals() {
   on_host h1 "mkdir -p $store && mount -t tmpfs -o noexec,mode=755 none $store"
   refused_on_host h1 noexec
   on_host h1 "mount -o remount,ro $store"
-  refused 3.2.32 store-writable "nothing can be written to $store"
+  refused 3.2.32 store-writable "$store is not writable"
   on_host h1 "umount $store"
   on_host h3 'mount --bind /usr/bin /usr/bin && mount -o remount,bind,ro /usr/bin'
-  refused 3.2.32 binary-replaceable "nothing can be put beside /usr/bin/etcd"
+  refused 3.2.32 binary-replaceable "the directory of /usr/bin/etcd is not writable"
   on_host h3 'umount -l /usr/bin'
   on_host h1 'echo "# changed" >>/etc/systemd/system/etcd.service'
-  refused_on_host unit-reloaded "etcd.service was changed on disk and systemd has not read it again"
+  refused_on_host unit-reloaded "etcd.service changed on disk, but systemd has not reloaded it"
   on_host h1 'systemctl daemon-reload'
 }
 
@@ -96,7 +96,7 @@ out_of_memory() {
   host=$(stopped_members)
   assert_eq "$(rolled_back_members)" "$host" "rolled-back members"
   # systemd reports an OOM kill only with cgroup v2. With v1 it sees just a signal.
-  grep -qE "killed by the kernel: out of memory|by the kernel for want of memory" <<<"$(collapse_whitespace "$OUT")" ||
+  grep -qE "killed by the kernel: out of memory|by the kernel's OOM killer" <<<"$(collapse_whitespace "$OUT")" ||
     fail "the output does not give the reason: $OUT"
   assert_contains "$OUT" "$host runs its old binary again"
   assert_eq "$(version_of "$host")" 3.1.20 "version of $host"
@@ -123,7 +123,7 @@ a_start_that_fails() {
   if [[ $host_down == h2 ]]; then
     on_host h2 'systemctl stop etcd.service'
     run_expect 1 quorate plan -var release=3.2.32
-    assert_contains "$OUT$ERR" "the member's options cannot be seen"
+    assert_contains "$OUT$ERR" "the member's options cannot be observed"
     assert_contains "$OUT$ERR" "systemctl start etcd.service"
     on_host h2 'systemctl reset-failed etcd.service; systemctl start etcd.service'
   fi
@@ -174,9 +174,9 @@ h3_status_has() {
 # The unit and its journal show how a member exited.
 exit_reasons() {
   on_host h3 "systemctl stop etcd.service && mv '$DATA/member/wal' /srv/wal && mkdir '$DATA/member/wal'"
-  h3_status_has "it was told to stop" >/dev/null || fail "status does not report the manual stop: $OUT"
+  h3_status_has "it was asked to stop" >/dev/null || fail "status does not report the manual stop: $OUT"
   on_host h3 'systemctl start etcd.service' || true
-  wait_for 30 "status reports why it cannot start" h3_status_has "with exit status 1, after it had logged: member "
+  wait_for 30 "status reports why it cannot start" h3_status_has "with exit status 1, after logging: member "
   on_host h3 "systemctl stop etcd.service && rmdir '$DATA/member/wal' && mv /srv/wal '$DATA/member/wal' &&
     systemctl reset-failed etcd.service; systemctl start etcd.service"
 }

@@ -51,8 +51,9 @@ both_run() {
 }
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" \
-  "h1, h2 and h3: needs-etcd.service, needs-that.service go down with etcd.service, and are started again after it"
-if grep -F "copy its data (0 B" <<<"$OUT"; then fail "the size of the link's target was not measured"; fi
+  "h1, h2 and h3: needs-etcd.service, needs-that.service go with etcd.service, and are restarted after it"
+assert_contains "$OUT" "copy its data and /srv/wal/etcd ("
+if has_text "$OUT" "copy its data and /srv/wal/etcd (0 B"; then fail "the size of the link's target was not measured"; fi
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "E | odd: not on this host"
 lab_at_version 3.1.20
@@ -69,7 +70,7 @@ assert_contains "$OUT$ERR" "No snapshot was requested"
 for host in h1 h2 h3; do on_host "$host" mountpoint -q /srv/data || on_host "$host" mount -t tmpfs -o size=200M none /srv/data; done
 on_host "${source##* }" umount /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$OUT$ERR" "there is no member data in /var/lib/etcd any more, though its member runs; it was not stopped"
+assert_contains "$OUT$ERR" "the member is running, but /var/lib/etcd no longer contains its data; the member was not stopped"
 for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount /srv/data"; done
 lab_at_version 3.1.20
 
@@ -78,7 +79,7 @@ for host in h1 h2 h3; do
   on_host "$host" 'systemd-run -q --unit=dog sh -c "while sleep 0.02; do systemctl is-active -q etcd.service || systemctl start etcd.service; done"'
 done
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$OUT$ERR" "find out who started it (a watchdog"
+assert_contains "$OUT$ERR" "find out what started it (a watchdog"
 for host in h1 h2 h3; do
   on_host "$host" systemctl stop dog.service
   both_run "$host"

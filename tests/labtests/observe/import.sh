@@ -20,7 +20,7 @@ imported() {
   each_lab_host units before
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" import "-ssh-config=$LAB_DIR/ssh_config" "-name=$name" "${options[@]}"
   assert_contains "$OUT" "cluster $name, 3 members at $version: h1, h2 and h3."
-  assert_contains "$OUT" "nothing to do"
+  assert_contains "$OUT" "reports no changes."
   cat "$WORK/$name/cluster.hcl"
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" plan -detailed-exitcode
   assert_contains "$OUT" "No changes."
@@ -59,7 +59,7 @@ started_again() {
   on_host h3 systemctl daemon-reload
   for host in h1 h2 h3; do on_host "$host" systemctl stop "$(unit_of "$host")"; done
   run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
-  assert_contains "$OUT" "it was told to stop"
+  assert_contains "$OUT" "it was asked to stop"
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
 }
@@ -72,7 +72,7 @@ without_sudo() {
   sed '/become *= "sudo"/d' "$spec" >"$WORK/spec" && cp "$WORK/spec" "$spec"
   run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" drift -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | map(select(. == "binary-on-disk")) | length')" 0 "binaries reported as missing"
-  assert_contains "$(json "$WORK/OUT" '.drift.checks[] | select(.check == "binary-on-disk" and .member == "h1") | tostring')" "may not look into"
+  assert_contains "$(json "$WORK/OUT" '.drift.checks[] | select(.check == "binary-on-disk" and .member == "h1") | tostring')" "is not allowed to read the directory of"
   on_host h1 "chmod 755 $(dirname "$BINARY")"
   # Connecting to etcd needs the key, which only its owner can read.
   run_expect 1 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11

@@ -20,7 +20,7 @@ use_two_specs() {
 from_other() { SPEC=$OTHER "$@"; }
 refused_by_lock() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
-  for word in "somebody else is at work on this host (/run/quorate/etcd.service.lock)" "process $CONTROLLER" "since 20"; do
+  for word in "is locked by another run (/run/quorate/etcd.service.lock)" "process $CONTROLLER" "since 20"; do
     assert_contains "$ERR" "$word"
   done
 }
@@ -54,7 +54,7 @@ suspended() {
   kill -STOP "$CONTROLLER"
   wait_for 120 "the hosts have released the locks" no_locks
   resume
-  ended 1 "is lost"
+  ended 1 "lost the lock on"
   each_lab_host wait_for 30 "all are healthy" is_healthy
   apply 3.2.32
 }

@@ -43,7 +43,7 @@ no_secret() {
   [[ -f $LAB_DIR/pki/client.key ]] || fail "the lab has no keys"
   for key in "$LAB_DIR"/pki/*.key "$LAB_DIR"/pki/h?/*.key; do
     sed '/-----/d' "$key" >"$WORK/secret"
-    if grep -raFl -f "$WORK/secret" "$SPEC/.quorate" "$WORK/OUT" "$WORK/ERR" "$WORK/said"; then fail "$key was leaked"; fi
+    if grep -raFl -f "$WORK/secret" "$SPEC/.quorate" "$WORK/OUT" "$WORK/ERR" "$WORK/printed"; then fail "$key was leaked"; fi
   done
 }
 
@@ -66,15 +66,15 @@ adopted() {
   # shellcheck disable=SC2153 # from etcd.env
   start_writer "$name" "$ENDPOINTS" "${WRITER_TLS[@]}"
   run_expect 2 quorate plan -detailed-exitcode -var "release=$TO" "-out=$WORK/saved"
-  cat "$WORK/OUT" >"$WORK/said"
+  cat "$WORK/OUT" >"$WORK/printed"
   apply "$TO"
-  echo "$APPLIED" >>"$WORK/said"
+  echo "$APPLIED" >>"$WORK/printed"
   stop_writer "$name"
   assert_eq "$(data_v2 "$(lab_endpoint h2)")" "$before" "v2 data"
   each_lab_host runs_version
   each_lab_host list_host after
   each_lab_host assert_host_unchanged
-  cat "$WORK/saved" >>"$WORK/said"
+  cat "$WORK/saved" >>"$WORK/printed"
   no_secret
   "$TESTS/lab/remove-etcd"
   each_lab_host forget "$DATA"

@@ -34,7 +34,7 @@ repair h2
 
 log "a certificate for a different key"
 damage h3 "cp server.crt peer.crt"
-refused "$to" certificate-readable h3 "peer.crt" "does not fit its key"
+refused "$to" certificate-readable h3 "peer.crt" "does not match its key"
 repair h3
 
 log "a peer certificate whose only name does not resolve, so 3.2 would reject h2"
@@ -43,7 +43,7 @@ openssl x509 -req -in "$WORK/peer.csr" -CA "$LAB_DIR/pki/ca.crt" -CAkey "$LAB_DI
   -extfile <(echo "subjectAltName=DNS:second.etcd.example") -out "$WORK/peer.crt" 2>"$WORK/openssl"
 damage h2 true
 for file in peer.crt peer.key; do on_host h2 "cat >$pki/$file" <"$WORK/$file"; done
-refused "$to" peer-certificates-name-hosts "second.etcd.example" "h1 and h3 find 10.77.0.12" "under none of these"
+refused "$to" peer-certificates-name-hosts "second.etcd.example" "h1 and h3 resolve none of these names to 10.77.0.12"
 log "the peers resolve the name through /etc/hosts"
 for host in h1 h3; do on_host "$host" "cp -a /etc/hosts /etc/hosts.kept && echo 10.77.0.12 second.etcd.example >>/etc/hosts"; done
 run_expect 2 quorate plan -detailed-exitcode -var release=$to
@@ -54,7 +54,7 @@ log "certificates that changed after the plan was saved"
 run_expect 2 quorate plan -detailed-exitcode -var release=$to "-out=$WORK/saved"
 damage h1 "cp server.crt peer.crt && cp server.key peer.key"
 run_expect 1 quorate apply "$WORK/saved"
-assert_contains "$OUT$ERR" "h1: certificates and keys was sha256"
+assert_contains "$OUT$ERR" "h1: digest of its certificates and keys was sha256"
 repair h1
 
 log "a label that is not the etcd member name"

@@ -12,11 +12,11 @@ config=/etc/etcd/etcd.yml
 
 other_data() {
   each_lab_host moves_its_data
-  refused 3.2.32 data-at-next-start "h1 writes to /var/lib/etcd/member/" "$config would start it with data-dir /var/lib/other"
+  refused 3.2.32 data-at-next-start "h1 writes to /var/lib/etcd/member/" "$config would restart it with data-dir /var/lib/other"
   run_expect 1 quorate backup -var release=3.1.20
   assert_contains "$OUT$ERR" data-at-next-start
   run_expect 2 quorate drift -var release=3.1.20
-  assert_contains "$OUT" "its config file says data-dir /var/lib/other"
+  assert_contains "$OUT" "its config file sets data-dir to /var/lib/other"
   each_lab_host names_its_data_by_a_link
 }
 moves_its_data() { on_host "$1" "cp -a /var/lib/etcd /var/lib/other && sed -i s,/var/lib/etcd,/var/lib/other, $config"; }
@@ -26,10 +26,10 @@ not_permitted() {
   run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
   on_host h2 "chown root $config && chmod 600 $config"
   on_host h3 "chmod 750 $BINARY"
-  refused 3.2.32 start-permitted "etcd that runs h2 cannot read $config (owner root, mode 600" \
-    "etcd that runs h3 cannot run $BINARY (owner root, mode 750"
+  refused 3.2.32 start-permitted "etcd, which runs h2, cannot read $config (owner root, mode 600" \
+    "etcd, which runs h3, cannot run $BINARY (owner root, mode 750"
   run_expect 1 quorate apply "$WORK/saved"
-  assert_contains "$OUT$ERR" "h2: what its account may not use was nothing"
+  assert_contains "$OUT$ERR" "h2: what its account cannot access was nothing"
   on_host h2 "chmod 644 $config"
   # Grant access through a group that only the unit adds.
   on_host h3 "groupadd ops && chgrp ops $BINARY && sed -i '/^User=/a SupplementaryGroups=ops' /etc/systemd/system/$UNIT &&
@@ -50,7 +50,7 @@ done
 log "a file that is newer than its process"
 on_host h1 "touch -d '1 minute' $config"
 apply 3.2.32
-assert_contains "$APPLIED" "$config was written after"
+assert_contains "$APPLIED" "$config was modified after"
 run_expect 0 quorate plan -rollback -points -var release=3.2.32 "-out=$WORK/back"
 run_expect 0 quorate apply "$WORK/back"
 lab_at_version 3.1.20

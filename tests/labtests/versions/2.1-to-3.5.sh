@@ -17,7 +17,7 @@ lab_etcd 2.1.1 --set snapshot-count=20000
 URL=${ENDPOINTS%%,*}
 put_data_v2 "$URL"
 V2=$(data_v2 "$URL")
-use_lab_spec climb adopt 'soak = "0s"' 'v2_settle = "0s"' 'verify = "hash"' 'settings_policy = "rewrite"' 'via = { "3.4" = "3.4.23" }'
+use_lab_spec upgrade adopt 'soak = "0s"' 'v2_settle = "0s"' 'verify = "hash"' 'settings_policy = "rewrite"' 'via = { "3.4" = "3.4.23" }'
 
 start_writer v2 "$ENDPOINTS" --api v2
 in_background apply -auto-approve -var release=3.5.33

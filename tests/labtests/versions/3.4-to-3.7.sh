@@ -25,9 +25,9 @@ lab_etcd 3.4.23 --set snapshot-count=2000
 for _ in 1 2 3 4 5; do
   for url in ${ENDPOINTS//,/ }; do "${IN_NET[@]}" curl -fsS -m 2 -o /dev/null "$url/health"; done
 done
-use_lab_spec ladder adopt 'soak = "0s"' 'verify = "hash"'
-start_writer ladder "$ENDPOINTS" --api v3
+use_lab_spec rungs adopt 'soak = "0s"' 'verify = "hash"'
+start_writer rungs "$ENDPOINTS" --api v3
 reach_version 3.7.1 3
 reach_version 3.5.33 2
 reach_version 3.7.1 2
-stop_writer ladder
+stop_writer rungs

@@ -33,11 +33,12 @@ backups_can_be_restored() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33
-use_process_spec climb 'soak = "0s"' 'v2_settle = "0s"' 'via = { "3.4" = "3.4.23" }' 'keep = 20' 'settings = { snapshot-count = "20000" }'
+use_process_spec upgrade 'soak = "0s"' 'v2_settle = "0s"' 'via = { "3.4" = "3.4.23" }' 'keep = 20' 'settings = { snapshot-count = "20000" }'
 apply 2.1.1
 put_data_v2 "$(endpoint m1)"
 V2=$(data_v2 "$(endpoint m2)")
-refused 3.5.33 v2-users-set-enable-v2 "on the way from 3.3.27 to 3.4.23: 5 keys of the v2 API" "or declare 3.3.27, to stop before this rung"
+refused 3.5.33 v2-users-set-enable-v2 "in the later rung from 3.3.27 to 3.4.23: the cluster has 5 v2 keys" \
+  "or declare 3.3.27 to stop before this rung"
 run_expect 2 quorate plan -detailed-exitcode -var release=3.5.33 -var settings_policy=rewrite
 assert_contains "$OUT" "2.1.1 -> 2.2.5 -> 2.3.8 -> 3.0.17 -> 3.1.20 -> 3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
 assert_contains "$OUT" "+--enable-v2=true"
@@ -59,5 +60,5 @@ for member in m1 m2 m3; do assert_eq "$(data_v2 "$(endpoint "$member")")" "$V2" 
 assert_eq "$(data_v3)" "$V3" "v3 data"
 assert_eq "$(backups)" "v2 v2 v2 v2+v3 v2+v3 v2+v3 v2+v3 v2+v3" "backup contents"
 backups_can_be_restored
-refused 3.6.14 no-v2-content "keys of the v2 API"
+refused 3.6.14 no-v2-content "v2 keys"
 echo "note: $(runs) runs from 2.1.1 to 3.5.33, with v2 keys"

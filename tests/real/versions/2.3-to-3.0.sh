@@ -52,7 +52,7 @@ two_up_and_back() {
   local before after member
   before=$(ids)
   run_expect 0 quorate plan -var release=3.0.17
-  assert_contains "$OUT" "goes back to 2.3 without its data"
+  assert_contains "$OUT" "must be re-added to return to 2.3"
   run_expect 0 quorate apply -auto-approve -var release=3.0.17 -var hold_before=no-return
   assert_contains "$OUT" "the spec sets hold_before"
   assert_eq "$(stopped | wc -l)" 2 "stopped members"
@@ -87,7 +87,7 @@ killed_twice() {
   assert_eq "$(wc -l <<<"$member")" 1 "stopped members: $member"
   killed_at outcome leave-cluster "$member"
   run_expect 2 quorate status -var release=3.0.17
-  assert_contains "$OUT" "the re-adding of $member, back to 2.3.8, is under way"
+  assert_contains "$OUT" "the re-add of $member to roll it back to 2.3.8 is in progress"
   killed_at intent set-data-aside "$member"
   # The marker file is enough, so a different command without the state directory can finish it.
   mv "$SPEC/.quorate" "$WORK/state"
@@ -106,8 +106,8 @@ the_last_one_does_not_come_up() {
   run_expect 1 quorate apply -auto-approve -var release=3.0.17 -var "releases=$WORK/briefly"
   last=$(stopped)
   assert_eq "$(wc -l <<<"$last")" 1 "stopped members: $last"
-  assert_contains "$OUT" "of the other members none runs 2.3"
-  assert_contains "$OUT" "mend what keeps $last from coming up"
+  assert_contains "$OUT" "no other member runs 2.3"
+  assert_contains "$OUT" "fix what keeps $last from starting"
   assert_no_file "$SPEC/members/$last/data.quorate-replacing"
   three_members
   run_expect 1 quorate rollback -auto-approve -var release=3.0.17

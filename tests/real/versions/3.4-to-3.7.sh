@@ -14,9 +14,9 @@ put_data_v3
 data=$(data_v3)
 send_health_requests
 before=$(journals)
-start_writer climb "$(endpoints)" --api v3
+start_writer upgrade "$(endpoints)" --api v3
 apply 3.7.1
-stop_writer climb
+stop_writer upgrade
 assert_eq "$(($(journals) - before))" 3 "runs, one for each rung"
 at_version 3.7.1
 assert_eq "$(data_v3)" "$data" "v3 data"

@@ -33,7 +33,7 @@ put_data_v3
 v3=$(data_v3)
 
 log "refused unless settings may be rewritten"
-refused 3.4.45 downgrade-3.5-3.4 'settings = "rewrite"' "declare 3.5.33, to stop before this rung"
+refused 3.4.45 downgrade-3.5-3.4 'settings = "rewrite"' "declare 3.5.33 to stop before this rung"
 echo 'settings_policy = "rewrite"' >>"$SPEC/test.auto.hclvars"
 
 log "downgrade by two minor versions"

@@ -67,7 +67,7 @@ put_data_v3
 v3=$(data_v3)
 
 log "refusals"
-refused 3.3.27 no-step-down "etcd takes a 3.7 cluster down to 3.4 by itself, and no further" " restore BACKUP"
+refused 3.3.27 no-step-down "etcd can downgrade a 3.7 cluster only as far as 3.4" " restore BACKUP"
 with_option m1 --feature-gates=FastLeaseKeepAlive=true refused 3.6.14 feature-gates-3.6 FastLeaseKeepAlive
 
 log "a downgrade that is killed twice"

@@ -21,7 +21,7 @@ from_3_0_to_3_5() {
 
   log "-until with a version that is not on the path"
   run_expect 1 quorate apply -auto-approve -var release=3.5.33 -until 3.6
-  assert_contains "$ERR" "no rung of this plan leads to 3.6, only to 3.1, 3.2, 3.3, 3.4, 3.5"
+  assert_contains "$ERR" "this plan has no rung to 3.6, only to 3.1, 3.2, 3.3, 3.4, 3.5"
   at_version 3.0.17
 
   log "until 3.2, pausing before each point of no return"
@@ -41,21 +41,21 @@ from_3_0_to_3_5() {
   run_expect 0 quorate apply -auto-approve -var release=3.5.33 -until 3.2
 
   log "a saved plan, and Ctrl-C in its second rung"
-  run_expect 2 quorate plan -detailed-exitcode -out="$WORK/climb.plan" -var release=3.5.33
-  assert_matches_schema "$WORK/climb.plan"
+  run_expect 2 quorate plan -detailed-exitcode -out="$WORK/upgrade.plan" -var release=3.5.33
+  assert_matches_schema "$WORK/upgrade.plan"
   assert_contains "$OUT" "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
   before=$(runs)
-  quorate apply "$WORK/climb.plan" >"$WORK/climb.out" 2>&1 &
+  quorate apply "$WORK/upgrade.plan" >"$WORK/upgrade.out" 2>&1 &
   local pid=$!
   wait_for 60 "the second rung stops a member" runs_on $((before + 1))
   run_expect 0 quorate runs -var release=3.5.33
-  assert_contains "$OUT" "goes on right now"
+  assert_contains "$OUT" "in progress"
   [[ $OUT != *"the controller died"* ]] || fail "the run of the second rung is reported as dead: $OUT"
-  pkill -INT -f "$QUORATE.*apply $WORK/climb.plan"
+  pkill -INT -f "$QUORATE.*apply $WORK/upgrade.plan"
   local status=0
   wait "$pid" || status=$?
   assert_eq "$status" 130 "exit status"
-  assert_contains "$(cat "$WORK/climb.out")" "3.3.27"
+  assert_contains "$(cat "$WORK/upgrade.out")" "3.3.27"
 
   log "the remaining rungs"
   apply 3.5.33

@@ -17,8 +17,8 @@ own_modules() {
   local rung own=$WORK/own
   cp -r "$REPO/modules" "$own"
   for rung in 3.5-3.6 3.6-3.7; do
-    awk '/hazard "leftover-v2-entries/ { sub("hazard", "advisory"); print; print "    audience = \"all-clients\""; told = 1; next }
-      !told || /^ *what *=/ || /^  }/ { print } /^  }/ { told = 0 }' \
+    awk '/hazard "leftover-v2-entries/ { sub("hazard", "advisory"); print; print "    audience = \"all-clients\""; advisory = 1; next }
+      !advisory || /^ *what *=/ || /^  }/ { print } /^  }/ { advisory = 0 }' \
       "$REPO/modules/etcd/rungs/$rung.hcl" >"$own/etcd/rungs/$rung.hcl"
   done
 }
@@ -140,11 +140,11 @@ with_v2_keys() {
   use_process_spec keys 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
   apply 3.5.33
   with_v2_api put_v2 left
-  refused 3.6.14 no-v2-content 'the members hold 1 key of the v2 API ("/left"), and do not serve it' 'settings = { enable-v2 = "true" }'
+  refused 3.6.14 no-v2-content 'the members have 1 v2 key ("/left"), but do not serve the v2 API' 'settings = { enable-v2 = "true" }'
   start_writer keys "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
   stop_writer keys
-  assert_contains "$OUT" "1 key of the v2 API (\"/left\") is in the members' data, and no API shows it"
+  assert_contains "$OUT" "the members' data contains 1 v2 key (\"/left\"), which only the v2 API can delete"
   assert_contains "$OUT" "deleted 1 v2 key"
   at_version 3.6.14
 }
@@ -157,7 +157,7 @@ with_undetected_v2_keys() {
   with_v2_api put_v2_beside_one_that_expires
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.6.14
-  assert_contains "$OUT" "of the v2 API are in the v2 store still"
+  assert_contains "$OUT" "the v2 store still contains keys, users or roles"
   assert_eq "$(running)" "$before" "processes"
   assert_contains "$OUT" 'settings = { enable-v2 = "true" }'
   # Follow the hint: serve the keys again, then delete them.
@@ -195,7 +195,7 @@ v2_keys_deleted() {
   curl -fsS -m 5 -o /dev/null -X PUT -H 'Content-Type: application/json' -d '{"user":"root","password":"x"}' "$(endpoint m1)/v2/auth/users/root"
   curl -fsS -m 5 -o /dev/null -X PUT "$(endpoint m1)/v2/auth/enable"
   curl -fsS -m 5 -o /dev/null -u root:x -X DELETE "$(endpoint m1)/v2/auth/enable"
-  refused 3.6.14 no-v2-content "3 keys of the v2 API, some below /_coreos.com" \
+  refused 3.6.14 no-v2-content "3 v2 keys, including hidden keys under /_coreos.com" \
     'directory "/empty", role "guest", user "root"' "v2-api-off"
   start_writer given_up "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve "${given[@]}"
