@@ -31,7 +31,7 @@ run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
 env=$SPEC/members/m1/env
 cp "$env" "$WORK/env"
 echo ETCD_SNAPSHOT_COUNT=77 >>"$env"
-stale "m1: what its next start will use was as it runs" quorate apply "$WORK/plan"
+stale "m1: configuration for the next start was the same as running" quorate apply "$WORK/plan"
 echo ETCD_WAL_DIR=/proc/nope >>"$env"
 refused 3.2.32 data-at-next-start "wal-dir /proc/nope"
 cp "$WORK/env" "$env"
@@ -39,7 +39,7 @@ cp "$WORK/env" "$env"
 if python3 -c 'import pty' 2>/dev/null; then
   log "a change during the approval prompt"
   export ON_ASKED="echo ETCD_SNAPSHOT_COUNT=77 >>'$env'"
-  stale "what was approved is not what would be done now" \
+  stale "the approved plan is stale" \
     "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" "-chdir=$SPEC" apply -var release=3.2.32
   cp "$WORK/env" "$env"
 else
@@ -53,10 +53,10 @@ kept=$SPEC/members/.quorate/3.1.20/etcd
 mv "$kept" "$WORK/kept"
 printf '#!/bin/sh\n: >"%s/ran"\nexec "%s/kept" "$@"\n' "$WORK" "$WORK" >"$kept"
 chmod 755 "$kept"
-stale "not the file that was expected" quorate rollback -auto-approve -var release=3.2.32
+stale "unexpected file contents" quorate rollback -auto-approve -var release=3.2.32
 assert_no_file "$WORK/ran"
 mv "$WORK/kept" "$kept"
-echo "# what nobody has to set" >>"$env"
+echo "# a comment, which sets nothing" >>"$env"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 assert_no_changes 3.1.20
 

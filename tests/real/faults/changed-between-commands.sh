@@ -28,7 +28,7 @@ killed_when_marked "${by_points[@]}"
 start_all
 wait_for 60 "a write succeeds" put since
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
-assert_contains "$OUT$ERR" "have taken in writes since"
+assert_contains "$OUT$ERR" "have accepted writes since"
 run_expect 0 quorate rollback -cancel -auto-approve -var release=3.2.32
 assert_no_changes 3.2.32
 has since || fail "a key written after the interruption is missing"
@@ -46,7 +46,7 @@ run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "served-meanwhile"
 run_expect 1 quorate rollback -cancel -auto-approve -var release=3.2.32
 run_expect 0 quorate rollback -points -auto-approve -var release=3.2.32
-assert_contains "$OUT" "that is lost"
+assert_contains "$OUT" "those writes will be lost"
 at_version 3.1.20
 has before || fail "a key written before the upgrade is missing"
 

@@ -58,7 +58,7 @@ changed_list() {
   wait_for 90 "a fourth member is registered; $(etcdctl3 member list)" registered
   resume
   added=$(etcdctl3 member list | sed -n 's|^\([0-9a-f]*\),.*http://127.0.0.1:9,.*|\1|p')
-  halted_untouched "a member was added" "lists other members than the plan was made for: new [$added at http://127.0.0.1:9], gone []"
+  halted_untouched "a member was added" "reports a member list that differs from the plan: added [$added at http://127.0.0.1:9], removed []"
   etcdctl3 member remove "$added" >/dev/null
   begin 3.2.32 -var gate_timeout=3s
   suspend_at intent prepare
@@ -66,7 +66,7 @@ changed_list() {
   port=$(etcdctl3 member list | sed -n 's|.*, m3, http://127.0.0.1:\([0-9]*\),.*|\1|p')
   etcdctl3 member update "$id" --peer-urls="http://localhost:$port" >/dev/null
   resume
-  halted_untouched "a peer URL was changed" "new [$id at http://localhost:$port], gone [$id at http://127.0.0.1:$port]"
+  halted_untouched "a peer URL was changed" "added [$id at http://localhost:$port], removed [$id at http://127.0.0.1:$port]"
   etcdctl3 member update "$id" --peer-urls="http://127.0.0.1:$port" >/dev/null
 }
 
@@ -128,7 +128,7 @@ a_lost_saved_binary() {
   rm -r "$SPEC/members/.quorate/3.1.20"
   kill -9 "$(pid_of "$ours")"
   resume
-  ended 1 "the member could not be put back: $ours: " "$SPEC/members/.quorate/3.1.20/etcd" "by hand" " apply -var release=3.2.32"
+  ended 1 "rolling back the member also failed: $ours: " "$SPEC/members/.quorate/3.1.20/etcd" "recover manually" " apply -var release=3.2.32"
   assert_eq "$(running | grep -v "/$ours/etcd")" "$others" "the other members' processes"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back' "$JOURNAL")" null "member reported as rolled back"
   SECOND=$ours
@@ -143,7 +143,7 @@ replaced_externally() {
   cp "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$SPEC/members/$last/etcd.new"
   mv "$SPEC/members/$last/etcd.new" "$SPEC/members/$last/etcd"
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  assert_contains "$OUT" "$SPEC/members/$last/etcd is 3.2.32 by now, the process still runs 3.1.20"
+  assert_contains "$OUT" "$SPEC/members/$last/etcd is now 3.2.32, but the process still runs 3.1.20"
   apply 3.2.32
   for member in m1 m2 m3; do assert_eq "$(version_of "$member")" 3.2.32 "version of $member"; done
 }
@@ -160,7 +160,7 @@ started_ahead() {
   wait_for 20 "$next is running 3.3.27" runs_version "$next" 3.3.27
   pid=$(pid_of "$next")
   resume
-  ended 1 "$next runs 3.3.27 now, and the plan takes it from 3.1.20 to 3.2.32" "quorate plan"
+  ended 1 "$next was not stopped" "it now runs 3.3.27, but the plan changes it from 3.1.20 to 3.2.32" "quorate plan"
   assert_eq "$(pid_of "$next")" "$pid" "process of $next"
   assert_eq "$(rolled_back_members)" "" "rolled-back members"
 }
@@ -173,7 +173,7 @@ another_hangs() {
   other=$(pid_of "$(follower_but "$(current_member)")")
   kill -STOP "$other"
   resume
-  wait_for 20 "the wait is reported" grep -qE "waiting 1 s .* for: the members' answers" "$WORK/apply"
+  wait_for 20 "the wait is reported" grep -qE "waiting 1 s .* for: the members to respond" "$WORK/apply"
   kill -CONT "$other"
   ended 0 "cluster test is at 3.2.32"
 }

@@ -45,7 +45,7 @@ log "disconnected right after a stop"
 begin stop -var release=3.2.32
 kill_sessions
 run_ended 1
-assert_contains "$(cat "$WORK/run")" "lock on"
+assert_contains "$(cat "$WORK/run")" "lost the lock on"
 assert_contains "$(cat "$WORK/run")" " apply -var release=3.2.32"
 assert_eq "$(jq -c 'select(.entry == "lock-lost")' "$(journal)" | wc -l)" 1 "lock-lost entries"
 for member in m1 m2 m3; do
@@ -56,8 +56,8 @@ log "a host stays unreachable while a member is down"
 begin copy-data-dir -var release=3.2.32
 "$TESTS/sshd/stop" "$WORK/sshd"
 run_ended 1
-assert_contains "$(cat "$WORK/run")" "it could not be made again"
-assert_contains "$(cat "$WORK/run")" "once its host can be reached"
+assert_contains "$(cat "$WORK/run")" "could not reconnect within"
+assert_contains "$(cat "$WORK/run")" "make sure that the host is reachable"
 "$TESTS/sshd/start" "$WORK/sshd" m1 m2 m3
 
 log "once the host is back, the same command finishes"

@@ -23,18 +23,18 @@ run_expect 0 quorate plan "-out=$WORK/start.plan" -var release=3.1.20
 log "one member's data is missing, with a plan saved earlier"
 set_aside m1
 run_expect 1 quorate apply "$WORK/start.plan"
-assert_contains "$ERR" "m1: data in it was yes, is no"
+assert_contains "$ERR" "m1: data present was yes, is now no"
 assert_eq "$(running)" "" "processes"
 
 log "all members' data is missing"
 set_aside m2 m3
 run_expect 1 quorate apply "$WORK/start.plan"
-refused 3.1.20 created-once "tell that this cluster has served"
+refused 3.1.20 created-once "show that this cluster has served"
 # Also when the only remaining evidence is an unreadable journal.
 cp "$(journal)" "$WORK/journal"
 sed -i '3s/.*/}{/' "$(journal)"
 rm "$SPEC/.quorate/runs/served-test"
-refused 3.1.20 created-once "cannot be read may tell that this cluster has served"
+refused 3.1.20 created-once "is unreadable, so this cluster may have served"
 cp "$WORK/journal" "$(journal)"
 
 log "two members' data is missing, and the creation's outcome is unknown"
@@ -42,7 +42,7 @@ bring_back m3
 # Truncate the journal as if quorate was killed right after starting the members.
 run=$(journal)
 sed -i '/"entry":"outcome".*"effect":"start-together"/,$d' "$run"
-refused 3.1.20 member-found "while others have data"
+refused 3.1.20 member-found "other members have data"
 
 log "all data is back"
 bring_back m1 m2
@@ -56,7 +56,7 @@ for member in m1 m2 m3; do
   mv "$members/$member/etcd" "$WORK/etcd-$member"
   cp --remove-destination "$release/etcd" "$members/$member/etcd"
 done
-refused 3.2.32 binary-of-the-data "has the data of a cluster at 3.1"
+refused 3.2.32 binary-of-the-data "has data from cluster version 3.1"
 for member in m1 m2 m3; do mv "$WORK/etcd-$member" "$members/$member/etcd"; done
 
 log "no WAL"
@@ -73,13 +73,13 @@ done
 log "a disaster recovery flag"
 cp "$members/m1/args" "$WORK/args"
 echo --force-new-cluster >>"$members/m1/args"
-refused 3.1.20 no-forced-cluster "take force-new-cluster out of its configuration"
+refused 3.1.20 no-forced-cluster "remove force-new-cluster from its configuration"
 cp "$WORK/args" "$members/m1/args"
 
 log "no data and no state directory"
 set_aside m1 m2 m3
 mv "$SPEC/.quorate" "$WORK/state"
-refused 3.1.20 created-once "tells that they never served"
+refused 3.1.20 created-once "shows that they never served"
 rm -r "$SPEC/.quorate"
 mv "$WORK/state" "$SPEC/.quorate"
 bring_back m1 m2 m3
@@ -91,7 +91,7 @@ run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Paused after"
 stop_all
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
-assert_contains "$OUT$ERR" "starts the members as they are"
+assert_contains "$OUT$ERR" "start the members unchanged"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "cluster test is started."
 assert_contains "$OUT" "to reach 3.2.32, which the spec declares"

@@ -56,7 +56,7 @@ kill_all
 killed_when_marked rollback -points -to=3.1.20 "${now[@]}"
 run_expect 0 quorate plan -rollback -cancel -out="$WORK/cancel.plan" -var release=3.2.32
 killed_at "$(entry_of outcome replace-data)" 1 rollback "${now[@]}"
-refused_by "has replaced data of members already" apply "$WORK/cancel.plan"
+refused_by "has already replaced the data of some members" apply "$WORK/cancel.plan"
 
 log "the same after a restore was started instead"
 backup=$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -name '2*' -printf '%f\n')
@@ -78,7 +78,7 @@ start_all
 wait_for 60 "a write succeeds" put meanwhile
 kill -CONT "$RUN"
 ! wait "$RUN" || fail "members that had come up were stopped: $(tail -n 5 "$WORK/run")"
-assert_contains "$(cat "$WORK/run")" "they may have taken in writes since"
+assert_contains "$(cat "$WORK/run")" "are now running, and may have accepted writes since"
 has_all meanwhile
 "$TESTS/cluster/stop" "$SPEC"
 

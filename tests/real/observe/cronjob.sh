@@ -21,10 +21,10 @@ command_line() {
   ln -s ..data/cluster.hcl "$dir/cluster.hcl"
   cd "$dir"
   run_expect 1 env "HOME=$WORK" "$QUORATE" "${words[@]:1}"
-  assert_contains "$ERR" "no host of cluster prod can be looked at"
+  assert_contains "$ERR" "cannot check any host of cluster prod"
   assert_eq "$(ls "$dir")" cluster.hcl "contents of the spec directory"
   run_expect 1 env "HOME=$WORK" "$QUORATE" "${words[@]:1}" -no-colour
-  assert_not_contains "$ERR" "can be looked at"
+  assert_not_contains "$ERR" "cannot check any host"
 }
 
 command_line

@@ -50,20 +50,20 @@ PY
 
 get() { curl -sS -m 5 "http://127.0.0.1:$PORT$1"; }
 metric() { get /metrics | sed -n "s/^$1 //p"; }
-hooks() { { grep -F '"/hook' "$WORK/told" || true; } | wc -l; }
+hooks() { { grep -F '"/hook' "$WORK/requests" || true; } | wc -l; }
 check_count() { metric quorate_drift_looks_total; }
 metric_is() { [[ $(metric "$1") == "$2" ]]; }
 checks_exceed() { (($(check_count) > $1)); }
 # count_notifications FILTER: counts the webhook notifications that match FILTER. A member may be observed halfway through a stop
 # or start, which causes an extra notification.
-count_notifications() { jq -s "map(select(.path | startswith(\"/hook\")) | .body | select($1)) | length" "$WORK/told"; }
+count_notifications() { jq -s "map(select(.path | startswith(\"/hook\")) | .body | select($1)) | length" "$WORK/requests"; }
 notified_once() { [[ $(count_notifications "$1") == 1 ]]; }
 
 watched() {
   mapfile -t ports < <("$TESTS/tools/free-ports" 2)
   PORT=${ports[0]}
-  touch "$WORK/told"
-  python3 -u "$WORK/receiver.py" "${ports[1]}" "$WORK/told" >/dev/null 2>"$WORK/receiver" </dev/null &
+  touch "$WORK/requests"
+  python3 -u "$WORK/receiver.py" "${ports[1]}" "$WORK/requests" >/dev/null 2>"$WORK/receiver" </dev/null &
   on_exit stop_child $!
   sed -i "s|^  backup {|  drift {\n    webhook = \"http://127.0.0.1:${ports[1]}/hook?token=s3cret\"\n    alertmanager = \"http://127.0.0.1:${ports[1]}/am/\"\n  }\n\n  backup {|" "$SPEC/cluster.hcl"
   "$QUORATE" "-chdir=$SPEC" drift -every=1s "-listen=127.0.0.1:$PORT" -var release=3.2.32 "-prometheus=$WORK/drift.prom" >"$WORK/log" 2>&1 </dev/null &
@@ -74,7 +74,7 @@ watched() {
 
 serves() {
   assert_eq "$(get /healthz)" ok "health"
-  assert_contains "$(get /)" "Cluster test: no drift."
+  assert_contains "$(get /)" "Cluster test has no drift"
   assert_eq "$(metric 'quorate_drift_findings{cluster="test",severity="critical"}')" 0 "findings"
   assert_eq "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$PORT/etc/passwd")" 404 "another path"
   assert_eq "$(curl -s -o /dev/null -w '%{http_code}' -X POST "http://127.0.0.1:$PORT/")" 405 "another method"
@@ -106,9 +106,9 @@ notifies() {
   wait_for 30 "the restarted member is detected" metric_is 'quorate_drift_findings{cluster="test",severity="critical"}' 0
   wait_for 40 "the webhook is notified of the recovery" notified_once ".gone | $down"
   wait_for 40 "the alert is resolved in Alertmanager" alert_resolved
-  assert_eq "$(jq -r 'select(.path | startswith("/am")) | .body[].labels.alertname' "$WORK/told" | sort -u)" QuorateDrift "alerts"
+  assert_eq "$(jq -r 'select(.path | startswith("/am")) | .body[].labels.alertname' "$WORK/requests" | sort -u)" QuorateDrift "alerts"
 }
-alert_resolved() { jq -es --arg now "$(date -u -d '+5 sec' +%FT%T)" 'map(select(.path | startswith("/am"))) | last | .body[0].endsAt < $now' "$WORK/told"; }
+alert_resolved() { jq -es --arg now "$(date -u -d '+5 sec' +%FT%T)" 'map(select(.path | startswith("/am"))) | last | .body[0].endsAt < $now' "$WORK/requests"; }
 
 # Failing checks are notified once, and the service keeps running and serving.
 survives_a_broken_spec() {
@@ -117,7 +117,7 @@ survives_a_broken_spec() {
   wait_for 20 "a check fails" metric_is 'quorate_drift_up{cluster="test"}' 0
   wait_for 20 "the metrics file shows the failure" grep -qxF 'quorate_drift_up{cluster="test"} 0' "$WORK/drift.prom"
   assert_eq "$(get /healthz)" ok "health of the service"
-  assert_contains "$(get /)" "cannot be looked at"
+  assert_contains "$(get /)" "Cannot check cluster test"
   wait_for 40 "the webhook is notified" notified_once '.sight == "lost"'
   mv "$WORK/aside" "$SPEC/cluster.hcl"
   wait_for 20 "checks succeed again" metric_is 'quorate_drift_up{cluster="test"}' 1
@@ -160,7 +160,7 @@ ends() {
   ! get /healthz 2>/dev/null || fail "the service is still serving"
   assert_contains "$(cat "$WORK/log")" "$FOLLOWER on this machine: member-running"
   [[ ! -s $WORK/receiver ]] || fail "refused: $(cat "$WORK/receiver")"
-  jq -c 'select(.path | startswith("/hook")) | .body' "$WORK/told" >"$WORK/hooks"
+  jq -c 'select(.path | startswith("/hook")) | .body' "$WORK/requests" >"$WORK/hooks"
   assert_matches_schema "$WORK/hooks"
   assert_not_contains "$(cat "$WORK/log")$(find "$SPEC/.quorate" -type f -name '*.json*' -exec cat {} +)" s3cret
   run_expect 1 quorate drift -listen=127.0.0.1:1 -var release=3.2.32

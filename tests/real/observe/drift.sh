@@ -22,7 +22,7 @@ none() {
   local before
   before=$(hosts)
   drift 0
-  assert_contains "$OUT" "Cluster test: no drift. It is as declared, at 3.2.32."
+  assert_contains "$OUT" "Cluster test has no drift, and is at the declared version 3.2.32."
   drift 0 -json
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .count] | @csv')" '"drift",1,0' "drift -json"
   # Every check could run, including the one that needs the release, which is cached.
@@ -37,7 +37,7 @@ binaries() {
   mv "$WORK/other" "$SPEC/members/m2/etcd"
   found binary-on-disk=m2
   assert_contains "$(finding_field binary-on-disk found)" "the file is 3.1.20, sha256"
-  assert_contains "$(finding_field binary-on-disk declared)" "is what the process runs (3.2.32, sha256"
+  assert_contains "$(finding_field binary-on-disk declared)" "is the running binary (3.2.32, sha256"
   # The right version, but not the released binary.
   cp "$WORK/right" "$SPEC/members/m2/etcd.new"
   printf x >>"$SPEC/members/m2/etcd.new"
@@ -63,7 +63,7 @@ settings() {
     'settings-as-declared | snapshot-count = "5000" | snapshot-count is not set' "settings"
   echo --snapshot-count=5000 >>"$SPEC/members/m1/args"
   found next-start=m1
-  assert_contains "$(finding_field next-start found)" "brings snapshot-count=5000"
+  assert_contains "$(finding_field next-start found)" "adds snapshot-count=5000"
   sed -i '$s/.*/--force-new-cluster/' "$SPEC/members/m1/args"
   found next-start=m1 no-forced-cluster=m1
   sed -i '$s/.*/--log-level=debug/' "$SPEC/members/m1/args"
@@ -81,10 +81,10 @@ by_hand() {
   wait_for 30 "m1 responds" responds m1
   wait_for 30 "this is the only finding" found_alone options-unchanged=m1
   found options-unchanged=m1
-  assert_contains "$(finding_field options-unchanged declared)" "snapshot-count is not set, as on 20"
+  assert_contains "$(finding_field options-unchanged declared)" "snapshot-count is not set, as of 20"
   assert_eq "$(finding_field options-unchanged found)" 'snapshot-count = "99999"' "the found value"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  assert_contains "$OUT" "what m1 was started with is another than when it was last approved of"
+  assert_contains "$OUT" "the startup options of m1 changed since they were last approved"
   drift 0
 }
 found_alone() { quorate drift -json -var release=3.2.32 >"$WORK/OUT" || [[ $(json "$WORK/OUT" '.drift.findings | length') == 1 ]]; }
@@ -144,10 +144,10 @@ backups_and_certificates() {
   cat "$WORK/manifest" >"$manifest"
   (cd "${manifest%/*}" && sha256sum manifest.json >manifest.json.sha256)
   found backup-recent
-  assert_contains "$(finding_field backup-recent found)" "is of 2026-01-02T03:04:05Z"
+  assert_contains "$(finding_field backup-recent found)" "was taken at 2026-01-02T03:04:05Z"
   sed -i 's/    backup = "1h"/    backup = "soon"/' "$SPEC/cluster.hcl"
   run_expect 1 quorate drift -var release=3.2.32
-  assert_contains "$ERR" "is not an age"
+  assert_contains "$ERR" "is not a valid age"
 }
 
 # A controller with a separate state directory detects the run through the host locks.
@@ -159,7 +159,7 @@ sees_a_run() {
 # A paused run leaves the cluster between two versions.
 paused_run() {
   local run
-  use_process_spec held 'hold_before = "no-return"' 'verify = "hash"'
+  use_process_spec paused 'hold_before = "no-return"' 'verify = "hash"'
   run_expect 0 quorate apply -auto-approve -var release=3.1.20
   mkdir "$WORK/elsewhere"
   cp "$SPEC"/*.hcl* "$WORK/elsewhere"
@@ -171,7 +171,7 @@ paused_run() {
   ! sees_a_run || fail "a finished run is still reported as in progress"
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
-  assert_contains "$(finding_field run-finished found)" "was held before the point of no return"
+  assert_contains "$(finding_field run-finished found)" "was paused before the point of no return"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   drift 0
 }

@@ -16,7 +16,7 @@ imported() {
   mkdir "$WORK/new"
   run_expect 0 import "-process=$SPEC/members" -name=prod
   assert_contains "$OUT" "Wrote cluster.hcl: cluster prod, 3 members at 3.2.32: m1, m2 and m3."
-  assert_contains "$OUT" "there is nothing to do"
+  assert_contains "$OUT" "reports no changes"
   assert_eq "$(hosts)" "$before" "files on the hosts"
   cat "$WORK/new/cluster.hcl"
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
@@ -35,7 +35,7 @@ imported() {
   done
   # A second spec in the same directory would declare the same members twice.
   run_expect 1 import "-process=$SPEC/members" -out=second.hcl
-  assert_contains "$ERR" "would not hold with it"
+  assert_contains "$ERR" "would make the spec in this directory invalid"
   [[ ! -e $WORK/new/second.hcl ]] || fail "the second spec was written"
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
   mkdir "$WORK/new/more"
@@ -56,15 +56,15 @@ by_ssh() {
   by_ssh_is_clean "-process=$SPEC/members" m1=box m3=other
   assert_eq "$(grep -c 'host = "other"' "$WORK/by-ssh/cluster.hcl")" 1 "members with host other"
   run_expect 1 import -process=members "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
-  assert_contains "$ERR" "the whole path is needed"
+  assert_contains "$ERR" "must be an absolute path"
   run_expect 1 import "-process=$SPEC" "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
-  assert_contains "$ERR" "no member that quorate started runs below $SPEC"
+  assert_contains "$ERR" "no member started by quorate is running under $SPEC"
 }
 by_ssh_is_clean() {
   rm -f "$WORK/by-ssh/cluster.hcl"
   run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" import "-ssh-config=$WORK/ssh/ssh_config" -name=prod "$@"
   assert_contains "$OUT" "cluster prod, 3 members at 3.2.32: m1,"
-  assert_contains "$OUT" "there is nothing to do"
+  assert_contains "$OUT" "reports no changes"
   run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" plan -detailed-exitcode
   assert_contains "$OUT" "No changes. Cluster prod is at the declared version: 3 members at 3.2.32."
 }
@@ -72,16 +72,16 @@ by_ssh_is_clean() {
 refuses() {
   cp "$WORK/new/cluster.hcl" "$WORK/whole"
   run_expect 1 import "-process=$SPEC/members"
-  assert_contains "$ERR" "nothing is ever written over"
+  assert_contains "$ERR" "import never overwrites a file"
   cmp "$WORK/new/cluster.hcl" "$WORK/whole"
   run_expect 1 import "-process=$WORK/new" -out=third.hcl
-  assert_contains "$ERR" "no folder of a member is in it"
+  assert_contains "$ERR" "contains no member directories"
   run_expect 1 import -out=third.hcl
-  assert_contains "$ERR" "no host is named"
+  assert_contains "$ERR" "no host given"
   run_expect 1 import -out=third.hcl -- -oProxyCommand=x
   run_expect 1 import -out=third.hcl "x y"
   run_expect 1 import -out=third.hcl 127.0.0.1:1
-  assert_contains "$ERR" "no spec can be made"
+  assert_contains "$ERR" "cannot generate a spec"
   stop_manually m2
   run_expect 1 import "-process=$SPEC/members" -out=third.hcl
   assert_contains "$ERR" "m2:"

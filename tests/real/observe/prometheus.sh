@@ -103,11 +103,11 @@ no_alerts() { [[ $(alerts) == "[]" ]]; }
 DOWN='.labels.check == "member-running"'
 CHECK_FAILED='.labels.alertname == "QuorateLookFailed"'
 # receiver_count STATUS FILTER: counts the Alertmanager's notifications for matching alerts.
-receiver_count() { jq -s "map(.alerts[] | select(.status == \"$1\" and ($2))) | length" "$WORK/heard"; }
+receiver_count() { jq -s "map(.alerts[] | select(.status == \"$1\" and ($2))) | length" "$WORK/notifications"; }
 receiver_got() { (($(receiver_count "$1" "$2") > 0)); }
 
 # The Alertmanager's receiver, which records each notification as a JSON line.
-cat >"$WORK/people.py" <<'PY'
+cat >"$WORK/receiver.py" <<'PY'
 import http.server, sys
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -136,12 +136,12 @@ watched() {
   local ports
   mapfile -t ports < <("$TESTS/tools/free-ports" 3)
   ALERTMANAGER=${ports[0]} SERVICE=${ports[1]}
-  touch "$WORK/heard"
-  python3 -u "$WORK/people.py" "${ports[2]}" "$WORK/heard" >"$WORK/people" 2>&1 </dev/null &
+  touch "$WORK/notifications"
+  python3 -u "$WORK/receiver.py" "${ports[2]}" "$WORK/notifications" >"$WORK/receiver" 2>&1 </dev/null &
   on_exit stop_child $!
   cat >"$WORK/alertmanager.yml" <<YAML
-route: { receiver: people, group_by: ["..."], group_wait: 0s, group_interval: 1s, repeat_interval: 1h }
-receivers: [{ name: people, webhook_configs: [{ url: "http://127.0.0.1:${ports[2]}/" }] }]
+route: { receiver: receiver, group_by: ["..."], group_wait: 0s, group_interval: 1s, repeat_interval: 1h }
+receivers: [{ name: receiver, webhook_configs: [{ url: "http://127.0.0.1:${ports[2]}/" }] }]
 YAML
   start_alertmanager
   sed -i "s|^  backup {|  drift {\n    alertmanager = \"http://127.0.0.1:$ALERTMANAGER\"\n  }\n\n  backup {|" "$SPEC/cluster.hcl"
@@ -180,7 +180,7 @@ notifies() {
 notifies_again() {
   kill "$MANAGER"
   wait "$MANAGER" || true
-  wait_for 40 "a notification fails" grep -F "the Alertmanager was not told" "$WORK/log"
+  wait_for 40 "a notification fails" grep -F "cannot notify Alertmanager" "$WORK/log"
   start_alertmanager
   wait_for 60 "the alert is back" has_alert "$DOWN"
   assert_eq "$(alerts | jq -r "[.[] | select($DOWN)] | .[0].startsAt")" "$SINCE" "start time"
@@ -194,8 +194,8 @@ failing_checks() {
   assert_eq "$(alerts | jq -c ".[] | select($CHECK_FAILED) | .labels" | jq -cS .)" \
     '{"alertname":"QuorateLookFailed","cluster":"test","severity":"critical"}' "labels"
   has_alert "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
-  served >"$WORK/blind.prom"
-  well_formed "$WORK/blind.prom"
+  served >"$WORK/failed.prom"
+  well_formed "$WORK/failed.prom"
   mv "$WORK/aside" "$SPEC/cluster.hcl"
   wait_for 40 "the receiver is notified that checks succeed again" receiver_got resolved "$CHECK_FAILED"
   has_alert "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
@@ -206,9 +206,9 @@ ends() {
   start_manually "$FOLLOWER"
   wait_for 60 "the Alertmanager has no more alerts" no_alerts
   wait_for 40 "the receiver is notified of the resolution" receiver_got resolved "$DOWN"
-  assert_eq "$(jq -rs 'map(.alerts[].labels | [.alertname, .cluster] | join(" ")) | unique | join(", ")' "$WORK/heard")" \
+  assert_eq "$(jq -rs 'map(.alerts[].labels | [.alertname, .cluster] | join(" ")) | unique | join(", ")' "$WORK/notifications")" \
     "QuorateDrift test, QuorateLookFailed test" "all notified alerts"
-  ! grep -F "the Alertmanager was not told: it answers" "$WORK/log" || fail "the Alertmanager rejected a request"
+  ! grep -F "cannot notify Alertmanager: it responded with" "$WORK/log" || fail "the Alertmanager rejected a request"
 }
 
 rules

@@ -61,8 +61,8 @@ exit_reasons() {
   stop_manually m1 KILL
   kill -STOP "$(pid_of m2)"
   status 2 -json
-  assert_contains "$(why_of m1)" "no process of it runs: it was killed (signal 9)"
-  assert_contains "$(why_of m2)" "its process is suspended"
+  assert_contains "$(why_of m1)" "it is not running: it was killed (signal 9)"
+  assert_contains "$(why_of m2)" "its process was suspended"
   run_expect 1 quorate plan -var release=3.2.32
   assert_contains "$OUT$ERR" "kill -CONT $(pid_of m2)"
   kill -CONT "$(pid_of m2)"
@@ -71,23 +71,23 @@ exit_reasons() {
   stop_manually m3
   # It was started manually, so its exit status was not recorded.
   status 2 -json
-  assert_contains "$(why_of m3)" "how it ended was not written down"
+  assert_contains "$(why_of m3)" "its exit status was not recorded"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   stop_manually m3
   status 2 -json
-  assert_contains "$(why_of m3)" "it was told to stop"
+  assert_contains "$(why_of m3)" "it was asked to stop"
   for wal in "$SPEC"/members/m3/data/member/wal/*.wal; do
     cp "$wal" "$WORK/wal"
     printf 'damaged' | dd "of=$wal" bs=1 seek=300 conv=notrunc status=none
   done
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
   status 2 -json
-  assert_contains "$(why_of m3)" "it ended by itself, with exit status"
-  assert_contains "$(why_of m3)" "after it had logged"
+  assert_contains "$(why_of m3)" "it exited with status"
+  assert_contains "$(why_of m3)" "after logging"
   start_manually m3
   wait_for 30 "m3 has exited again" m3_is_gone
   status 2 -json
-  assert_contains "$(why_of m3)" "it ended, after it had logged"
+  assert_contains "$(why_of m3)" "it exited, after logging"
   echo "note: $(why_of m3)"
   cp "$WORK/wal" "$wal"
   start_manually m3

@@ -43,7 +43,7 @@ log "a member's peer URL differs from its rollback point"
 IFS=', ' read -r id _ _ url _ < <(etcdctl3 member list | grep ' m1,')
 etcdctl3 member update "$id" "--peer-urls=${url/127.0.0.1/localhost}" >/dev/null
 all_respond
-refused_unchanged "its peers would look for it at $url" rollback -points
+refused_unchanged "its peers would dial $url" rollback -points
 etcdctl3 member update "$id" "--peer-urls=$url" >/dev/null
 all_respond
 
@@ -68,7 +68,7 @@ unmount m1 m2
 # Start them as their units would, so that they form an empty cluster.
 for member in m1 m2; do start_manually "$member"; done
 for member in m1 m2; do wait_for 20 "$member responds" responds "$member"; done
-refused_unchanged "now there is other data in $SPEC/members/m2/data" restore "$BACKUP"
+refused_unchanged "now there is different data in $SPEC/members/m2/data" restore "$BACKUP"
 for member in m1 m2; do stop_manually "$member" KILL && rm -r "$SPEC/members/$member/data/member"; done
 mount_again m1 m2
 restore 3.4.23
@@ -77,4 +77,4 @@ has kept || fail "the key is missing"
 
 log "all members are down, and the rollback points predate the restore"
 kill_all
-refused_unchanged "it was restored since" rollback -points -to=3.3.27
+refused_unchanged "a restore has since changed the cluster ID" rollback -points -to=3.3.27

@@ -48,7 +48,7 @@ refused_restore "damaged" -var release=3.1.20 "$WORK/damaged"
 refused_restore "does not match the checksum" -var release=3.1.20 "$WORK/damaged/snapshot.db"
 run_expect 1 quorate backup verify "$WORK/damaged/snapshot.db"
 run_expect 1 quorate restore -var release=3.1.20 "$BACKUP"
-assert_contains "$ERR" "needs somebody to approve"
+assert_contains "$ERR" "requires approval"
 
 log "one member is gone"
 lose m3

@@ -75,7 +75,7 @@ at_every_line() {
     echo "killed after: $(tail -n 1 "$(journal)" | cut -c1-160)"
     never_mixed cluster_id3
     others_are_refused 3.2.32
-    [[ $killed -gt 1 ]] || assert_contains "$(why_needed 3.2.32)" "began to restore it"
+    [[ $killed -gt 1 ]] || assert_contains "$(why_needed 3.2.32)" "started a restore from it"
     restore 3.2.32
     assert_matches_backup "$v3" -
   done

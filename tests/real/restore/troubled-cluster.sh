@@ -15,9 +15,9 @@ full() {
   apply 3.4.23
   value=$(head -c 30000 /dev/zero | tr '\0' x)
   for ((i = 0; i < 400; i++)); do
-    etcdctl3 put "big/$i" "$value" >/dev/null 2>"$WORK/said" || break
+    etcdctl3 put "big/$i" "$value" >/dev/null 2>"$WORK/stderr" || break
   done
-  grep "space exceeded" "$WORK/said" >/dev/null || fail "the cluster is not full after $i keys: $(<"$WORK/said")"
+  grep "space exceeded" "$WORK/stderr" >/dev/null || fail "the cluster is not full after $i keys: $(<"$WORK/stderr")"
   keys=$(own_v3 m1)
   backup_now 3.4.23
   run_expect 0 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
@@ -41,7 +41,7 @@ during_a_downgrade() {
   keys=$(own_v3 m1)
   backup_now 3.5.33
   run_expect 0 quorate restore -auto-approve -var release=3.6.14 "$BACKUP"
-  assert_contains "$OUT" "remembers it"
+  assert_contains "$OUT" "records a downgrade in progress"
   note_done "during a downgrade: "
   at_version 3.6.14
   assert_matches_backup "$keys" -
@@ -77,7 +77,7 @@ a_disk_that_fills_up() {
   head -c "$(($(df --output=avail -B1 "$SPEC/members/m2" | tail -n 1) - 30000000))" /dev/zero >"$SPEC/members/m2/fill"
   kill -CONT "$RUN"
   run_ended 1
-  assert_contains "$(<"$WORK/run")" "it was not stopped"
+  assert_contains "$(<"$WORK/run")" "the member was not stopped"
   assert_eq "$(running | wc -l)" 3 "running members with a full disk"
   wait_for 30 "all members respond" all_respond
   assert_eq "$(own_v3 m1)" "$keys" "keys after the aborted restore"

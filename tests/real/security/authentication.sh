@@ -65,7 +65,7 @@ COMMANDS
 
 data() { ctl "$1" get --prefix data/ -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision, .lease]]'; }
 
-# keep_writing VERSION: writes keys until it is told to stop, and lists the acknowledged ones in $WORK/acknowledged.
+# keep_writing VERSION: writes keys until $WORK/enough exists, and lists the acknowledged ones in $WORK/acknowledged.
 keep_writing() {
   local number=0 tick
   exec {tick}<> <(:)
@@ -77,7 +77,7 @@ keep_writing() {
 }
 
 # keep NAME: saves the output of the last command.
-keep() { cat "$WORK/OUT" "$WORK/ERR" >"$WORK/said/$1"; }
+keep() { cat "$WORK/OUT" "$WORK/ERR" >"$WORK/output/$1"; }
 
 # nowhere PATH...: checks that the password is not in these paths, except in etcd's own data directories.
 nowhere() {
@@ -103,7 +103,7 @@ with_a_user() {
   declare_user nobody
   refused 3.2.32 let-in m2 Authenticate 'denied to user "nobody"' 'check `user` and `password`'
   declare_user root '"not-the-password"'
-  refused 3.2.32 let-in m3 Authenticate 'denied to user "root"' "it has another password"
+  refused 3.2.32 let-in m3 Authenticate 'denied to user "root"' "the password is wrong"
   run_expect 1 quorate plan -var release=3.2.32
   assert_not_contains "$OUT$ERR" not-the-password
   declare_user ann
@@ -116,7 +116,7 @@ with_a_user() {
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" "-out=$WORK/imported/cluster.hcl"
   assert_contains "$ERR" "import again with -etcd-user=root"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
-  assert_contains "$ERR" "as QUORATE_VAR_etcd_password"
+  assert_contains "$ERR" "the environment variable QUORATE_VAR_etcd_password"
   export QUORATE_VAR_etcd_password=$PASSWORD
   run_expect 0 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
   run_expect 0 "$QUORATE" "-chdir=$WORK/imported" plan -detailed-exitcode
@@ -127,17 +127,17 @@ with_a_user() {
   declare_user root "chomp(file(\"$WORK/password\"))"
   keep_writing 3.1.20 &
   writer=$!
-  watch_processes "$WORK/said/processes" &
+  watch_processes "$WORK/output/processes" &
   watcher=$!
   on_exit touch "$WORK/enough"
-  run_expect 0 quorate plan "-out=$WORK/said/saved" -var release=3.2.32
+  run_expect 0 quorate plan "-out=$WORK/output/saved" -var release=3.2.32
   keep plan
-  run_expect 0 "$QUORATE" show -json "$WORK/said/saved"
+  run_expect 0 "$QUORATE" show -json "$WORK/output/saved"
   keep show
-  run_expect 0 quorate apply "$WORK/said/saved"
+  run_expect 0 quorate apply "$WORK/output/saved"
   keep apply
   note_done "3.2.32: "
-  assert_contains "$OUT" "trial restore"
+  assert_contains "$OUT" "test restore"
   touch "$WORK/enough"
   wait "$writer" "$watcher"
   assert_no_changes 3.2.32
@@ -148,8 +148,8 @@ with_a_user() {
   keep backup
   run_expect 0 quorate runs show "$(basename "$(dirname "$(journal)")")" -json -var release=3.2.32
   keep runs
-  processes_watched "$WORK/said/processes"
-  nowhere "$WORK/said" "$SPEC/.quorate" "$SPEC/members"
+  processes_watched "$WORK/output/processes"
+  nowhere "$WORK/output" "$SPEC/.quorate" "$SPEC/members"
 }
 
 # Checks that every acknowledged key is present.
@@ -180,7 +180,7 @@ several_rungs() {
   # The spec declares that users will not change during the upgrade.
   sed -i 's/^  rollout {/&\n    users = "frozen"/' "$SPEC/cluster.hcl"
   run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var hold_before=no-return
-  assert_contains "$OUT" 'by users = "frozen"'
+  assert_contains "$OUT" 'with users = "frozen"'
   # A user is added anyway.
   for member in m1 m2 m3; do
     if curl -fsS -m 5 "$(endpoint "$member")/version" | grep -F 3.5.33 >/dev/null; then newer=$member; else older=$member; fi
@@ -188,7 +188,8 @@ several_rungs() {
   ETCDCTL_API=3 ETCDCTL_USER=$CTL_USER "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint "$newer")" \
     user add late:secret >"$WORK/ctl-out"
   apply 3.5.33
-  assert_contains "$APPLIED" "user \"late\" has no password on $older: it was set while versions were mixed"
+  assert_contains "$APPLIED" "user \"late\" has no password on $older, so anyone can log in as that user."
+  assert_contains "$APPLIED" "The password was set while versions were mixed."
   assert_eq "$(data 3.5.33)" "$before" "data"
 }
 
@@ -228,16 +229,16 @@ user grant-role m root
 user add etcd-client:$PASSWORD
 auth enable
 COMMANDS
-  refused 3.3.27 let-in Range 'denied to a client by its certificate, which names "etcd-client"' \
+  refused 3.3.27 let-in Range 'denied to a client whose certificate names "etcd-client"' \
     'etcdctl user grant-role etcd-client root'
   declare_client "${client[@]}" 'user = "root"' "password = var.password"
-  refused 3.3.27 let-in 'denied to user "root"' 'the member goes by the common name of the client certificate, "etcd-client"'
+  refused 3.3.27 let-in 'denied to user "root"' 'the member uses the common name of the client certificate, "etcd-client"'
   ctl_each 3.2.32 <<<"user grant-role etcd-client root"
   declare_client "${client[@]}"
   refused 3.3.27 trial-let-in 'verify = "hash"'
   QUORATE_VAR_verify='hash' apply 3.3.27
   ctl_each 3.3.27 <<<"user revoke-role etcd-client root"
-  QUORATE_VAR_verify='hash' refused 3.4.23 let-in 'which names "etcd-client"'
+  QUORATE_VAR_verify='hash' refused 3.4.23 let-in 'whose certificate names "etcd-client"'
   declare_client "${client[@]}" 'user = "root"' "password = var.password"
   apply 3.4.23
   assert_eq "$(data 3.4.23 | jq length)" 1 "keys"
@@ -266,7 +267,7 @@ by_the_v2_api() {
   refused 2.2.5 let-in /v2/keys/ 'denied to user "ann"' "user grant --roles root ann"
   declare_user root
   apply 2.2.5
-  assert_contains "$APPLIED" "trial restore"
+  assert_contains "$APPLIED" "test restore"
   apply 2.3.8
   at_version 2.3.8
   assert_eq "$(data_v2 "$url")" "$before" "v2 data"
@@ -283,7 +284,7 @@ set_v2() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14
-mkdir "$WORK/said"
+mkdir "$WORK/output"
 # Check that the search can find the password.
 printf '%s\n' "$PASSWORD" >"$WORK/password"
 grep -qaF "$PASSWORD" "$WORK/password" || fail "the search does not find the password"

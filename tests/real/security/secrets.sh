@@ -43,11 +43,11 @@ record() {
   local name=$1 status=$2
   shift 2
   run_expect "$status" "$@"
-  cat "$WORK/OUT" "$WORK/ERR" >"$WORK/said/$name"
+  cat "$WORK/OUT" "$WORK/ERR" >"$WORK/output/$name"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
-mkdir "$WORK/said"
+mkdir "$WORK/output"
 use_tls_spec
 sed '/-----/d' "$WORK/pki/client.key" >"$WORK/secrets"
 printf '%s\n' "$TOKEN" "$VALUE" >>"$WORK/secrets"
@@ -66,29 +66,29 @@ use_undeclared_secrets() {
   echo 'variable "pw" {}' >"$SPEC/secret.hcl"
 }
 
-watch_processes "$WORK/said/processes" &
+watch_processes "$WORK/output/processes" &
 on_exit stop_child $!
 on_exit touch "$WORK/enough"
 log "create, plan, apply a saved plan, and inspect everything"
 record create 0 quorate apply -auto-approve -var release=3.1.20
-record plan 0 quorate plan "-out=$WORK/said/saved" -var release=3.2.32
-record show 0 "$QUORATE" show -json "$WORK/said/saved"
-record apply 0 quorate apply "$WORK/said/saved" -var release=3.2.32
-assert_contains "$(cat "$WORK/said/apply")" "Done in"
+record plan 0 quorate plan "-out=$WORK/output/saved" -var release=3.2.32
+record show 0 "$QUORATE" show -json "$WORK/output/saved"
+record apply 0 quorate apply "$WORK/output/saved" -var release=3.2.32
+assert_contains "$(cat "$WORK/output/apply")" "Done in"
 record json 0 quorate plan -json -var release=3.2.32
 record backup 0 quorate backup -json -var release=3.2.32
 run=$(basename "$(dirname "$(journal)")")
 record runs 0 quorate runs show "$run" -json -var release=3.2.32
 record clean 0 quorate clean -dry-run -var release=3.2.32
-grep -q TRACE "$WORK/said/"* || grep -q DEBUG "$WORK/said/"* || echo "note: nothing was logged"
+grep -q TRACE "$WORK/output/"* || grep -q DEBUG "$WORK/output/"* || echo "note: nothing was logged"
 
 log "errors"
 record short 1 env QUORATE_VAR_password= "$QUORATE" -chdir="$SPEC" plan -var release=3.2.32
 record wrong_type 1 quorate plan -var release=3.2.32 -var "soak=$VALUE x" -var "password=$VALUE"
 # `soak` is not a sensitive variable, so the error may quote its value. Remove it with a shell builtin, because another
 # program would have it on its command line.
-wrong_type=$(<"$WORK/said/wrong_type")
-printf '%s\n' "${wrong_type//"$VALUE x"/}" >"$WORK/said/wrong_type"
+wrong_type=$(<"$WORK/output/wrong_type")
+printf '%s\n' "${wrong_type//"$VALUE x"/}" >"$WORK/output/wrong_type"
 record no_name 1 quorate plan -var release=3.2.32 -var "$TOKEN"
 cp "$WORK/pki/client.key" "$WORK/broken.key"
 sed -i '2s/^..../XXXX/' "$WORK/broken.key"
@@ -99,10 +99,10 @@ first=$SPEC
 log "a password that is not declared sensitive, and a token in a URL"
 use_undeclared_secrets
 record undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-record undeclared_plan 0 quorate plan "-out=$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
+record undeclared_plan 0 quorate plan "-out=$WORK/output/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
 record undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
-record undeclared_apply 0 quorate apply "$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
-assert_contains "$(cat "$WORK/said/undeclared_apply")" "-var pw as given"
+record undeclared_apply 0 quorate apply "$WORK/output/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
+assert_contains "$(cat "$WORK/output/undeclared_apply")" "-var pw as before"
 
 log "secrets in a member's environment, which etcd logs"
 run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
@@ -117,14 +117,14 @@ grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does no
 rm "$SPEC"/members/m1/{env,log}
 touch "$WORK/enough"
 
-processes_watched "$WORK/said/processes"
+processes_watched "$WORK/output/processes"
 # Exclude the command lines where the test itself passes secrets: its -var arguments to quorate, and its edits of the
 # spec.
 grep -vF -e "-var $TOKEN" -e "password=$VALUE" -e "-var pw=$PLAIN" -e "|.tar.gz?token=$QUERY" -e "grep -q token=$QUERY" \
-  "$WORK/said/processes" >"$WORK/processes"
-mv "$WORK/processes" "$WORK/said/processes"
-secret_free "$WORK/said" "$SPEC/.quorate" "$SPEC/members" "$first/.quorate" "$first/members"
+  "$WORK/output/processes" >"$WORK/processes"
+mv "$WORK/processes" "$WORK/output/processes"
+secret_free "$WORK/output" "$SPEC/.quorate" "$SPEC/members" "$first/.quorate" "$first/members"
 for pid in $(running | cut -d' ' -f1); do
   if grep -aF -f "$WORK/secrets" "/proc/$pid/environ" "/proc/$pid/cmdline"; then fail "a secret is in process $pid"; fi
 done
-assert_eq "$(find "$SPEC/.quorate" "$WORK/said/saved" -perm /077 | wc -l)" 0 "files that others can read"
+assert_eq "$(find "$SPEC/.quorate" "$WORK/output/saved" -perm /077 | wc -l)" 0 "files that others can read"

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Two people cannot collide: a second apply is refused from the same state and
-# from another one, and told who is at work since when; commands that only look
-# are not. A lock goes with its holder, also by kill -9: then apply works at once.
-# A lock that is lost in the middle of a run ends it at a safe point.
+# Tests locking. A second apply is refused, from the same state directory or another one, and the error shows who holds
+# the lock and since when. Read-only commands still work. A lock is released when its holder exits, even by kill -9. A
+# run that loses its lock stops at a safe point.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -36,15 +35,15 @@ from_other() { SPEC=$OTHER "$@"; }
 
 a_second_apply() {
   start_apply 3.2.32
-  refused_by_lock "the state is in use" "$(basename "$(dirname "$(journal)")")"
-  from_other refused_by_lock "somebody else is at work on this host" "$(basename "$(dirname "$(journal)")")"
+  refused_by_lock "the state is locked" "$(basename "$(dirname "$(journal)")")"
+  from_other refused_by_lock "is locked by another run" "$(basename "$(dirname "$(journal)")")"
   run_expect 1 quorate backup -var release=3.2.32
-  assert_contains "$ERR" "the state is in use"
+  assert_contains "$ERR" "the state is locked"
   run_expect 1 quorate unlock -var release=3.2.32
-  assert_contains "$ERR" "the holder of the lock lives"
+  assert_contains "$ERR" "the lock holder is still running"
   # Read-only commands need no lock.
   run_expect 0 quorate runs -var release=3.2.32
-  assert_contains "$OUT" "goes on right now"
+  assert_contains "$OUT" "in progress"
   run_expect 0 quorate backup list -var release=3.2.32
   run_expect 0 quorate validate -var release=3.2.32
   until_a_stop
@@ -60,13 +59,13 @@ after_kill() {
   assert_contains "$OUT" "Done in"
   assert_eq "$(find "$SPEC/members/.quorate" -name '*.lock*' | wc -l)" 0 "locks left on the host"
   run_expect 0 quorate runs show "$dead" -var release=3.2.32
-  assert_contains "$OUT" "Ended without a word"
+  assert_contains "$OUT" "Ended unexpectedly"
   run_expect 0 quorate runs show -json "$dead" -var release=3.2.32
   assert_eq "$(json "$WORK/OUT" '.run.state')" died "state of the killed run"
   assert_eq "$(json "$WORK/OUT" '.journal[0].entry')" run-started "its first line"
   # The next run in the first state directory reports the previous holder.
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  assert_contains "$ERR" "ended without giving the state back"
+  assert_contains "$ERR" "exited without unlocking the state"
 }
 
 records_of_others() {
@@ -105,7 +104,7 @@ a_lost_lock() {
   until_a_stop
   wait_for 10 "the lock holder is found and killed" kill_holder
   run_ended 1
-  assert_contains "$(cat "$WORK/run")" "is lost"
+  assert_contains "$(cat "$WORK/run")" "lost the lock on"
   assert_eq "$(jq -r 'select(.entry == "lock-lost") | .entry' "$(journal)")" lock-lost "the journal's entry"
   # The current member is up again, and no other was stopped.
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \

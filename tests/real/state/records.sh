@@ -26,9 +26,9 @@ backups_are_kept_and_pruned() {
   assert_eq "$(wc -l <<<"$ids")" 3 "the two newest backups and that of the upgrade"
   assert_contains "$ids" "$upgrade"
   assert_eq "$(json "$WORK/OUT" ".backups[] | select(.id == \"$upgrade\") | .needed")" \
-    "the way back of the last run that changed the cluster" "the reason for keeping it"
+    "needed to roll back the last run that changed the cluster" "the reason for keeping it"
   q 0 backup list
-  assert_contains "$OUT" "stays the way back of the last run"
+  assert_contains "$OUT" "kept needed to roll back the last run"
   q 0 backup prune -dry-run
   assert_contains "$OUT" "Nothing to prune."
   sed -i 's/^    keep = 2/    keep = 1/' "$SPEC/cluster.hcl"
@@ -75,7 +75,7 @@ runs_are_shown() {
   cp "$journal" "$WORK/whole"
   truncate -s -9 "$journal"
   q 0 runs show "$UPGRADE"
-  assert_contains "$OUT" "cut short by a crash"
+  assert_contains "$OUT" "truncated by a crash"
   assert_no_changes 3.2.32
   [[ -n $(tail -c 1 "$journal") ]] || fail "plan modified a journal"
   q 0 apply -auto-approve
@@ -93,7 +93,7 @@ runs_are_shown() {
   copy=20991231T235959Z-00000000
   cp -a "$SPEC/.quorate/runs/$UPGRADE" "$SPEC/.quorate/runs/$copy"
   q 1 runs show "$copy"
-  assert_contains "$ERR" "this folder is a copy"
+  assert_contains "$ERR" "the directory of run $copy is a copy"
   # None of that blocks an apply.
   q 0 apply -auto-approve
   rm -r "$SPEC/.quorate/runs/$copy"
@@ -120,7 +120,7 @@ all_is_private() {
 leftovers_are_removed() {
   local store=$SPEC/members/.quorate data=$SPEC/members/m1/data before sleeper
   before=$(members)
-  mkdir -p "$store/3.0.17" "$store/2.3.8" "$data.part.quorate-x-v3.1.20" "$data.bak" "$data.quorate-of-somebody" "$WORK/precious"
+  mkdir -p "$store/3.0.17" "$store/2.3.8" "$data.part.quorate-x-v3.1.20" "$data.bak" "$data.quorate-unrelated" "$WORK/precious"
   cp "$(command -v sleep)" "$store/2.3.8/etcd"
   "$store/2.3.8/etcd" 600 &
   sleeper=$!
@@ -131,7 +131,7 @@ leftovers_are_removed() {
   q 1 clean
   assert_contains "$ERR" "quorate -chdir=$SPEC clean -auto-approve"
   q 0 clean -dry-run
-  assert_contains "$OUT" "the way back of the last run"
+  assert_contains "$OUT" "needed to roll back the last run"
   assert_file "$store/3.0.17"
   q 0 clean -auto-approve
   for gone in "$store/3.0.17" "$data.part.quorate-x-v3.1.20" "$store/3.2.32/etcd.part-0123" "$SPEC/members/m1/.etcd.quorate-new" \
@@ -140,14 +140,14 @@ leftovers_are_removed() {
   done
   assert_eq "$(find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20' -type d | wc -l)" 3 "rollback points"
   for stays in "$store/3.1.20/etcd" "$store/3.2.32/etcd" "$store/2.3.8/etcd" "$store/notes" "$data.bak/x" \
-    "$data.quorate-of-somebody" "$WORK/precious/x"; do
+    "$data.quorate-unrelated" "$WORK/precious/x"; do
     assert_file "$stays"
   done
   q 0 clean -all -auto-approve -json
   assert_eq "$(find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l | wc -l)" 0 "rollback points after -all"
   assert_eq "$(json "$WORK/OUT" '[.clean.removed[] | select(test("data.quorate-"))] | length')" 3 "rollback points in -json"
   assert_no_file "$store/3.1.20"
-  for stays in "$store/2.3.8/etcd" "$store/notes" "$data.bak/x" "$data.quorate-of-somebody" "$WORK/precious/x"; do
+  for stays in "$store/2.3.8/etcd" "$store/notes" "$data.bak/x" "$data.quorate-unrelated" "$WORK/precious/x"; do
     assert_file "$stays"
   done
   assert_eq "$(members)" "$before" "members after clean"

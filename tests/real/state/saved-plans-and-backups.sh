@@ -14,7 +14,7 @@ backup_now() {
   assert_matches_schema "$dir/manifest.json"
   MANIFEST=$(cat "$dir/manifest.json")
   BACKUP=$dir
-  assert_contains "$(jq -r 'select(.type == "backup") | .backup.checks[]' "$WORK/OUT")" "trial restore"
+  assert_contains "$(jq -r 'select(.type == "backup") | .backup.checks[]' "$WORK/OUT")" "test restore"
   assert_eq "$(find "$dir" -perm /077 | wc -l)" 0 "backup files that others can read"
 }
 
@@ -40,7 +40,7 @@ backups_of_2_1() {
   assert_no_file "$BACKUP/snapshot.db"
   # 2.x listens only on TCP, so quorate itself relays into its network namespace.
   if unshare -rn true 2>/dev/null; then
-    assert_contains "$(jq -r '.checks[].result' <<<"$MANIFEST")" "restored in a network of its own"
+    assert_contains "$(jq -r '.checks[].result' <<<"$MANIFEST")" "restored in an isolated network"
   fi
 }
 
