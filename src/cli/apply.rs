@@ -17,7 +17,7 @@ use crate::plan::model::Plan;
 use crate::session::upgrade_path::{self, Completed, Frontend, PathEvent, PathOutcome};
 use crate::session::{CommandRule, Session};
 use crate::units::{MemberName, Span, Version};
-use crate::view::{Climbed, applying_text, json_line, plan_json, rung_text};
+use crate::view::{CompletedRungs, applying_text, json_line, plan_json, rung_text};
 
 pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if args.plan_file.is_none() && !args.auto_approve {
@@ -114,7 +114,7 @@ impl Frontend for Terminal<'_> {
     }
 
     async fn run(&self, plan: &Plan, live: Live, Completed { rungs, took }: Completed) -> Result<Ending, Failure> {
-        run_one(self.context, self.session, plan, live, &self.signals, Climbed { rungs, took }).await
+        run_one(self.context, self.session, plan, live, &self.signals, CompletedRungs { rungs, took }).await
     }
 
     fn report(&self, event: PathEvent<'_>) {
@@ -166,7 +166,7 @@ pub(super) async fn perform(context: &Context, session: &Session, plan: &Plan, l
     if plan.is_empty() {
         return Ok(Exit::Success);
     }
-    Ok(Exit::of(&run_one(context, session, plan, live, &Signals::listen()?, Climbed::default()).await?))
+    Ok(Exit::of(&run_one(context, session, plan, live, &Signals::listen()?, CompletedRungs::default()).await?))
 }
 
 async fn run_one(
@@ -175,11 +175,11 @@ async fn run_one(
     plan: &Plan,
     live: Live,
     signals: &Signals,
-    progress: Climbed,
+    progress: CompletedRungs,
 ) -> Result<Ending, Failure> {
     let again = again::finish(context, plan, &session.sensitive);
     let reporter = context.screen.reporter(Some((plan, again.clone())));
-    reporter.goes_on_after(progress);
+    reporter.set_completed_rungs(progress);
     let result = session::execute(session, (plan, &again), &live, signals, &|event| reporter.event(&event)).await;
     signals.end_run();
     live.close().await;

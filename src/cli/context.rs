@@ -9,7 +9,7 @@ use crate::plan::model::Plan;
 use crate::session::CommandRule;
 use crate::spec::read_pipe;
 use crate::view::{
-    Clock, Color, Face, Output, Reporter, Style, Terminal, TerminalKind, json_line, plan_json, plan_text,
+    Clock, Color, Output, ProgressFormat, Reporter, Style, Terminal, TerminalKind, json_line, plan_json, plan_text,
     verbose_plan_text,
 };
 
@@ -163,11 +163,11 @@ impl Screen {
     pub fn reporter(&self, plan: Option<(&Plan, crate::view::Again)>) -> Reporter {
         // Log lines would corrupt a display that is redrawn in place.
         let is_logging = std::env::var_os(super::logging::VARIABLE).is_some_and(|value| !value.is_empty());
-        let face = match (self.format, self.terminal.kind) {
-            (Format::Json, _) => Face::Json,
-            (Format::Human, TerminalKind::Live) if !is_logging => Face::Live,
-            (Format::Human, _) => Face::Lines,
+        let progress_format = match (self.format, self.terminal.kind) {
+            (Format::Json, _) => ProgressFormat::Json,
+            (Format::Human, TerminalKind::Live) if !is_logging => ProgressFormat::Live,
+            (Format::Human, _) => ProgressFormat::Lines,
         };
-        Reporter::new(plan, face, self.style(), self.out.clone(), Clock::system()).verbose(self.verbose)
+        Reporter::new(plan, progress_format, self.style(), self.out.clone(), Clock::system()).verbose(self.verbose)
     }
 }

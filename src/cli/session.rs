@@ -23,7 +23,7 @@ use crate::session::{CommandRule, Records, Session, SessionError};
 use crate::spec::{Diagnostic, Inputs};
 use crate::state::timestamp;
 use crate::view::{
-    Again, BackupSummary, LastWords, Output, Reporter, Terminal, TerminalKind, diagnostics_text, stale_lock_text,
+    AbortReport, Again, BackupSummary, Output, Reporter, Terminal, TerminalKind, diagnostics_text, stale_lock_text,
 };
 
 pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
@@ -247,7 +247,7 @@ pub async fn execute(
 pub struct Signals {
     stop: StopSignal,
     /// The summary of the active run, printed on a forced exit.
-    exit_summary: Arc<Mutex<Option<LastWords>>>,
+    exit_summary: Arc<Mutex<Option<AbortReport>>>,
 }
 
 impl Signals {
@@ -295,7 +295,7 @@ impl Signals {
         (plan, again): (&Plan, &'a Again),
         events: Events<'a>,
     ) -> (StopSignal, impl Fn(crate::execute::event::Event) + Send + Sync + 'a) {
-        *self.exit_summary() = Some(LastWords::new(plan, again.clone()));
+        *self.exit_summary() = Some(AbortReport::new(plan, again.clone()));
         let recording = move |event| {
             if let Event::Journal(line) = &event
                 && let Entry::RunStarted { run, .. } = &line.entry
@@ -321,7 +321,7 @@ impl Signals {
         self.end_run()
     }
 
-    fn exit_summary(&self) -> std::sync::MutexGuard<'_, Option<LastWords>> {
+    fn exit_summary(&self) -> std::sync::MutexGuard<'_, Option<AbortReport>> {
         self.exit_summary.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -335,7 +335,7 @@ pub async fn take_backup(session: &Session, stop: StopSignal, events: Events<'_>
 /// the process group.
 const DEBOUNCE: Duration = Duration::from_millis(500);
 
-fn stop_on_signals(exit_summary: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, Failure> {
+fn stop_on_signals(exit_summary: &Arc<Mutex<Option<AbortReport>>>) -> Result<StopSignal, Failure> {
     let (sender, receiver) = watch::channel(None);
     let kinds =
         [(SignalKind::interrupt(), "SIGINT"), (SignalKind::terminate(), "SIGTERM"), (SignalKind::hangup(), "SIGHUP")];

@@ -99,7 +99,7 @@ pub fn find(files: &[(&str, &str)]) -> Result<Command, String> {
     let [command] = <[_; 1]>::try_from(found)
         .map_err(|found| format!("the unit has {} effective ExecStart lines instead of one", found.len()))?;
     if command.line[0].raw.trim_start_matches(['-', ':', '+', '!']).starts_with('@') {
-        return Err("its ExecStart gives the program another name (@)".to_owned());
+        return Err("its ExecStart overrides the program name with the @ prefix".to_owned());
     }
     if command.line.iter().any(|word| word.raw == ";") {
         return Err("its ExecStart contains several commands".to_owned());

@@ -51,10 +51,10 @@ pub use plans::markdown::plan_markdown;
 pub use plans::plan::last_line;
 pub(crate) use plans::plan::verbose_plan_text;
 pub use plans::refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
-pub use progress::availability::Climbed;
-pub use progress::last_words::LastWords;
+pub use progress::abort_report::AbortReport;
+pub use progress::availability::CompletedRungs;
 pub use progress::logs::unexpected_text;
-pub use progress::reporter::{Clock, Face, Reporter};
+pub use progress::reporter::{Clock, ProgressFormat, Reporter};
 pub use progress::summary::{RunSummary, summary_text};
 pub use records::backups::backups_text;
 pub use records::history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
@@ -72,6 +72,6 @@ pub(crate) use testing::strictness::accepted;
 #[doc(hidden)]
 #[deprecated = "renamed"]
 pub use self::{
-    ReportInput as ReportOf, active_run_text as under_way_text, check_log_text as look_text,
-    stale_lock_text as left_by_text,
+    AbortReport as LastWords, CompletedRungs as Climbed, ProgressFormat as Face, ReportInput as ReportOf,
+    active_run_text as under_way_text, check_log_text as look_text, stale_lock_text as left_by_text,
 };

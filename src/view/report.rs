@@ -24,12 +24,12 @@ use crate::units::escape::{escape, escape_json, escape_lines};
 use crate::view::again::Again;
 use crate::view::plans::phrases::verb;
 use crate::view::plans::plan::{
-    FORESEEN, checks_total, head_facts, last_line, later_title, line_stands_before, no_return_rows, no_return_title,
-    note_sentences, outcome, rung_title, title, what_completes,
+    FORECAST_NOTE, checks_total, head_facts, last_line, later_title, no_return_rows, no_return_title, note_sentences,
+    outcome, rung_title, step_after_no_return, title, what_completes,
 };
 use crate::view::plans::step::{headline, rows};
-use crate::view::progress::narrate::{Narrator, Pace, Utterance};
-use crate::view::progress::summary::{RunSummary, ending_sentence, runs_as_before, use_of_points, way_back};
+use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
+use crate::view::progress::summary::{RunSummary, ending_sentence, rollback_hint, runs_as_before, use_of_points};
 use crate::view::records::history::{RunRecord, summary};
 use crate::view::terminal::page::Tone;
 use crate::view::terminal::words::{format_duration, grouped, milliseconds, sentence};
@@ -193,7 +193,7 @@ fn next(input: &ReportInput<'_>, summary: Option<&RunSummary>) -> Vec<String> {
             .into_iter()
             .collect(),
         Some(Ending::Held { .. }) => {
-            vec![format!("run {again} to continue from the pause"), format!("or roll back: {}", way_back(summary))]
+            vec![format!("run {again} to continue from the pause"), format!("or roll back: {}", rollback_hint(summary))]
         }
         Some(Ending::Interrupted { .. }) => vec![format!("run {again} to finish from the current state")],
         Some(Ending::Failed { todo, rolled_back, .. }) => {
@@ -316,7 +316,7 @@ fn plan_part(plan: &Plan) -> Value {
         "sha256": plan.digest().to_string(),
         "rungs": plan.rungs.iter().map(|one| rung(plan, one)).collect::<Vec<_>>(),
         "later": later.collect::<Vec<_>>(),
-        "foreseen": FORESEEN,
+        "foreseen": FORECAST_NOTE,
         "checks_total": checks_total(plan),
         "checks": checks.collect::<Vec<_>>(),
         "warnings": note_sentences(&plan.warnings),
@@ -324,7 +324,7 @@ fn plan_part(plan: &Plan) -> Value {
 }
 
 fn rung(plan: &Plan, rung: &Rung) -> Value {
-    let line_before = rung.no_return.as_ref().and_then(|no_return| line_stands_before(rung, no_return));
+    let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     let line = |no_return: &NoReturn| json!({ "title": sentence(no_return_title(rung)), "which": what_completes(rung, no_return), "rows": no_return_rows(no_return).map(|(label, text)| [label.to_owned(), text]) });
     let steps = rung.steps.iter().map(|step| {
         json!({
@@ -398,11 +398,11 @@ fn journal(plan: Option<&Plan>, lines: &[Line]) -> Vec<Value> {
     let mut narrator = Narrator::new(plan);
     let mut entries = Vec::new();
     for line in lines.iter().take(MAX_ENTRIES) {
-        for utterance in narrator.tell(&Event::Journal(line.clone()), Duration::ZERO) {
-            let (tone, text, below) = match utterance {
-                Utterance::Said { tone, text, below } => (tone, text, below),
-                Utterance::Doing { pace: Pace::Once, text, .. } => (Tone::Faint, text, Vec::new()),
-                Utterance::Doing { .. } | Utterance::Over(_) => continue,
+        for progress_line in narrator.narrate(&Event::Journal(line.clone()), Duration::ZERO) {
+            let (tone, text, below) = match progress_line {
+                ProgressLine::Finished { tone, text, below } => (tone, text, below),
+                ProgressLine::Active { pace: Pace::Once, text, .. } => (Tone::Faint, text, Vec::new()),
+                ProgressLine::Active { .. } | ProgressLine::Ended(_) => continue,
             };
             entries.push(json!({ "at": line.at, "tone": class(tone), "text": text, "below": below }));
         }

@@ -233,15 +233,16 @@ fn steady_clock() -> Clock {
     }
 }
 
-fn reported(run: (Vec<Event>, Ending), face: Face, color: Color) -> String {
-    reported_with(run, face, color, false)
+fn reported(run: (Vec<Event>, Ending), progress_format: ProgressFormat, color: Color) -> String {
+    reported_with(run, progress_format, color, false)
 }
-fn reported_with(run: (Vec<Event>, Ending), face: Face, color: Color, verbose: bool) -> String {
+fn reported_with(run: (Vec<Event>, Ending), progress_format: ProgressFormat, color: Color, verbose: bool) -> String {
     let out = Shared::default();
     let style = Style { width: 100, color };
     let plan = fixtures::upgrade();
-    let reporter = Reporter::new(Some((&plan, Again::default())), face, style, Output::to(out.clone()), steady_clock())
-        .verbose(verbose);
+    let reporter =
+        Reporter::new(Some((&plan, Again::default())), progress_format, style, Output::to(out.clone()), steady_clock())
+            .verbose(verbose);
     for event in &run.0 {
         reporter.event(event);
     }
@@ -251,18 +252,18 @@ fn reported_with(run: (Vec<Event>, Ending), face: Face, color: Color, verbose: b
 
 #[test]
 fn a_good_run_in_a_pipe() {
-    assert_snapshot!(reported(runs::good(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::good(), ProgressFormat::Lines, Color::Off));
 }
 
 #[test]
 fn a_verbose_run_reports_every_operation() {
-    let runs = [runs::good(), runs::failed()].map(|run| reported_with(run, Face::Lines, Color::Off, true));
+    let runs = [runs::good(), runs::failed()].map(|run| reported_with(run, ProgressFormat::Lines, Color::Off, true));
     assert_snapshot!(runs.join("\n"));
 }
 
 #[test]
 fn a_run_prints_one_line_for_each_step_and_its_outcome_last() {
-    let text = reported(runs::good(), Face::Lines, Color::Off);
+    let text = reported(runs::good(), ProgressFormat::Lines, Color::Off);
     assert_eq!(text.lines().filter(|line| line.contains("/7] ")).count(), 7, "{text}");
     assert!(text.lines().next_back().is_some_and(|line| line.starts_with("Done in ")), "{text}");
 }
@@ -279,23 +280,23 @@ fn a_long_wait_in_a_pipe_is_reported_every_30_seconds() {
         soaking: false,
     };
     events.splice(1..1, std::iter::repeat_n(waiting, 70));
-    assert_eq!(reported((events, ending), Face::Lines, Color::Off).matches("for: a slow member").count(), 2);
+    assert_eq!(reported((events, ending), ProgressFormat::Lines, Color::Off).matches("for: a slow member").count(), 2);
 }
 
 #[test]
 fn a_failed_run_in_a_pipe() {
-    assert_snapshot!(reported(runs::failed(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::failed(), ProgressFormat::Lines, Color::Off));
 }
 
 /// Failed requests to the current member are not reported, but a cluster-wide stall is.
 #[test]
 fn a_watched_run_in_a_pipe() {
-    assert_snapshot!(reported(runs::watched(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::watched(), ProgressFormat::Lines, Color::Off));
 }
 
 #[test]
 fn a_run_in_which_clients_stalled_too_long_in_a_pipe() {
-    assert_snapshot!(reported(runs::stalled(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::stalled(), ProgressFormat::Lines, Color::Off));
 }
 
 /// Only the live view shows it.
@@ -310,21 +311,23 @@ fn the_strip_is_omitted_from_lines_and_json() {
     };
     let strip = Event::Strip { members: vec![member] };
     let (mut events, ending) = runs::watched();
-    let without = [Face::Lines, Face::Json].map(|face| reported((events.clone(), ending.clone()), face, Color::Off));
+    let without = [ProgressFormat::Lines, ProgressFormat::Json]
+        .map(|progress_format| reported((events.clone(), ending.clone()), progress_format, Color::Off));
     events.insert(3, strip);
-    let with = [Face::Lines, Face::Json].map(|face| reported((events.clone(), ending.clone()), face, Color::Off));
+    let with = [ProgressFormat::Lines, ProgressFormat::Json]
+        .map(|progress_format| reported((events.clone(), ending.clone()), progress_format, Color::Off));
     // The extra event advances the clock, so only the number of lines can be compared.
     assert_eq!(with.map(|text| text.lines().count()), without.map(|text| text.lines().count()));
 }
 
 #[test]
 fn an_interrupted_run_in_a_pipe() {
-    assert_snapshot!(reported(runs::interrupted(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::interrupted(), ProgressFormat::Lines, Color::Off));
 }
 
 #[test]
 fn every_line_in_a_pipe_is_unwrapped_and_timestamped() {
-    let text = reported(runs::failed(), Face::Lines, Color::Off);
+    let text = reported(runs::failed(), ProgressFormat::Lines, Color::Off);
     let (log, summary) = text.split_once("\n\n").unwrap();
     assert!(log.lines().all(|line| line.starts_with("2026-01-02T15:")), "{log}");
     assert!(!text.chars().any(|c| c != '\n' && is_hidden(c)));
@@ -335,7 +338,7 @@ fn every_line_in_a_pipe_is_unwrapped_and_timestamped() {
 #[test]
 fn a_run_as_json_is_one_object_per_line() {
     let (events, ending) = runs::failed();
-    let text = reported((events.clone(), ending), Face::Json, Color::On);
+    let text = reported((events.clone(), ending), ProgressFormat::Json, Color::On);
     let lines: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(lines.len(), events.len() + 1);
     for (line, event) in lines.iter().zip(&events) {
@@ -378,8 +381,13 @@ fn a_reader_that_goes_away_does_not_stop_the_work() {
     }
     let plan = fixtures::upgrade();
     let output = Output::to(Gone);
-    let reporter =
-        Reporter::new(Some((&plan, Again::default())), Face::Lines, Style::plain(100), output.clone(), steady_clock());
+    let reporter = Reporter::new(
+        Some((&plan, Again::default())),
+        ProgressFormat::Lines,
+        Style::plain(100),
+        output.clone(),
+        steady_clock(),
+    );
     let (events, ending) = runs::good();
     for event in &events {
         reporter.event(event);

@@ -289,7 +289,7 @@ fn uneditable_command_is_left_to_the_user() {
     };
     check("/usr/bin/etcd $OPTIONS", "set by a variable");
     check("/usr/bin/etcd --debug --ca-file $CA", "the variable $CA");
-    check("@/usr/bin/etcd etcd --debug --ca-file=/x", "another name");
+    check("@/usr/bin/etcd etcd --debug --ca-file=/x", "overrides the program name");
     check("/usr/bin/etcd --debug --ca-file=/x ; /bin/true", "several commands");
     check("/usr/bin/etcd --debug --ca-file=/%i", "with a specifier");
     let nothing = facts(&["--debug"], &[], Vec::new());

@@ -13,7 +13,7 @@ use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{
-    alone, is_downgrade, last_line, later_title, line_stands_before, mixed_versions, unresponsive, version_path,
+    alone, is_downgrade, last_line, later_title, mixed_versions, step_after_no_return, unresponsive, version_path,
 };
 use crate::view::plans::step::{diff_tone, member_list, settings_of, subject};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -163,7 +163,8 @@ fn changed_options(change: &SettingsChange) -> Vec<String> {
 
 fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
     for step in &rung.steps {
-        if let Some(no_return) = rung.no_return.as_ref().filter(|line| line_stands_before(rung, line) == Some(step.id))
+        if let Some(no_return) =
+            rung.no_return.as_ref().filter(|line| step_after_no_return(rung, line) == Some(step.id))
         {
             page.text(STEP_INDENT, Tone::Warn, &no_return_line(rung, no_return, step));
         }
@@ -218,7 +219,7 @@ fn write_later_rung(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen
 fn write_notes(page: &mut Page, plan: &Plan) {
     for rung in &plan.rungs {
         let Some(no_return) = &rung.no_return else { continue };
-        if let Some(step) = line_stands_before(rung, no_return) {
+        if let Some(step) = step_after_no_return(rung, no_return) {
             page.hanging(0, Tone::Plain, &format!("Rollback after step {}:", step.0), &no_return.after);
         }
     }

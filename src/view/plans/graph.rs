@@ -6,8 +6,8 @@ use crate::plan::model::{Gate, NoReturn, Plan, Rung, Step, Undo};
 use crate::units::escape::escape;
 use crate::view::plans::phrases::{gate, undo, verb};
 use crate::view::plans::plan::{
-    FORESEEN, alone, last_line, later_title, line_stands_before, no_return_rows, no_return_title, rung_title, title,
-    what_completes,
+    FORECAST_NOTE, alone, last_line, later_title, no_return_rows, no_return_title, rung_title, step_after_no_return,
+    title, what_completes,
 };
 use crate::view::plans::step::{headline, subject};
 use crate::view::terminal::words::count;
@@ -103,7 +103,7 @@ impl Graph {
             graph.add(plan, rung, rung_title(rung));
         }
         for (index, later) in plan.later.iter().enumerate() {
-            let title = format!("{}: {FORESEEN}", later_title(plan, index, later));
+            let title = format!("{}: {FORECAST_NOTE}", later_title(plan, index, later));
             graph.add(&alone(plan, later), &later.rung, title);
         }
         graph
@@ -116,7 +116,7 @@ impl Graph {
         let frame = self.frames.len() + 1;
         let last = self.frames.last().and_then(|frame| frame.nodes.last());
         let mut undone_to = last.map_or_else(|| self.begin.id.clone(), |node| node.id.clone());
-        let line_before = rung.no_return.as_ref().and_then(|no_return| line_stands_before(rung, no_return));
+        let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
         let mut nodes = Vec::new();
         for step in &rung.steps {
             if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {

@@ -6,8 +6,8 @@ use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, R
 use crate::units::escape::{escape, escape_lines};
 use crate::view::plans::phrases::verb;
 use crate::view::plans::plan::{
-    FORESEEN, alone, checks_total, head_facts, last_line, later_title, line_stands_before, mixed_versions,
-    no_return_rows, no_return_title, note_sentences, outcome, rung_title, title, what_completes,
+    FORECAST_NOTE, alone, checks_total, head_facts, last_line, later_title, mixed_versions, no_return_rows,
+    no_return_title, note_sentences, outcome, rung_title, step_after_no_return, title, what_completes,
 };
 use crate::view::plans::restore::source_rows;
 use crate::view::plans::step::{headline, rows, settings_of};
@@ -64,7 +64,7 @@ fn render(plan: &Plan, detail: Detail) -> String {
     }
     for (index, later) in plan.later.iter().enumerate() {
         page.heading(3, &later_title(plan, index, later));
-        page.paragraph(&text(FORESEEN));
+        page.paragraph(&text(FORECAST_NOTE));
         write_rung(&mut page, &alone(plan, later), &later.rung, detail);
     }
     write_checks(&mut page, plan);
@@ -95,7 +95,7 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
     if rung.steps.is_empty() {
         return;
     }
-    let line_before = rung.no_return.as_ref().and_then(|no_return| line_stands_before(rung, no_return));
+    let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     page.row(&["#", "step", "action", "why", "takes"].map(str::to_owned));
     page.row(&["--:", "---", "---", "---", "--:"].map(str::to_owned));
     for step in &rung.steps {

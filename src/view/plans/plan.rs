@@ -218,13 +218,13 @@ pub(in crate::view) fn mixed_versions(plan: &Plan) -> Option<String> {
 fn write_later(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
     page.blank();
     page.rule(2, Tone::Strong, &later_title(plan, index, later));
-    page.text(2, Tone::Faint, FORESEEN);
+    page.text(2, Tone::Faint, FORECAST_NOTE);
     let alone = alone(plan, later);
     write_rung(page, &mut StepWriter::new(&alone), &alone, &later.rung);
 }
 
 /// The caveat that is shown with every later rung.
-pub(in crate::view) const FORESEEN: &str =
+pub(in crate::view) const FORECAST_NOTE: &str =
     "a forecast from the current state; this rung is planned again when its turn comes";
 
 pub(in crate::view) fn later_title(plan: &Plan, index: usize, later: &Foreseen) -> String {
@@ -258,7 +258,7 @@ fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &R
         page.blank();
         page.rule(2, Tone::Strong, &rung_title(rung));
     }
-    let line_before = rung.no_return.as_ref().and_then(|no_return| line_stands_before(rung, no_return));
+    let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     for step in &rung.steps {
         page.blank();
         if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {
@@ -281,7 +281,7 @@ fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &R
 }
 
 /// The step that follows the point of no return: the last member, or the step that completes the rung.
-pub(in crate::view) fn line_stands_before(rung: &Rung, no_return: &NoReturn) -> Option<StepId> {
+pub(in crate::view) fn step_after_no_return(rung: &Rung, no_return: &NoReturn) -> Option<StepId> {
     let last_member = rung.steps.iter().rfind(|step| matches!(step.action, Action::Member(_)));
     let finish = rung.steps.iter().rfind(|step| matches!(step.action, Action::Finish { .. }));
     let step = if no_return.before_last_member { last_member.or(finish) } else { finish };

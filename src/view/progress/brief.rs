@@ -6,7 +6,7 @@ use crate::execute::event::Event;
 use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Plan, StepId};
 use crate::view::plans::diff::describe;
-use crate::view::progress::narrate::Utterance;
+use crate::view::progress::narrate::ProgressLine;
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::page::Tone;
 use crate::view::terminal::words::milliseconds;
@@ -21,20 +21,23 @@ impl Brief {
     }
 
     /// Edits the narration of `event`. `summary` must include the event already.
-    pub(super) fn shorten(&self, event: &Event, summary: &RunSummary, narration: &mut Vec<Utterance>) {
+    pub(super) fn shorten(&self, event: &Event, summary: &RunSummary, narration: &mut Vec<ProgressLine>) {
         if is_routine(event) {
-            narration.retain(|utterance| !matches!(utterance, Utterance::Said { .. }));
+            narration.retain(|progress_line| !matches!(progress_line, ProgressLine::Finished { .. }));
         }
         let Event::Journal(line) = event else { return };
-        for utterance in narration {
-            match (&line.entry, &mut *utterance) {
-                (Entry::StepDone { step, .. }, Utterance::Said { .. }) => {
+        for progress_line in narration {
+            match (&line.entry, &mut *progress_line) {
+                (Entry::StepDone { step, .. }, ProgressLine::Finished { .. }) => {
                     if let Some(text) = self.step_done(*step, summary) {
-                        *utterance = Utterance::Said { tone: Tone::Good, text, below: Vec::new() };
+                        *progress_line = ProgressLine::Finished { tone: Tone::Good, text, below: Vec::new() };
                     }
                 }
                 // The member's log follows the fixes, and the summary shows its important lines.
-                (Entry::Outcome { result: EffectResult::Failed { todo, .. }, .. }, Utterance::Said { below, .. }) => {
+                (
+                    Entry::Outcome { result: EffectResult::Failed { todo, .. }, .. },
+                    ProgressLine::Finished { below, .. },
+                ) => {
                     below.truncate(todo.len());
                 }
                 _ => {}

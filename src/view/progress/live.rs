@@ -10,9 +10,9 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use crate::execute::event::MemberStrip;
 use crate::units::MemberName;
 use crate::units::escape::escape;
-use crate::view::progress::availability::{Climbed, Expected, member_line, short_name, time_line};
+use crate::view::progress::availability::{CompletedRungs, Expected, member_line, short_name, time_line};
 use crate::view::progress::members::MemberState;
-use crate::view::progress::narrate::{Place, Utterance};
+use crate::view::progress::narrate::{ActivityId, ProgressLine};
 use crate::view::terminal::area::{Area, Size};
 use crate::view::terminal::canvas::{BAR, Canvas};
 use crate::view::terminal::output::Output;
@@ -63,10 +63,10 @@ impl Live {
         Self { drawn: Arc::new(Mutex::new(drawn)) }
     }
 
-    /// Marks the run as a rung of a multi-version upgrade that has completed `climbed` so far.
-    pub fn goes_on_after(&self, climbed: Climbed) {
+    /// Marks the run as a rung of a multi-version upgrade that has completed `completed` so far.
+    pub fn set_completed_rungs(&self, completed: CompletedRungs) {
         if let Some((_, expected)) = &mut self.drawn().expected {
-            expected.before = climbed;
+            expected.before = completed;
         }
     }
 
@@ -75,10 +75,10 @@ impl Live {
         self.drawn.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn show(&self, utterance: &Utterance) {
+    pub fn show(&self, progress_line: &ProgressLine) {
         let mut drawn = self.drawn();
-        match utterance {
-            Utterance::Said { tone, text, below } => {
+        match progress_line {
+            ProgressLine::Finished { tone, text, below } => {
                 // The terminal wraps long lines, so that they copy as one line and reflow on resize.
                 let mut lines = paint(drawn.style.color, *tone, &escape(text));
                 for line in below {
@@ -87,10 +87,10 @@ impl Live {
                 }
                 drawn.draw(&lines);
             }
-            Utterance::Doing { place, text, .. } => {
+            ProgressLine::Active { place, text, .. } => {
                 drawn.show(place, escape(text));
             }
-            Utterance::Over(over) => {
+            ProgressLine::Ended(over) => {
                 drawn.remove(|place| is_part_of(place, over));
             }
         }
@@ -142,7 +142,7 @@ fn redraw(drawn: &Weak<Mutex<Display>>) {
     }
 }
 
-fn is_part_of(place: &Place, over: &Place) -> bool {
+fn is_part_of(place: &ActivityId, over: &ActivityId) -> bool {
     place.step == over.step && (over.member.is_none() || place.member == over.member)
 }
 
@@ -155,7 +155,7 @@ struct Display {
     /// Draws the activities on `canvas`.
     screen: MultiProgress,
     canvas: Canvas,
-    places: BTreeMap<Place, ProgressBar>,
+    places: BTreeMap<ActivityId, ProgressBar>,
     responses: Vec<MemberStrip>,
     states: BTreeMap<MemberName, MemberState>,
     /// When the run began, and its estimates.
@@ -166,7 +166,7 @@ struct Display {
 }
 
 impl Display {
-    fn show(&mut self, place: &Place, text: String) {
+    fn show(&mut self, place: &ActivityId, text: String) {
         let before = self.places.range(..place).count();
         let screen = &self.screen;
         let bar = self.places.entry(place.clone()).or_insert_with(|| {
@@ -178,7 +178,7 @@ impl Display {
         self.is_current = false;
     }
 
-    fn remove(&mut self, is_over: impl Fn(&Place) -> bool) {
+    fn remove(&mut self, is_over: impl Fn(&ActivityId) -> bool) {
         let screen = &self.screen;
         self.places.retain(|place, bar| {
             if is_over(place) {
@@ -328,20 +328,20 @@ mod tests {
     fn show_all(live: &Live, run: (Vec<crate::execute::event::Event>, crate::journal::Ending)) {
         let mut narrator = Narrator::new(Some(&fixtures::upgrade()));
         for (second, event) in run.0.iter().enumerate() {
-            for utterance in narrator.tell(event, Duration::from_secs(second as u64)) {
-                live.show(&utterance);
+            for progress_line in narrator.narrate(event, Duration::from_secs(second as u64)) {
+                live.show(&progress_line);
                 tick(live);
             }
         }
         live.clear();
     }
 
-    fn place(member: Option<&str>) -> Place {
-        Place { step: StepId(1), member: member.map(crate::plan::testing::name) }
+    fn place(member: Option<&str>) -> ActivityId {
+        ActivityId { step: StepId(1), member: member.map(crate::plan::testing::name) }
     }
 
-    fn doing(member: Option<&str>, text: &str) -> Utterance {
-        Utterance::Doing { place: place(member), pace: Pace::Often, text: text.to_owned() }
+    fn doing(member: Option<&str>, text: &str) -> ProgressLine {
+        ProgressLine::Active { place: place(member), pace: Pace::Often, text: text.to_owned() }
     }
 
     #[test]
@@ -366,10 +366,10 @@ mod tests {
         }
         tick(&live);
         assert_eq!(terminal.text(), "\n- m1: sending\n- m2: sending\n- m3: sending");
-        live.show(&Utterance::Over(place(Some("m2"))));
+        live.show(&ProgressLine::Ended(place(Some("m2"))));
         tick(&live);
         assert_eq!(terminal.text(), "\n\\ m1: sending\n\\ m3: sending");
-        live.show(&Utterance::Over(place(None)));
+        live.show(&ProgressLine::Ended(place(None)));
         tick(&live);
         assert_eq!(terminal.text(), "");
     }
@@ -409,7 +409,7 @@ mod tests {
             terminal.text().lines().skip(1).map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
         };
         assert_eq!(rows(), ["- waiting for m1", "m1 responds in 3 ms", "m2 responds in 3 ms", "m3 responds in 3 ms"]);
-        live.show(&Utterance::Over(place(None)));
+        live.show(&ProgressLine::Ended(place(None)));
         tick(&live);
         assert_eq!(rows().len(), 3);
         live.show_responses(&[]);
@@ -451,7 +451,7 @@ mod tests {
         terminal.disconnect();
         let live = terminal.live();
         show_all(&live, runs::good());
-        live.show(&Utterance::Said { tone: Tone::Plain, text: "still here".to_owned(), below: Vec::new() });
+        live.show(&ProgressLine::Finished { tone: Tone::Plain, text: "still here".to_owned(), below: Vec::new() });
         assert_eq!(terminal.text(), "");
     }
 }

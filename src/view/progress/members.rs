@@ -7,7 +7,7 @@ use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Action, Operation, Plan, StepId};
 use crate::units::{MemberName, Version};
 use crate::view::plans::phrases::effect_name;
-use crate::view::progress::last_words::touched;
+use crate::view::progress::abort_report::touched;
 
 /// What is shown beside a member's name.
 #[derive(Debug, Clone, Default)]

@@ -1,8 +1,8 @@
 //! A run in progress, and its summary.
 
+pub(crate) mod abort_report;
 pub(crate) mod availability;
 mod brief;
-pub(crate) mod last_words;
 pub(crate) mod live;
 pub(crate) mod logs;
 pub(crate) mod members;

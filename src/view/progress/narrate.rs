@@ -17,18 +17,18 @@ use crate::view::terminal::words::{self, count, grouped, milliseconds, transfer}
 
 /// One piece of output. Its text is not escaped yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Utterance {
+pub enum ProgressLine {
     /// A finished event, which stays on the screen.
-    Said { tone: Tone, text: String, below: Vec<String> },
+    Finished { tone: Tone, text: String, below: Vec<String> },
     /// An activity in progress. The next one with the same `place` replaces it.
-    Doing { place: Place, pace: Pace, text: String },
+    Active { place: ActivityId, pace: Pace, text: String },
     /// The activity has ended. Without a member, all activities of the step have.
-    Over(Place),
+    Ended(ActivityId),
 }
 
 /// Identifies an activity by its step and member.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct ActivityId {
     pub step: StepId,
     pub member: Option<MemberName>,
 }
@@ -47,7 +47,7 @@ pub struct Narrator {
     /// Titles of the steps, in order.
     titles: BTreeMap<StepId, String>,
     actions: BTreeMap<StepId, Action>,
-    transfers: BTreeMap<(Place, String), (Duration, Bytes)>,
+    transfers: BTreeMap<(ActivityId, String), (Duration, Bytes)>,
 }
 
 impl Narrator {
@@ -62,25 +62,25 @@ impl Narrator {
     }
 
     /// `elapsed` is the monotonic time since the run began.
-    pub fn tell(&mut self, event: &Event, elapsed: Duration) -> Vec<Utterance> {
+    pub fn narrate(&mut self, event: &Event, elapsed: Duration) -> Vec<ProgressLine> {
         match event {
             Event::Journal(line) => self.journal_line(line),
             Event::Waiting { step, for_what, waited_ms, bound_ms, .. } => {
-                vec![Utterance::Doing {
-                    place: Place { step: *step, member: None },
+                vec![ProgressLine::Active {
+                    place: ActivityId { step: *step, member: None },
                     pace: Pace::Often,
                     text: format!("{}{}", self.tag(*step), waiting(for_what, *waited_ms, *bound_ms)),
                 }]
             }
             Event::Progress { step, member, what, done, total, bound_ms, stall_ms } => {
-                let place = Place { step: *step, member: member.clone() };
+                let place = ActivityId { step: *step, member: member.clone() };
                 let rate = self.transferred(&place, what, *done, *total, elapsed);
                 // Some activities transfer no bytes, or none yet.
                 let rate = if done.0 == 0 && total.is_none() { String::new() } else { format!(": {rate}") };
                 let timeout = bound_ms.map(|ms| format!(", timeout {}", milliseconds(ms))).unwrap_or_default();
                 let stall = stall_ms.map(|ms| format!(", idle timeout {}", milliseconds(ms)));
                 let timeout = timeout + &stall.unwrap_or_default();
-                vec![Utterance::Doing {
+                vec![ProgressLine::Active {
                     pace: Pace::Often,
                     text: format!("{}{}{what}{rate}{timeout}", self.tag(*step), prefix(member.as_ref())),
                     place,
@@ -113,7 +113,14 @@ impl Narrator {
         self.titles.get(&step).map_or("a step", String::as_str)
     }
 
-    fn transferred(&mut self, place: &Place, what: &str, done: Bytes, total: Option<Bytes>, now: Duration) -> String {
+    fn transferred(
+        &mut self,
+        place: &ActivityId,
+        what: &str,
+        done: Bytes,
+        total: Option<Bytes>,
+        now: Duration,
+    ) -> String {
         let (began, first) = *self.transfers.entry((place.clone(), what.to_owned())).or_insert((now, done));
         // Bytes sent before the first report do not count toward the rate.
         let moved = Bytes(done.0.saturating_sub(first.0));
@@ -126,7 +133,7 @@ impl Narrator {
         transfer(done, total, Duration::from_millis(u64::try_from(scaled).unwrap_or(u64::MAX)))
     }
 
-    fn journal_line(&self, line: &Line) -> Vec<Utterance> {
+    fn journal_line(&self, line: &Line) -> Vec<ProgressLine> {
         match &line.entry {
             Entry::RunStarted { run, cluster, plan, who, controller, pid } => {
                 let text = format!(
@@ -162,7 +169,7 @@ impl Narrator {
                 };
                 let waited = waited(*waited_ms);
                 let text = format!("{}{}: {when}{waited}:", self.tag(*step), self.title(*step));
-                vec![over(*step), Utterance::Said { tone: Tone::Bad, text, below: reasons.clone() }]
+                vec![over(*step), ProgressLine::Finished { tone: Tone::Bad, text, below: reasons.clone() }]
             }
             Entry::StopRequested { signal } => {
                 let text = format!("{signal}: stopping at the next safe point; send it again to stop immediately");
@@ -183,29 +190,29 @@ impl Narrator {
         }
     }
 
-    fn ready(&self, step: StepId, leader: Option<&MemberName>, waited_ms: u64) -> Vec<Utterance> {
+    fn ready(&self, step: StepId, leader: Option<&MemberName>, waited_ms: u64) -> Vec<ProgressLine> {
         let leads = leader.map(|leader| format!("; leader {leader}")).unwrap_or_default();
         let text = format!("{}{}: ready{}{leads}", self.tag(step), self.title(step), waited(waited_ms));
         vec![over(step), said(Tone::Strong, text)]
     }
 
     /// Reports a step's availability only if it was unusual.
-    fn availability(&self, step: StepId, answers: &Answers) -> Vec<Utterance> {
+    fn availability(&self, step: StepId, answers: &Answers) -> Vec<ProgressLine> {
         let current = self.actions.get(&step).and_then(subject);
         let message = availability::unusual(answers, current);
         message.map(|message| said(Tone::Warn, format!("{}clients: {message}", self.tag(step)))).into_iter().collect()
     }
 
-    fn intent(&self, step: StepId, what: &Effect) -> Vec<Utterance> {
+    fn intent(&self, step: StepId, what: &Effect) -> Vec<ProgressLine> {
         let (member, text) = effect(what, self.actions.get(&step));
-        let place = Place { step, member: member.cloned() };
+        let place = ActivityId { step, member: member.cloned() };
         let text = format!("{}{}{text}", self.tag(step), prefix(member));
-        vec![Utterance::Doing { place, pace: Pace::Once, text }]
+        vec![ProgressLine::Active { place, pace: Pace::Once, text }]
     }
 
-    fn outcome(&self, step: StepId, what: &Effect, result: &EffectResult, took_ms: u64) -> Vec<Utterance> {
+    fn outcome(&self, step: StepId, what: &Effect, result: &EffectResult, took_ms: u64) -> Vec<ProgressLine> {
         let (member, doing) = effect(what, self.actions.get(&step));
-        let place = Place { step, member: member.cloned() };
+        let place = ActivityId { step, member: member.cloned() };
         let head = format!("{}{}", self.tag(step), prefix(member));
         let name = effect_name(what);
         let message = match result {
@@ -223,38 +230,38 @@ impl Narrator {
                 let took = milliseconds(took_ms);
                 said(Tone::Plain, format!("{head}{name}: canceled after {took}; the next run starts it from scratch"))
             }
-            EffectResult::Refused { reason, todo } => Utterance::Said {
+            EffectResult::Refused { reason, todo } => ProgressLine::Finished {
                 tone: Tone::Bad,
                 text: format!("{head}{name}: not started: {reason}"),
                 below: todo.iter().map(|what| format!("fix: {what}")).collect(),
             },
             EffectResult::Failed { reason, log, todo, .. } => {
                 let log = log.iter().map(|line| format!("log: {line}"));
-                Utterance::Said {
+                ProgressLine::Finished {
                     tone: Tone::Bad,
                     text: format!("{head}{name} failed after {}: {reason}", milliseconds(took_ms)),
                     below: todo.iter().map(|what| format!("fix: {what}")).chain(log).collect(),
                 }
             }
         };
-        vec![Utterance::Over(place), message]
+        vec![ProgressLine::Ended(place), message]
     }
 }
 
-fn stopped_responding((member, why): (&MemberName, &String)) -> Utterance {
-    Utterance::Said {
+fn stopped_responding((member, why): (&MemberName, &String)) -> ProgressLine {
+    ProgressLine::Finished {
         tone: Tone::Bad,
         text: format!("{member} stopped responding after the last step: {why}"),
         below: vec!["fix: check it with `quorate status`".to_owned()],
     }
 }
 
-fn said(tone: Tone, text: String) -> Utterance {
-    Utterance::Said { tone, text, below: Vec::new() }
+fn said(tone: Tone, text: String) -> ProgressLine {
+    ProgressLine::Finished { tone, text, below: Vec::new() }
 }
 
-fn over(step: StepId) -> Utterance {
-    Utterance::Over(Place { step, member: None })
+fn over(step: StepId) -> ProgressLine {
+    ProgressLine::Ended(ActivityId { step, member: None })
 }
 
 fn prefix(member: Option<&MemberName>) -> String {

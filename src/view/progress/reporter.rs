@@ -14,11 +14,11 @@ use crate::units::escape::escape;
 use crate::view::again::Again;
 use crate::view::json::json_line;
 use crate::view::output;
-use crate::view::progress::availability::{Climbed, Expected, answers_sentence};
+use crate::view::progress::availability::{CompletedRungs, Expected, answers_sentence};
 use crate::view::progress::brief::Brief;
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
-use crate::view::progress::narrate::{Narrator, Pace, Place, Utterance};
+use crate::view::progress::narrate::{ActivityId, Narrator, Pace, ProgressLine};
 use crate::view::progress::summary::{RunSummary, render_summary};
 use crate::view::records::history::{RunState, describe_state};
 use crate::view::terminal::output::Output;
@@ -35,7 +35,7 @@ const JSON_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How progress is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Face {
+pub enum ProgressFormat {
     /// Lines that are redrawn in place on a terminal.
     Live,
     /// Timestamped lines.
@@ -88,9 +88,9 @@ struct Inner {
 enum Sink {
     Live(Live),
     /// Holds the last report of each activity.
-    Lines(BTreeMap<Place, LastReport>),
+    Lines(BTreeMap<ActivityId, LastReport>),
     /// Holds the last report of each transfer.
-    Json(BTreeMap<Place, LastReport>),
+    Json(BTreeMap<ActivityId, LastReport>),
 }
 
 /// The last progress report of an activity.
@@ -115,15 +115,21 @@ impl LastReport {
 impl Reporter {
     /// `plan` is `None` for a single task such as `backup`.
     #[must_use]
-    pub fn new(plan: Option<(&Plan, Again)>, face: Face, style: Style, output: Output, clock: Clock) -> Self {
-        let brief = plan.as_ref().filter(|_| face != Face::Json).map(|(plan, _)| Brief::new(plan));
-        let sink = match face {
-            Face::Live => {
+    pub fn new(
+        plan: Option<(&Plan, Again)>,
+        progress_format: ProgressFormat,
+        style: Style,
+        output: Output,
+        clock: Clock,
+    ) -> Self {
+        let brief = plan.as_ref().filter(|_| progress_format != ProgressFormat::Json).map(|(plan, _)| Brief::new(plan));
+        let sink = match progress_format {
+            ProgressFormat::Live => {
                 let expected = plan.as_ref().map(|(plan, _)| Expected::new(plan));
                 Sink::Live(Live::on_stdout(style, output.clone(), expected))
             }
-            Face::Lines => Sink::Lines(BTreeMap::new()),
-            Face::Json => Sink::Json(BTreeMap::new()),
+            ProgressFormat::Lines => Sink::Lines(BTreeMap::new()),
+            ProgressFormat::Json => Sink::Json(BTreeMap::new()),
         };
         let narrator = Narrator::new(plan.as_ref().map(|(plan, _)| *plan));
         let members = plan.as_ref().map(|(plan, _)| Members::new(plan));
@@ -140,11 +146,17 @@ impl Reporter {
         self
     }
 
-    /// Marks the run as a rung of a multi-version upgrade that has completed `climbed` so far.
-    pub fn goes_on_after(&self, climbed: Climbed) {
+    /// Marks the run as a rung of a multi-version upgrade that has completed `completed` so far.
+    pub fn set_completed_rungs(&self, completed: CompletedRungs) {
         if let Sink::Live(live) = &self.inner().sink {
-            live.goes_on_after(climbed);
+            live.set_completed_rungs(completed);
         }
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `set_completed_rungs`"]
+    pub fn goes_on_after(&self, completed: CompletedRungs) {
+        self.set_completed_rungs(completed);
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
@@ -165,7 +177,7 @@ impl Reporter {
             }
             return;
         }
-        let mut narration = narrator.tell(event, elapsed);
+        let mut narration = narrator.narrate(event, elapsed);
         if let (Some(brief), Some(summary)) = (brief.as_ref(), summary.as_ref()) {
             brief.shorten(event, summary, &mut narration);
         }
@@ -179,21 +191,21 @@ impl Reporter {
                 if let Some(states) = members.as_mut().and_then(|members| members.update(event)) {
                     live.show_states(states);
                 }
-                narration.iter().for_each(|utterance| live.show(utterance));
+                narration.iter().for_each(|progress_line| live.show(progress_line));
             }
             Sink::Lines(reported) => {
                 if matches!(event, Event::Waiting { waited_ms, .. } if Duration::from_millis(*waited_ms) < MIN_WAIT) {
                     return;
                 }
-                for utterance in &narration {
-                    let is_progress = matches!(utterance, Utterance::Doing { .. });
+                for progress_line in &narration {
+                    let is_progress = matches!(progress_line, ProgressLine::Active { .. });
                     if is_progress && brief.is_some() && elapsed.saturating_sub(*printed_at) < MAX_SILENCE {
                         continue;
                     }
-                    if !matches!(utterance, Utterance::Over(_)) {
+                    if !matches!(progress_line, ProgressLine::Ended(_)) {
                         *printed_at = elapsed;
                     }
-                    self.line(utterance, reported, elapsed, event);
+                    self.line(progress_line, reported, elapsed, event);
                 }
             }
         }
@@ -233,14 +245,14 @@ impl Reporter {
     }
 
     /// `message` holds the text of `-verbose` output, and is empty if the event has none.
-    fn event_json(&self, event: &Event, narration: &[Utterance]) -> serde_json::Value {
+    fn event_json(&self, event: &Event, narration: &[ProgressLine]) -> serde_json::Value {
         let at = match event {
             Event::Journal(line) => line.at.clone(),
             _ => self.clock.stamp(),
         };
-        let texts = narration.iter().filter_map(|utterance| match utterance {
-            Utterance::Said { text, .. } | Utterance::Doing { text, .. } => Some(text.as_str()),
-            Utterance::Over(_) => None,
+        let texts = narration.iter().filter_map(|progress_line| match progress_line {
+            ProgressLine::Finished { text, .. } | ProgressLine::Active { text, .. } => Some(text.as_str()),
+            ProgressLine::Ended(_) => None,
         });
         let mut message = texts.collect::<Vec<_>>().join("; ");
         if let (true, Event::Journal(Line { entry, .. })) = (message.is_empty(), event) {
@@ -257,8 +269,8 @@ impl Reporter {
 
     fn line(
         &self,
-        utterance: &Utterance,
-        reported: &mut BTreeMap<Place, LastReport>,
+        progress_line: &ProgressLine,
+        reported: &mut BTreeMap<ActivityId, LastReport>,
         elapsed: Duration,
         event: &Event,
     ) {
@@ -266,22 +278,22 @@ impl Reporter {
             Event::Journal(line) => escape(&line.at),
             _ => self.clock.stamp(),
         };
-        match utterance {
-            Utterance::Said { tone, text, below } => {
+        match progress_line {
+            ProgressLine::Finished { tone, text, below } => {
                 let mut lines = format!("{at} {}\n", paint(self.style.color, *tone, &escape(text)));
                 for line in below {
                     lines.push_str(&format!("{at}     {}\n", escape(line)));
                 }
                 self.output.write(&lines);
             }
-            Utterance::Doing { place, pace, text } => {
+            ProgressLine::Active { place, pace, text } => {
                 let now = LastReport::new(event, elapsed);
                 if *pace == Pace::Once || LastReport::is_due(reported.get(place), &now, LINE_INTERVAL) {
                     reported.insert(place.clone(), now);
                     self.output.write(&format!("{at} {}\n", escape(text)));
                 }
             }
-            Utterance::Over(place) => {
+            ProgressLine::Ended(place) => {
                 reported.retain(|other, _| other.step != place.step || (place.member.is_some() && other != place));
             }
         }
@@ -289,9 +301,9 @@ impl Reporter {
 }
 
 /// A transfer is reported when it starts, at intervals, and when it completes.
-fn is_due(event: &Event, reported: &mut BTreeMap<Place, LastReport>, elapsed: Duration) -> bool {
+fn is_due(event: &Event, reported: &mut BTreeMap<ActivityId, LastReport>, elapsed: Duration) -> bool {
     let Event::Progress { step, member, done, total, .. } = event else { return true };
-    let place = Place { step: *step, member: member.clone() };
+    let place = ActivityId { step: *step, member: member.clone() };
     let now = LastReport::new(event, elapsed);
     let is_due =
         total.is_some_and(|total| *done >= total) || LastReport::is_due(reported.get(&place), &now, JSON_INTERVAL);

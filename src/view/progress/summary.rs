@@ -355,7 +355,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
 }
 
 /// How to roll back a run that was paused or interrupted.
-pub(in crate::view) fn way_back(summary: &RunSummary) -> String {
+pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
         (Kind::Downgrade, Some(from)) => {
             format!(
@@ -403,13 +403,13 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
         Some(Ending::Held { .. }) => {
             let again = summary.again.inline();
             row(page, "continue", &format!("run {again}, which continues past this point"));
-            row(page, "roll back", &way_back(summary));
+            row(page, "roll back", &rollback_hint(summary));
         }
         Some(Ending::Interrupted { .. }) => {
             let again = summary.again.inline();
             row(page, "continue", &format!("run {again} to finish from the cluster's current state"));
             if summary.kind == Kind::Upgrade {
-                row(page, "roll back", &way_back(summary));
+                row(page, "roll back", &rollback_hint(summary));
             }
         }
         Some(Ending::Failed { rolled_back, todo, .. }) => {

@@ -14,7 +14,7 @@ use crate::units::whole_second;
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::plans::phrases::{effect, effect_name};
-use crate::view::progress::narrate::{Narrator, Pace, Utterance};
+use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
 use crate::view::progress::summary::{RunSummary, row, write_availability, write_kept, write_steps, write_summary};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, milliseconds};
@@ -325,18 +325,18 @@ fn write_timeline(page: &mut Page, plan: Option<&Plan>, lines: &[Line]) {
     const TIME: usize = 25;
     let mut narrator = Narrator::new(plan);
     for line in lines {
-        for utterance in narrator.tell(&Event::Journal(line.clone()), Duration::ZERO) {
-            match utterance {
-                Utterance::Said { tone, text, below } => {
+        for progress_line in narrator.narrate(&Event::Journal(line.clone()), Duration::ZERO) {
+            match progress_line {
+                ProgressLine::Finished { tone, text, below } => {
                     page.row(0, &[cell(Tone::Faint, &line.at, TIME)], tone, &text);
                     for line in below {
                         page.row(TIME, &[cell(Tone::Faint, "|", 2)], Tone::Plain, &line);
                     }
                 }
-                Utterance::Doing { pace: Pace::Once, text, .. } => {
+                ProgressLine::Active { pace: Pace::Once, text, .. } => {
                     page.row(0, &[cell(Tone::Faint, &line.at, TIME)], Tone::Faint, &text);
                 }
-                Utterance::Doing { .. } | Utterance::Over(_) => {}
+                ProgressLine::Active { .. } | ProgressLine::Ended(_) => {}
             }
         }
     }

@@ -113,7 +113,7 @@ fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
 #[test]
 fn later_rungs_are_marked_as_a_forecast() {
     let shown = check(&plan_markdown(&two_rung_upgrade()));
-    assert!(shown.contains("then 3.2.32 -> 3.3.27, rung 2 of 2") && shown.contains(FORESEEN), "{shown}");
+    assert!(shown.contains("then 3.2.32 -> 3.3.27, rung 2 of 2") && shown.contains(FORECAST_NOTE), "{shown}");
 }
 
 #[test]

@@ -24,7 +24,7 @@ const ROLLED_BACK: &str = "was rolled back to its old binary, but is not known t
 const UNDONE: &str = "is up again on its old binary";
 
 /// Tracks a run so that it can be described if it is aborted.
-pub struct LastWords {
+pub struct AbortReport {
     plan: Plan,
     again: Again,
     run: Option<String>,
@@ -33,7 +33,7 @@ pub struct LastWords {
     begun: Option<String>,
 }
 
-impl LastWords {
+impl AbortReport {
     #[must_use]
     pub fn new(plan: &Plan, again: Again) -> Self {
         let members = plan.declared.members.iter().map(|member| (member.name.clone(), UNTOUCHED)).collect();
@@ -154,7 +154,7 @@ mod tests {
         let steps: Vec<&Step> = plan.steps().filter(|step| matches!(step.action, Action::Member(_))).collect();
         let again =
             Again { words: ["quorate", "apply", "-var", "a=1"].map(str::to_owned).to_vec(), untold: Vec::new() };
-        let mut words = LastWords::new(&plan, again);
+        let mut words = AbortReport::new(&plan, again);
         let mut record = |entry| {
             let at = "2026-01-02T03:04:05.678Z".to_owned();
             words.add(&Event::Journal(Line { format: JOURNAL_FORMAT, seq: 1, at, entry }));
