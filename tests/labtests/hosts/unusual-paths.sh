@@ -51,7 +51,7 @@ both_run() {
 }
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" \
-  "h1, h2 and h3: needs-etcd.service, needs-that.service go with etcd.service, and are restarted after it"
+  "h1, h2 and h3: needs-etcd.service, needs-that.service stop with etcd.service, and are restarted after it"
 assert_contains "$OUT" "copy its data and /srv/wal/etcd ("
 if has_text "$OUT" "copy its data and /srv/wal/etcd (0 B"; then fail "the size of the link's target was not measured"; fi
 run_expect 1 quorate apply -auto-approve -var release=3.2.32

@@ -29,7 +29,7 @@ not_permitted() {
   refused 3.2.32 start-permitted "etcd, which runs h2, cannot read $config (owner root, mode 600" \
     "etcd, which runs h3, cannot run $BINARY (owner root, mode 750"
   run_expect 1 quorate apply "$WORK/saved"
-  assert_contains "$OUT$ERR" "h2: what its account cannot access was nothing"
+  assert_contains "$OUT$ERR" "list of files that its account cannot access was none"
   on_host h2 "chmod 644 $config"
   # Grant access through a group that only the unit adds.
   on_host h3 "groupadd ops && chgrp ops $BINARY && sed -i '/^User=/a SupplementaryGroups=ops' /etc/systemd/system/$UNIT &&

@@ -48,7 +48,7 @@ blocks sh | sed "s/127.0.0.1:23791/127.0.0.1:${ports[0]}/" >"$WORK/typed"
 cd "$WORK/first"
 PATH=$WORK/bin:$PATH run_expect 0 bash -eu "$WORK/typed"
 output=$(tr -s ' \n' ' ' <<<"$OUT $ERR")
-for text in "is created at 3.4.23" "No changes." "point of no return" "is at 3.5.33" "drift ends with 2" "member-running" \
+for text in "is created at 3.4.23" "No changes." "point of no return" "is at 3.5.33" "drift exited with 2" "member-running" \
   "Done in" "report.html"; do
   assert_contains "$output" "$text"
 done

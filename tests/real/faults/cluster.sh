@@ -100,7 +100,7 @@ another_dies() {
   stop_manually "$other" KILL
   resume
   wait_for 20 "$ours is serving again" responds "$ours"
-  ended 1 "$other does not answer"
+  ended 1 "$other does not respond"
   assert_eq "$(stopped_members)" "$ours" "members stopped"
   assert_eq "$(rolled_back_members)" "" "rolled-back members"
   is_down "$other" || fail "$other was started by the run that found it dead"

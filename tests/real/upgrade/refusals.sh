@@ -92,7 +92,7 @@ saved_plans() {
   stop_manually m3
   start_manually m3
   wait_for 20 "m3 responds again" responds m3
-  stale "m3: options was"
+  stale "m3: digest of its options was"
   cp "$WORK/flags" "$flags"
   stop_manually m3
   start_manually m3

@@ -94,7 +94,7 @@ assert_eq "$(each_version storage)" "3 3.6.0" "storage versions"
 log "a downgrade that is reversed after one member"
 killed 3.5.33 has outcome start 1
 apply 3.6.14
-assert_contains "$APPLIED" "the downgrade to 3.5 is cancelled"
+assert_contains "$APPLIED" "the downgrade to 3.5 is canceled"
 at_version 3.6.14
 log "a downgrade that is reversed before the first member"
 killed 3.5.33 has outcome enable-downgrade 1
