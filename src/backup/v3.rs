@@ -71,7 +71,7 @@ pub(super) async fn save(
         what: "snapshot age".to_owned(),
         result: format!(
             "includes at least revision {min_revision}{}",
-            part.not_older_than.map(|wanted| format!(", {wanted} is required")).unwrap_or_default()
+            part.not_older_than.map(|wanted| format!(" (minimum {wanted})")).unwrap_or_default()
         ),
     });
     Ok(Saved { facts, min_revision, applied })

@@ -35,6 +35,13 @@ impl Failure {
         Self::Ruled { rule, message: message.into(), todo: Vec::new() }
     }
 
+    #[doc(hidden)]
+    #[deprecated = "use `advised`"]
+    pub fn of_text(rule: CommandRule, text: &str) -> Self {
+        let mut parts = text.split(crate::legacy::HINT_SEPARATOR).map(str::to_owned);
+        Self::Ruled { rule, message: parts.next().unwrap_or_default(), todo: parts.collect() }
+    }
+
     pub fn advised(rule: CommandRule, Advised { seen, advice }: Advised) -> Self {
         Self::Ruled { rule, message: seen, todo: advice }
     }

@@ -16,7 +16,7 @@ use crate::units::Version;
 pub struct Requirement {
     #[serde(flatten)]
     pub fact: Fact,
-    /// The target versions that the hazard applies to.
+    /// The target versions that the requirement applies to.
     pub targets: Versions,
     pub check: Check,
     pub severity: Severity,

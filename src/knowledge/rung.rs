@@ -40,7 +40,7 @@ pub struct Rung {
 pub struct Change {
     #[serde(flatten)]
     pub fact: Fact,
-    /// The target versions that the advisory applies to.
+    /// The target versions that the change applies to.
     pub targets: Versions,
     pub affects: Affected,
     /// It applies to nearly every cluster, so a plan lists it among the advisories instead of warning about it.

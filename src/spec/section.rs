@@ -94,7 +94,7 @@ impl<'a> Section<'a> {
                             SpecRule::UnknownSetting,
                             site,
                             "Unsupported argument",
-                            format!("Blocks of type {} are not expected here. {hint}", text::quoted(name)),
+                            format!("An argument named {} is not expected here. {hint}", text::quoted(name)),
                         );
                     }
                 }

@@ -427,14 +427,15 @@ fn runs_are_listed_with_their_outcome() {
     // A later run of the same cluster to the same version completes an unfinished one.
     let render = |later: RunRecord| runs_text(&[records[2].clone(), later], Style::plain(100));
     assert!(
-        render(records[0].clone()).contains(&format!("interrupted by SIGINT\n  completed by run {}", records[0].id))
+        render(records[0].clone())
+            .contains(&format!("interrupted by SIGINT\n  its target was reached later, by run {}", records[0].id))
     );
     for other in [
         records[1].clone(),
         RunRecord { cluster: Some("other".to_owned()), ..records[0].clone() },
         RunRecord { to: Some("3.1.20".to_owned()), ..records[0].clone() },
     ] {
-        assert!(!render(other).contains("completed by run"));
+        assert!(!render(other).contains("its target was reached later, by run"));
     }
 }
 

@@ -183,6 +183,7 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
     let is_foreign = backup.cluster != from.input.cluster.name;
     let now = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
     let behind = match (now, &backup.v3) {
+        (Some(now), Some(v3)) if now.0.checked_sub(v3.revision.0) == Some(1) => " (1 revision)".to_owned(),
         (Some(now), Some(v3)) if now > v3.revision => format!(" ({} revisions)", now.0 - v3.revision.0),
         _ => String::new(),
     };

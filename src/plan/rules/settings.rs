@@ -82,7 +82,7 @@ pub(super) const OPTION_THAT_GUARDS: Rule = check(
     "option-that-guards",
     "The new version must not silently ignore an option that protects the member.",
     "The member would start, but with less protection than before.",
-    "Use the replacement named in the warning.",
+    "Use the replacement named in the refusal.",
 );
 
 pub(super) const OPTION_WITHOUT_EFFECT: Rule = check(

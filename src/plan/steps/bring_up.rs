@@ -43,8 +43,8 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings:
                 seen: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),
                 must: "all members must be healthy before the cluster's version changes".to_owned(),
                 fix: format!(
-                    "find out why, then start it: `quorate apply` does that if the spec declares {}, the version \
-                     that the cluster runs. Then plan again",
+                    "find the cause. To start stopped members, apply a spec that declares the running version, {}. \
+                     Then plan again",
                     way.from
                 ),
             },

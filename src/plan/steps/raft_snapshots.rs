@@ -171,6 +171,10 @@ fn go_uint(text: &str) -> Option<u64> {
     u64::from_str_radix(digits, radix).ok()
 }
 
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::MAX_NO_OPS as MOST_NO_OPS;
+
 #[cfg(test)]
 mod tests {
     use super::go_uint;

@@ -427,3 +427,7 @@ fn refuse_too_late(member: &SurveyedMember<'_>, note: &Replacement, findings: &m
         None,
     );
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::{MemberRollback as Back, check_rollback as check_back, rolls_back_by_readd as is_way_back};

@@ -119,8 +119,8 @@ fn after_completion(ways: &[RollbackMethod], rollback_points: Toggle, without_po
         .iter()
         .filter(|way| has_points || !matches!(way, RollbackMethod::RollbackPoints))
         .map(|way| match way {
-            RollbackMethod::DowngradeApi => "the downgrade API",
-            RollbackMethod::NextVersionCompatible => "older binaries that accept the newer cluster version",
+            RollbackMethod::DowngradeApi => "a downgrade (nothing is lost)",
+            RollbackMethod::NextVersionCompatible => "a downgrade with rewritten options (nothing is lost)",
             RollbackMethod::RollbackPoints => "the rollback points of all members (later writes are lost)",
             RollbackMethod::Restore => "a restore of the backup (later writes are lost)",
         })

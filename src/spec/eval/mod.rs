@@ -236,7 +236,7 @@ impl Evaluator<'_, '_> {
             self.error(
                 SpecRule::Type,
                 site,
-                "Iteration over non-iterable value",
+                "Incorrect value type",
                 format!("{what} must be true or false, but got {}.", value.describe()),
             )
         })
@@ -300,7 +300,7 @@ impl Evaluator<'_, '_> {
                         "Only a list can be expanded with \"...\", but got {}.",
                         other.marked(secret).describe()
                     );
-                    self.error(SpecRule::Type, site, "Iteration over non-iterable value", detail);
+                    self.error(SpecRule::Type, site, "Invalid expanding argument value", detail);
                     failed = true;
                 }
                 value => {

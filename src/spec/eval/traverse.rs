@@ -82,7 +82,7 @@ impl Evaluator<'_, '_> {
         } else {
             detail.push_str(&format!(" If it is a string, quote it: \"{name}\"."));
         }
-        self.error(SpecRule::UnknownName, site, "Invalid \"each\" attribute", detail)
+        self.error(SpecRule::UnknownName, site, "Unknown name", detail)
     }
 
     /// Returns whether the current expression is inside `${…}` or an index, where suggesting quotes would be wrong.
@@ -152,7 +152,7 @@ impl Evaluator<'_, '_> {
             "path" => Err(self.error(
                 SpecRule::UnknownName,
                 site,
-                "Invalid \"each\" attribute",
+                "Invalid \"path\" attribute",
                 "Use path.module, which is the spec directory.",
             )),
             _ => self.declared(root, name, site),
@@ -272,7 +272,7 @@ impl Evaluator<'_, '_> {
             other => {
                 let shown = other.marked(secret).describe();
                 let detail = format!("Accessing .{name} requires a map, but got {shown}.");
-                Err(self.error(SpecRule::Type, site, "Invalid index", detail))
+                Err(self.error(SpecRule::Type, site, "Unsupported attribute", detail))
             }
         }
     }

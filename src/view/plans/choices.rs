@@ -20,12 +20,8 @@ pub fn choices_text(choices: &Choices, again: &dyn Fn(&[&str]) -> Again, style: 
         Tone::Strong,
         &format!("Cluster {cluster}: the upgrade to {from} is complete (cluster version {cluster_version})"),
     );
-    page.row(
-        2,
-        &[cell(Tone::Faint, "swap", LABEL)],
-        Tone::Plain,
-        &format!("the old binaries can no longer be used: {}", choices.no_swap),
-    );
+    page.text(2, Tone::Plain, "The old binaries can no longer be swapped back.");
+    page.row(2, &[cell(Tone::Faint, "rule", LABEL)], Tone::Faint, &choices.no_swap);
     page.row(2, &[cell(Tone::Faint, "source", LABEL)], Tone::Faint, &choices.source);
     let choice = match choices.declare {
         Some(_) => "Only the last one keeps all writes.",
@@ -47,7 +43,7 @@ fn write_downgrade(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -
     page.blank();
     match &choices.declare {
         Some(version) => {
-            head(page, "3", Tone::Good, "downgrade with etcd's downgrade API");
+            head(page, "3", Tone::Good, "downgrade one member at a time");
             row(page, "loses", "nothing");
             row(page, "stops", "one member at a time");
             row(page, "how", how);

@@ -54,7 +54,7 @@ fn write_finding(page: &mut Page, refusals: &[&Refusal]) {
     if !hosts.is_empty() {
         page.hanging(2, Tone::Faint, if hosts.len() == 1 { "Host:" } else { "Hosts:" }, &hosts.join(", "));
     }
-    write_merged(page, Tone::Faint, "Expected:", &merged(|refusal| &refusal.must));
+    write_merged(page, Tone::Faint, "Why:", &merged(|refusal| &refusal.must));
     if let Some(source) = &first.source {
         page.hanging(2, Tone::Faint, "Source:", source);
     }

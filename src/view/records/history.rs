@@ -224,7 +224,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
         }
         page.text(2, tone, &how);
         if let Some(later) = runs[place + 1..].iter().find(|later| later.finished(run)) {
-            page.text(2, Tone::Good, &format!("completed by run {}", later.id));
+            page.text(2, Tone::Good, &format!("its target was reached later, by run {}", later.id));
         }
         page.blank();
     }

@@ -176,7 +176,7 @@ exit_reasons() {
   on_host h3 "systemctl stop etcd.service && mv '$DATA/member/wal' /srv/wal && mkdir '$DATA/member/wal'"
   h3_status_has "it was asked to stop" >/dev/null || fail "status does not report the manual stop: $OUT"
   on_host h3 'systemctl start etcd.service' || true
-  wait_for 30 "status reports why it cannot start" h3_status_has "with exit status 1, after logging: member "
+  wait_for 30 "status reports why it cannot start" h3_status_has "exited with status 1, after logging: member "
   on_host h3 "systemctl stop etcd.service && rmdir '$DATA/member/wal' && mv /srv/wal '$DATA/member/wal' &&
     systemctl reset-failed etcd.service; systemctl start etcd.service"
 }

@@ -59,7 +59,7 @@ repair h1
 
 log "a label that is not the etcd member name"
 sed -i.kept 's/member "h2"/member "m2"/' "$SPEC"/*.hcl
-refused 3.1.20 member-named "m2" "is h2"
+refused 3.1.20 member-named "labeled m2" "is named h2"
 for file in "$SPEC"/*.kept; do mv "$file" "${file%.kept}"; done
 
 assert_eq "$(each_lab_host unit_started)" "$started" "etcd start times"

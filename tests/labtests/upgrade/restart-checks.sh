@@ -12,7 +12,8 @@ config=/etc/etcd/etcd.yml
 
 other_data() {
   each_lab_host moves_its_data
-  refused 3.2.32 data-at-next-start "h1 writes to /var/lib/etcd/member/" "$config would restart it with data-dir /var/lib/other"
+  refused 3.2.32 data-at-next-start "h1, h2 and h3: each member writes to /var/lib/etcd/member/" \
+    "$config would restart it with data-dir /var/lib/other"
   run_expect 1 quorate backup -var release=3.1.20
   assert_contains "$OUT$ERR" data-at-next-start
   run_expect 2 quorate drift -var release=3.1.20

@@ -40,7 +40,7 @@ a_member_that_is_down() {
   stop_manually m2 KILL
   # If it was the leader, wait for the election.
   wait_for 30 "a plan without m2" has_a_plan 3.1.20
-  refused 3.2.32 members-healthy "m2 is down" "if the spec declares 3.1.20"
+  refused 3.2.32 members-healthy "m2 is down" "declares the running version, 3.1.20"
   apply 3.1.20
   has_a_plan 3.2.32 || fail "no plan after m2 was started"
 }

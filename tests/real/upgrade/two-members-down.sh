@@ -64,7 +64,7 @@ upgraded() {
   apply "$1"
   "put_data_$3" "$(endpoint m1)"
   two_down "$1"
-  refused "$2" members-healthy "${DOWN[0]} is down" "${DOWN[1]} is down" "if the spec declares $1"
+  refused "$2" members-healthy "${DOWN[0]} and ${DOWN[1]}: each member is down" "declares the running version, $1"
   starts_both "$1"
   apply "$1"
   apply "$2"

@@ -51,7 +51,8 @@ from_3_0_to_3_5() {
   run_expect 0 quorate runs -var release=3.5.33
   assert_contains "$OUT" "in progress"
   [[ $OUT != *"the controller died"* ]] || fail "the run of the second rung is reported as dead: $OUT"
-  pkill -INT -f "$QUORATE.*apply $WORK/upgrade.plan"
+  # $pid is the subshell that runs quorate, so take the controller's pid from the journal.
+  kill -INT "$(jq -r 'select(.entry == "run-started") | .pid' "$(journal)")"
   local status=0
   wait "$pid" || status=$?
   assert_eq "$status" 130 "exit status"
