@@ -424,7 +424,7 @@ fn no_space_on_the_controller() {
     assert!(text.contains("test restore in") && !text.contains("for the backup in"), "{text}");
     // On a single disk, both must fit together.
     let text = with(Verify::Restore, Bytes::mebi(250), (Bytes::mebi(250), Device(1))).refused("disk-here");
-    assert!(text.contains("test restore in") && text.contains("for the backup in"), "{text}");
+    assert!(text.contains("/srv/prod/.quorate/scratch") && text.contains("for the backup in"), "{text}");
     with(Verify::Restore, plenty, (plenty, Device(1))).planned();
     // The same applies to a standalone backup.
     let refused = backed_up(&with(Verify::Hash, little, (little, Device(1)))).unwrap_err();
