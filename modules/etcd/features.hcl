@@ -1,5 +1,17 @@
 # The features and APIs of each version. The code queries features by name, and the version ranges are defined here.
 
+feature "safe-defrag" {
+  in      = "3.2.29..3.2, 3.3.19..3.3, 3.4.4..3.4, 3.5.6+"
+  what    = "Defragmentation is not known to damage the database. Earlier releases may reuse the temporary file of an interrupted defragmentation, and 3.5.0 to 3.5.5 may have a wrong revision after a crash during one."
+  sources = ["issue #11613", "changelog 3.5"]
+}
+
+feature "defrag-during-snapshot" {
+  in      = "3.4.38..3.4, 3.5.23..3.5, 3.6.5+"
+  what    = "A member can apply a snapshot from the leader during a defragmentation without corrupting its database."
+  sources = ["changelog 3.4", "changelog 3.5", "changelog 3.6"]
+}
+
 feature "v3-api" {
   in      = "3.0+"
   what    = "The v3 API (gRPC) is served on the client URLs once the cluster version supports it too. Until then, every call fails with \"etcdserver: not capable\"."

@@ -65,6 +65,10 @@ pub enum Command {
     Import(ImportArgs),
     /// Roll back to the previous version.
     Rollback(RollbackArgs),
+    /// Restart all members, one at a time.
+    Restart(MaintenanceArgs),
+    /// Defragment all members, one at a time, and disarm NOSPACE once there is room.
+    Defrag(DefragArgs),
     /// Show a saved plan.
     Show(ShowArgs),
     /// Generate a graph of a plan's steps, rollbacks and point of no return.
@@ -196,6 +200,29 @@ pub struct RollbackOptions {
     /// Cancel a -points rollback or a restore that was interrupted before any data was replaced.
     #[arg(long, conflicts_with_all = ["points", "to"])]
     pub cancel: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct MaintenanceArgs {
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    pub auto_approve: bool,
+    /// Show the plan in full, and report every operation of the run.
+    #[arg(long)]
+    pub verbose: bool,
+    #[command(flatten)]
+    pub json: Json,
+    #[command(flatten)]
+    pub declared: SpecOptions,
+}
+
+#[derive(Debug, Args)]
+pub struct DefragArgs {
+    /// First discard all history before the current revision.
+    #[arg(long)]
+    pub compact: bool,
+    #[command(flatten)]
+    pub run: MaintenanceArgs,
 }
 
 #[derive(Debug, Args)]
@@ -564,6 +591,7 @@ pub struct Parsed {
 impl Parsed {
     pub fn wants_verbose(&self) -> bool {
         match &self.command {
+            Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.verbose,
             Command::Plan(PlanArgs { verbose, .. })
             | Command::Apply(ApplyArgs { verbose, .. })
             | Command::Show(ShowArgs { verbose, .. })
@@ -576,6 +604,7 @@ impl Parsed {
 
     pub fn wants_json(&self) -> bool {
         match &self.command {
+            Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.json.json,
             Command::Plan(args) => args.json.json,
             Command::Apply(args) => args.json.json,
             Command::Rollback(args) => args.json.json,

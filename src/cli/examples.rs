@@ -77,6 +77,20 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ],
     ),
     (
+        "restart",
+        &[
+            example("quorate restart", "Restart the followers, then the leader."),
+            example("quorate restart -auto-approve", "Restart without asking, such as after renewing certificates."),
+        ],
+    ),
+    (
+        "defrag",
+        &[
+            example("quorate defrag", "Return each member's free database space to its disk."),
+            example("quorate defrag -compact", "Discard old revisions first, such as after a NOSPACE alarm."),
+        ],
+    ),
+    (
         "show",
         &[
             example("quorate show prod.plan", "Show a saved plan."),

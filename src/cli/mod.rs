@@ -23,6 +23,7 @@ mod graph;
 mod guard;
 mod import;
 mod logging;
+mod maintenance;
 mod man;
 mod plan;
 mod report;
@@ -53,6 +54,7 @@ pub use failure::Failure;
 
 use args::{Command, Parsed};
 
+use crate::plan::maintenance::Job;
 use crate::session::CommandRule;
 
 /// The program's entry point.
@@ -74,8 +76,15 @@ fn run(argv: Vec<OsString>) -> Exit {
         Err(error) => return usage::show(&error, &argv),
     };
     let screen = Screen::of_process(&parsed);
-    let does_work =
-        matches!(parsed.command, Command::Apply(_) | Command::Backup(_) | Command::Rollback(_) | Command::Restore(_));
+    let does_work = matches!(
+        parsed.command,
+        Command::Restart(_)
+            | Command::Defrag(_)
+            | Command::Apply(_)
+            | Command::Backup(_)
+            | Command::Rollback(_)
+            | Command::Restore(_)
+    );
     let chdir = parsed.global.chdir.clone();
     let result = logging::start().and_then(|()| change_directory(&parsed)).and_then(|()| dispatch(parsed, &screen));
     let exit = result.unwrap_or_else(|failure| failure.with_options(&again::program(chdir.as_deref())).show(&screen));
@@ -110,6 +119,13 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
     let with_values = |declared: &args::SpecOptions| values::prompt_for_unset(context(declared)?);
     let for_runs = |declared: &args::SpecOptions| values::prompt_for_unset_unless_state_exists(context(declared)?);
     match &parsed.command {
+        Command::Restart(args) => {
+            run_on_spec(with_values(&args.declared)?, |context| maintenance::run(Job::Restart, args, context))
+        }
+        Command::Defrag(args::DefragArgs { compact, run }) => {
+            let job = Job::Defrag { compact: *compact };
+            run_on_spec(with_values(&run.declared)?, |context| maintenance::run(job, run, context))
+        }
         Command::Plan(args) => run_on_spec(with_values(&args.declared)?, |context| plan::run(args, context)),
         // A saved plan contains its variable values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),

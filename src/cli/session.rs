@@ -16,6 +16,7 @@ use crate::drift::status::Status;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::journal::Entry;
+use crate::plan::maintenance::Job;
 use crate::plan::model::{Plan, StepId};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::RollbackRequest;
@@ -101,6 +102,11 @@ fn warn(context: &Context, warnings: &[Diagnostic]) {
 /// Observes the cluster, resolves the releases, and plans.
 pub async fn make_plan(session: &Session, events: Events<'_>) -> Result<Planned, Failure> {
     session.plan(events).await.map_err(|error| session_failure(error, session))
+}
+
+/// Observes the cluster, and plans a restart or a defragmentation.
+pub(super) async fn make_maintenance(session: &Session, job: Job, events: Events<'_>) -> Result<Planned, Failure> {
+    session.plan_maintenance(job, events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Opens and test-restores the backup, observes the cluster, and plans.

@@ -37,6 +37,7 @@ pub enum Check {
     MemberListed,
     PeerUrlsUnchanged,
     QuotaRoom,
+    Fragmentation,
     DiskData,
     VersionAsDeclared,
     BinaryOnDisk,
@@ -96,7 +97,7 @@ use Nature::{Undeclared, Unwell};
 use Severity::{Critical, Warning};
 
 impl Check {
-    pub const ALL: [Self; 49] = [
+    pub const ALL: [Self; 50] = [
         ClusterCreated,
         OneCluster,
         OneLeader,
@@ -124,6 +125,7 @@ impl Check {
         MemberListed,
         PeerUrlsUnchanged,
         QuotaRoom,
+        Fragmentation,
         DiskData,
         VersionAsDeclared,
         BinaryOnDisk,
@@ -177,6 +179,7 @@ impl Check {
             MemberListed => ("member-listed", Critical, Unwell),
             PeerUrlsUnchanged => ("peer-urls-unchanged", Warning, Undeclared),
             QuotaRoom => ("quota-room", Critical, Unwell),
+            Fragmentation => ("fragmentation", Warning, Undeclared),
             DiskData => ("disk-data", Critical, Unwell),
             VersionAsDeclared => ("version-as-declared", Warning, Undeclared),
             BinaryOnDisk => ("binary-on-disk", Critical, Unwell),
@@ -297,6 +300,12 @@ pub const RULES: &[Rule] = &[
         "An upgrade is not complete, and the new version's features are unavailable, until the cluster version has \
          changed.",
         "Run `quorate plan` to see the remaining steps.",
+    ),
+    rule(
+        "fragmentation",
+        "Free pages take less than half of a member's database file, or less than 128 MB.",
+        "The file never shrinks by itself. Its free pages count toward the quota, and make backups larger.",
+        "Run `quorate defrag`.",
     ),
     rule(
         "member-restartable",

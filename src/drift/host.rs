@@ -15,7 +15,7 @@ use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, query_failure_hint};
 use crate::settings::{is_as_declared, live};
 use crate::spec::model::SettingsPolicy;
-use crate::units::{Sha256, Version};
+use crate::units::{Bytes, Sha256, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
     let mut record = |check, judged| judge.record(check, Some(member.view), judged);
@@ -36,6 +36,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
         require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member)),
     );
     record(Check::QuotaRoom, quota_headroom(input, member));
+    record(Check::Fragmentation, fragmentation(member));
     record(Check::DiskData, disk_data(member));
     record(Check::VersionAsDeclared, version(input, member));
     record(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
@@ -220,6 +221,18 @@ fn quota_headroom(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
             format!("{size}, {percent} %"),
         )
     }))
+}
+
+/// Most of a small database is often free, and reclaiming that is not worth blocking a member.
+const MIN_RECLAIMABLE: Bytes = Bytes::mebi(128);
+
+fn fragmentation(member: &SurveyedMember<'_>) -> Judged {
+    let etcd = etcd(member)?;
+    // Versions before 3.4 do not report the size in use.
+    let Some((size, in_use)) = etcd.db_size.zip(etcd.db_size_in_use) else { return Ok(Vec::new()) };
+    let free = Bytes(size.0.saturating_sub(in_use.0));
+    one((free >= MIN_RECLAIMABLE && free >= in_use)
+        .then(|| FindingText::new("a database that is mostly in use", format!("{free} of {size} is free space"))))
 }
 
 /// Checks the free disk space. A member whose disk is full exits and does not start again.

@@ -193,10 +193,7 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
 /// Returns the database size at which a member stops accepting writes, or `None` if there is no limit or it is unknown.
 /// Versions before 3.0 have no database and no such option.
 pub fn quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
-    let flag = knowledge.flag("quota-backend-bytes")?;
-    let set = member.facts()?.option(&flag.name).map(|option| option.value.as_str());
-    // A negative value disables the quota.
-    flag.effective(set, &member.etcd()?.server_version)?.trim().parse().ok().map(Bytes)
+    crate::plan::checks::quota::running(member, knowledge)
 }
 
 fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {

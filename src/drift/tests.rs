@@ -246,6 +246,18 @@ fn manual_changes_are_reported() {
 }
 
 #[test]
+fn fragmentation_is_reported_only_if_much_space_can_be_reclaimed() {
+    let with = |size, in_use| {
+        healthy("3.5.33").etcd("m1", |etcd| {
+            (etcd.db_size, etcd.db_size_in_use) = (Some(Bytes::mebi(size)), Some(Bytes::mebi(in_use)));
+        })
+    };
+    scenario(with(100, 1)).assert_findings(&[]);
+    scenario(with(1000, 600)).assert_findings(&[]);
+    assert_eq!(assert_findings(with(1000, 400), &[Check::Fragmentation]).member.unwrap().as_str(), "m1");
+}
+
+#[test]
 fn settings_that_differ_from_the_spec_are_reported() {
     let set = healthy("3.5.33").setting("quota-backend-bytes", "8589934592").option("m1", "quota-backend-bytes", "1");
     let drift_scenario = scenario(set.option("m2", "quota-backend-bytes", "8589934592"));

@@ -6,7 +6,8 @@ use futures_util::stream::{self, StreamExt as _};
 use tonic::async_trait;
 
 use super::{
-    Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, StatusAnswer, V2Content, V2Tree, VersionAnswer,
+    Alarm, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, StatusAnswer, V2Content, V2Tree,
+    VersionAnswer,
 };
 use crate::units::{MemberId, Minor, Revision};
 
@@ -17,6 +18,10 @@ const AT_A_TIME: usize = 32;
 /// model.
 #[async_trait]
 pub(crate) trait EtcdAdmin: Send + Sync {
+    async fn compact(&self, revision: Revision, timeout: Duration) -> Result<(), EtcdError>;
+    async fn defragment(&self, timeout: Duration) -> Result<(), EtcdError>;
+    async fn alarms(&self) -> Result<Vec<Alarm>, EtcdError>;
+    async fn disarm_no_space(&self, member: MemberId) -> Result<(), EtcdError>;
     /// The timeout of one request.
     fn deadline(&self) -> Duration;
     /// The timeout of [`Self::hash_kv`].
@@ -54,6 +59,22 @@ pub(crate) trait EtcdAdmin: Send + Sync {
 
 #[async_trait]
 impl EtcdAdmin for Client {
+    async fn compact(&self, revision: Revision, timeout: Duration) -> Result<(), EtcdError> {
+        self.compact_within(revision, timeout).await
+    }
+
+    async fn defragment(&self, timeout: Duration) -> Result<(), EtcdError> {
+        Client::defragment(self, timeout).await
+    }
+
+    async fn alarms(&self) -> Result<Vec<Alarm>, EtcdError> {
+        Client::alarms(self).await
+    }
+
+    async fn disarm_no_space(&self, member: MemberId) -> Result<(), EtcdError> {
+        Client::disarm_no_space(self, member).await
+    }
+
     fn deadline(&self) -> Duration {
         Client::deadline(self)
     }

@@ -19,6 +19,7 @@ mod grpc;
 mod http;
 mod key_ranges;
 mod login;
+mod maintenance;
 mod pages;
 mod responses;
 pub mod snapshot;

@@ -229,12 +229,7 @@ impl Client {
 
     /// Compacts the history up to `revision`.
     pub async fn compact(&self, revision: Revision) -> Result<(), EtcdError> {
-        let request = pb::CompactionRequest { revision: self.signed("Compact", revision)?, physical: true };
-        self.call("Compact", request, |channel, request| async move {
-            pb::kv_client::KvClient::with_origin(channel, origin()).compact(request).await
-        })
-        .await
-        .map(drop)
+        self.compact_within(revision, self.inner.endpoint.deadline).await
     }
 
     pub(super) async fn range(

@@ -17,7 +17,7 @@ use crate::execute::logs::Logs;
 use crate::execute::observer::Observer;
 use crate::execute::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale, millis};
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
-use crate::plan::model::{Action, Gate, Kind, Plan, Step, StepId};
+use crate::plan::model::{Gate, Kind, Plan, Step, StepId};
 use crate::units::{MemberName, Span};
 
 /// If an observation takes longer than this, the driver reports what it is waiting for.
@@ -150,7 +150,7 @@ impl<'a> Driver<'a> {
             match self.engine.directive() {
                 Directive::End(ending) => return Ok(ending),
                 Directive::Await { step, stage, gates } => {
-                    if stage == GateStage::Before && !matches!(step.action, Action::Member(_)) {
+                    if stage == GateStage::Before && step.action.disrupts().is_none() {
                         self.performer.begin_flush();
                     }
                     self.watcher.turn_to(step.id);

@@ -114,14 +114,13 @@ impl<'p> Engine<'p> {
         }
     }
 
-    /// Returns whether a running member is about to be stopped, and its step has done nothing yet that makes it too
+    /// Returns whether a running member is about to be disrupted, and its step has done nothing yet that makes it too
     /// late to recheck the preceding gates.
     pub fn is_before_a_stop(&self) -> bool {
         match &self.phase {
-            Phase::Effects { step, next } => self
-                .plan
-                .step(*step)
-                .is_some_and(|step| matches!(step.action, Action::Member(_)) && stop_is_safe(step, *next)),
+            Phase::Effects { step, next } => {
+                self.plan.step(*step).is_some_and(|step| step.action.disrupts().is_some() && stop_is_safe(step, *next))
+            }
             _ => false,
         }
     }
@@ -178,18 +177,15 @@ impl<'p> Engine<'p> {
     /// Returns the next step in plan order, except that the leader waits until the other members of its rung are done.
     fn pick(&self) -> Option<&'p Step> {
         let next = self.plan.steps().find(|step| !self.done.contains(&step.id))?;
-        if self.stops_leader(next) {
+        if self.disrupts_leader(next) {
             return self.other_members_of_rung(next).next().or(Some(next));
         }
         Some(next)
     }
 
-    /// Returns whether the step stops the last observed leader.
-    fn stops_leader(&self, step: &Step) -> bool {
-        match &step.action {
-            Action::Member(action) => self.leader.as_ref() == Some(&action.member),
-            _ => false,
-        }
+    /// Returns whether the step disrupts the last observed leader.
+    fn disrupts_leader(&self, step: &Step) -> bool {
+        step.action.disrupts().is_some_and(|member| self.leader.as_ref() == Some(member))
     }
 
     /// Returns the other unfinished member steps of the same rung.
@@ -198,7 +194,7 @@ impl<'p> Engine<'p> {
         let id = step.id;
         rung.into_iter()
             .flat_map(|rung| &rung.steps)
-            .filter(move |other| other.id != id && matches!(other.action, Action::Member(_)))
+            .filter(move |other| other.id != id && other.action.disrupts().is_some())
             .filter(|other| !self.done.contains(&other.id))
     }
 
@@ -291,7 +287,7 @@ impl<'p> Engine<'p> {
         let Some(step) = self.plan.step(id) else {
             return;
         };
-        if self.stops_leader(step)
+        if self.disrupts_leader(step)
             && self.deferrals < MAX_DEFERRALS
             && self.other_members_of_rung(step).next().is_some()
         {
@@ -461,7 +457,11 @@ impl<'p> Engine<'p> {
     /// else is wrong, it is better to start it on a binary that works. Once the cluster version has changed, a running
     /// member cannot be rolled back, because the old binary would exit.
     fn should_roll_back(&self, id: StepId, details: &GateFailureDetails<'_>) -> bool {
-        let checks_all_members = |step: &Step| step.after.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
+        let checks_all_members = |step: &Step| step.after.iter().any(is_health_gate);
+        // In a cluster of two, the other member cannot be healthy without this one.
+        let is_pair = self.plan.declared.members.len() == 2;
+        let is_at_fault =
+            |member: &MemberName| details.unhealthy.contains(member) && (details.unhealthy.len() == 1 || is_pair);
         let version_advanced =
             |action: &MemberAction| details.cluster_version.is_some_and(|minor| minor > action.from.minor());
         self.plan.step(id).is_some_and(|step| match &step.action {
@@ -469,9 +469,7 @@ impl<'p> Engine<'p> {
                 action.on_failure == OnFailure::RollbackMember
                     && can_roll_back(action)
                     && (details.dead.contains(&action.member)
-                        || (!version_advanced(action)
-                            && checks_all_members(step)
-                            && details.unhealthy == [action.member.clone()]))
+                        || (!version_advanced(action) && checks_all_members(step) && is_at_fault(&action.member)))
             }
             _ => false,
         })
@@ -495,12 +493,18 @@ fn can_roll_back(action: &MemberAction) -> bool {
     action.binary.old_sha256.is_some() || (action.keeps_its_binary() && action.settings.is_some())
 }
 
+fn is_health_gate(gate: &Gate) -> bool {
+    matches!(gate, Gate::AllHealthy { .. } | Gate::AllServe { .. })
+}
+
 /// Returns the gates for a member that was rolled back. It must serve again, on its old version.
 fn undo_gates(step: &Step, action: &MemberAction) -> Vec<Gate> {
     let longest = |wanted: fn(&&Gate) -> bool| step.after.iter().filter(wanted).map(Gate::within).max();
     let any = longest(|_| true).unwrap_or_default();
-    let within = longest(|gate| matches!(gate, Gate::AllHealthy { .. })).unwrap_or(any);
-    let mut gates = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
+    let health =
+        step.after.iter().find(|gate| is_health_gate(gate)).cloned().unwrap_or(Gate::AllHealthy { within: any });
+    let within = health.within();
+    let mut gates = vec![health, Gate::OneLeader { within }];
     let own = action.keeps_its_binary().then_some(action.binary.new_sha256);
     if let Some(sha256) = action.binary.old_sha256.or(own) {
         let (member, version) = (action.member.clone(), action.from.clone());
@@ -513,6 +517,15 @@ fn undo_gates(step: &Step, action: &MemberAction) -> Vec<Gate> {
 /// Returns the effects of a step, in order.
 pub fn effects(step: &Step) -> Vec<Effect> {
     match &step.action {
+        Action::Compact { .. } => vec![Effect::Compact],
+        Action::Defragment(action) => {
+            let member = || action.member.clone();
+            let transfer = action
+                .hand_over
+                .map(|how| Effect::Operate { member: member(), operation: Operation::HandOver { how } });
+            transfer.into_iter().chain([Effect::Defragment { member: member() }]).collect()
+        }
+        Action::DisarmNoSpace { .. } => vec![Effect::DisarmNoSpace],
         Action::Stage { .. } => vec![Effect::Stage],
         Action::Preflight { .. } => vec![Effect::Preflight],
         Action::Prepare { .. } => vec![Effect::Prepare],
@@ -554,6 +567,7 @@ pub fn effects(step: &Step) -> Vec<Effect> {
 /// Returns whether a run can end before this effect without leaving a member down.
 fn stop_is_safe(step: &Step, next: usize) -> bool {
     match &step.action {
+        Action::Defragment(_) => true,
         Action::Member(action) => {
             !action.operations.iter().take(next).any(|operation| matches!(operation, Operation::Stop { .. }))
                 && action.operations.iter().skip(next).any(|operation| matches!(operation, Operation::Stop { .. }))

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::execute::ExecuteError;
 use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
+use crate::plan::checks::quorum::MIN_VOTERS;
 use crate::plan::model::{Gate, MemberAction};
 use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
 
@@ -128,8 +129,9 @@ impl GateObservation {
 pub fn judge(gates: &[Gate], observation: &GateObservation, steady: Duration) -> Judgement {
     let mut judgement = Judgement::default();
     let mut non_disruptive = Judgement::default();
+    let tolerates_no_space = gates.iter().any(|gate| matches!(gate, Gate::AllServe { .. }));
     for (index, gate) in gates.iter().enumerate() {
-        let one = judge_one(gate, observation);
+        let one = judge_one(gate, observation, tolerates_no_space);
         if !one.passes() {
             judgement.unmet.insert(index);
         }
@@ -170,7 +172,7 @@ pub fn judge(gates: &[Gate], observation: &GateObservation, steady: Duration) ->
 }
 
 /// Evaluates one gate in isolation. Timed waits always pass here.
-fn judge_one(gate: &Gate, observation: &GateObservation) -> Judgement {
+fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: bool) -> Judgement {
     let mut judgement = Judgement::default();
     match gate {
         Gate::AllHealthy { .. } => all_healthy(observation, &mut judgement),
@@ -180,7 +182,7 @@ fn judge_one(gate: &Gate, observation: &GateObservation) -> Judgement {
             member_list(observation, members, &mut judgement);
             judgement.serves = true;
         }
-        Gate::QuorumWithout { member, .. } => quorum_without(observation, member, &mut judgement),
+        Gate::QuorumWithout { member, .. } => quorum_without(observation, member, tolerates_no_space, &mut judgement),
         Gate::RunsVersion { member, version, sha256, .. } => {
             runs_version(observation, member, &version.to_string(), *sha256, &mut judgement);
             judgement.not_up = !judgement.passes();
@@ -330,7 +332,17 @@ fn member_list(observation: &GateObservation, expected: &[ListedMember], judgeme
     }
 }
 
-fn quorum_without(observation: &GateObservation, stopped: &MemberName, judgement: &mut Judgement) {
+/// Under a NOSPACE alarm, etcd reports itself unhealthy although it still votes and replicates.
+pub(super) fn is_healthy(facts: &EtcdFacts, tolerates_no_space: bool) -> bool {
+    facts.unhealthy.is_none() || (tolerates_no_space && facts.alarms.iter().any(|alarm| alarm.kind == Alarm::NO_SPACE))
+}
+
+fn quorum_without(
+    observation: &GateObservation,
+    stopped: &MemberName,
+    tolerates_no_space: bool,
+    judgement: &mut Judgement,
+) {
     let voters: BTreeSet<MemberId> = observation
         .responding()
         .flat_map(|(_, facts)| &facts.members)
@@ -340,7 +352,7 @@ fn quorum_without(observation: &GateObservation, stopped: &MemberName, judgement
     let leader_index = observation.leader().and_then(|leader| observation.facts(leader)).and_then(applied);
     let mut ready = 0;
     for (name, facts) in observation.responding().filter(|(name, _)| *name != stopped) {
-        if !voters.contains(&facts.member_id) || facts.unhealthy.is_some() || facts.leader.is_none() {
+        if !voters.contains(&facts.member_id) || !is_healthy(facts, tolerates_no_space) || facts.leader.is_none() {
             continue;
         }
         match (leader_index, applied(facts)) {
@@ -474,6 +486,10 @@ pub fn rollback_blocker(action: &MemberAction, observation: &GateObservation) ->
     let (member, from) = (action.member.clone(), action.from.clone());
     if let Some(minor) = observation.cluster_version().filter(|minor| *minor > action.from.minor()) {
         return Some(ExecuteError::NoWayBack { member, minor, from });
+    }
+    // One or two members never have a leader at this point, and another patch cannot have moved the cluster version.
+    if observation.members.len() < MIN_VOTERS && action.from.minor() == action.to.minor() {
+        return None;
     }
     (observation.leader().is_none() && observation.others_may_all_run(&member, action.to.minor()))
         .then_some(ExecuteError::WayBackNotKnown { member, from })

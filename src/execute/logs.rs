@@ -167,11 +167,18 @@ fn known_causes(knowledge: &Knowledge, plan: &Plan, lines: &[String]) -> Vec<Kno
     causes
 }
 
+/// The log pattern of a full database, which is no news to a run that makes room.
+const QUOTA_PATTERN: &str = "quota-exhausted";
+
 /// Returns whether a line is unexpected for both the old and the new version.
 fn is_unexpected(world: &Environment<'_>, plan: &Plan, line: &str) -> bool {
     let versions = plan.summary.from.iter().chain(std::iter::once(&plan.summary.to));
     let mut verdicts = versions.map(|version| world.knowledge.classify_log_line(version, line));
-    verdicts.all(|verdict| matches!(verdict, LogVerdict::Unexpected(_) | LogVerdict::Trouble(_)))
+    verdicts.all(|verdict| match verdict {
+        LogVerdict::Trouble(pattern) => pattern.fact.name != QUOTA_PATTERN || !plan.tolerates_no_space(),
+        LogVerdict::Unexpected(_) => true,
+        LogVerdict::Expected(_) | LogVerdict::Success(_) | LogVerdict::Ordinary => false,
+    })
 }
 
 #[cfg(test)]

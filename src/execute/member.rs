@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::environment::MemberHandle;
-use crate::execute::gates::{GateObservation, QUORUM_LAG, runs_older};
+use crate::execute::gates::{GateObservation, QUORUM_LAG, is_healthy, runs_older};
 use crate::execute::observer::Observer;
 use crate::execute::pending::PendingResponses;
 use crate::execute::settings;
@@ -135,12 +135,12 @@ async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<St
 /// Transfers leadership away from the member, if it is the leader and its version supports that.
 pub(super) async fn transfer_leadership(
     performer: &Performer<'_>,
-    action: &MemberAction,
+    member: &MemberName,
     how: HandOver,
     observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     if how != HandOver::MoveLeader {
-        let leads = observer.fresh(false).await.leader() == Some(&action.member);
+        let leads = observer.fresh(false).await.leader() == Some(member);
         return Ok(skipped(match how {
             _ if !leads => "it is not the leader",
             HandOver::AtStop => "it transfers leadership by itself when it is stopped",
@@ -155,23 +155,23 @@ pub(super) async fn transfer_leadership(
     while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
         let observation = observer.observation(&[], false).await;
         match (observation.leader(), &requested) {
-            (Some(leader), None) if *leader == action.member => {
-                let (successor, id) = transferee(action, &observation, observer)?;
-                performer.world.member(&action.member)?.client.move_leader(id).await?;
+            (Some(leader), None) if leader == member => {
+                let (successor, id) = transferee(member, &observation, observer, performer.plan.tolerates_no_space())?;
+                performer.world.member(member)?.client.move_leader(id).await?;
                 requested = Some(successor);
                 continue;
             }
-            (Some(leader), Some(successor)) if *leader != action.member => {
+            (Some(leader), Some(successor)) if leader != member => {
                 return Ok(done(Detail::HandedOver { to: successor.clone() }));
             }
-            (Some(leader), None) if *leader != action.member => return Ok(skipped("it is not the leader")),
+            (Some(leader), None) if leader != member => return Ok(skipped("it is not the leader")),
             // Either the transfer is still pending, or no leader is visible and it may be this member.
             _ => {}
         }
         performer.world.clock.sleep(pause).await;
         pause = (pause * 2).min(Duration::from_millis(200));
     }
-    let (member, waited) = (action.member.clone(), LEADER_TRANSFER_TIMEOUT);
+    let (member, waited) = (member.clone(), LEADER_TRANSFER_TIMEOUT);
     Err(if requested.is_some() {
         ExecuteError::StillLeads { member, waited }
     } else {
@@ -181,19 +181,20 @@ pub(super) async fn transfer_leadership(
 
 /// Picks the transferee: a healthy voter that is close enough to the leader.
 fn transferee(
-    action: &MemberAction,
+    member: &MemberName,
     observation: &GateObservation,
     observer: &Observer<'_>,
+    tolerates_no_space: bool,
 ) -> Result<(MemberName, MemberId), ExecuteError> {
-    let leader_index = observer.raft_index(&action.member).unwrap_or_default();
+    let leader_index = observer.raft_index(member).unwrap_or_default();
     let candidate = observation.members.iter().find_map(|(name, observed)| {
         let facts = observed.known()?;
         let index = facts.raft_applied_index.or(facts.raft_index)?;
         let near = leader_index.0.saturating_sub(index.0) <= QUORUM_LAG.0;
-        (*name != action.member && near && !facts.is_learner && facts.unhealthy.is_none())
+        (name != member && near && !facts.is_learner && is_healthy(facts, tolerates_no_space))
             .then_some((name.clone(), facts.member_id))
     });
-    candidate.ok_or_else(|| ExecuteError::NoHeir { member: action.member.clone() })
+    candidate.ok_or_else(|| ExecuteError::NoHeir { member: member.clone() })
 }
 
 /// Stops a member with SIGTERM, after closing quorate's own connections to it.

@@ -9,6 +9,7 @@ pub mod availability;
 pub(crate) mod clock;
 mod compare;
 mod compare_keys;
+mod defrag;
 mod downgrade;
 pub(crate) mod driver;
 mod effects;

@@ -9,7 +9,7 @@ use crate::execute::clock::Stopwatch;
 use crate::execute::environment::{Environment, MemberHandle};
 use crate::execute::gates::GateObservation;
 use crate::observe::QuickOptions;
-use crate::observe::inventory::Observed;
+use crate::observe::inventory::{Alarm, Observed};
 use crate::plan::model::Gate;
 use crate::runtime::{Digest, MemberNow, Started};
 use crate::spec::model::Toggle;
@@ -61,7 +61,8 @@ impl PendingHost {
 pub struct Observer<'a> {
     world: &'a Environment<'a>,
     versions: BTreeMap<MemberName, Version>,
-    health: BTreeMap<MemberName, Option<String>>,
+    /// Why a member was unhealthy at its last health check, and the alarms that may explain that.
+    health: BTreeMap<MemberName, (Option<String>, Vec<Alarm>)>,
     running: BTreeMap<MemberName, Sha256>,
     /// The digests of the binaries that this run has installed.
     files: BTreeMap<MemberName, Sha256>,
@@ -171,9 +172,13 @@ impl<'a> Observer<'a> {
             Observed::Known(facts) => {
                 self.versions.insert(name.clone(), facts.server_version.clone());
                 if includes_health {
-                    self.health.insert(name.clone(), facts.unhealthy.clone());
-                } else if let Some(Some(reason)) = self.health.get(name) {
+                    self.health.insert(name.clone(), (facts.unhealthy.clone(), facts.alarms.clone()));
+                } else if let Some((Some(reason), alarms)) = self.health.get(name) {
                     facts.unhealthy = Some(reason.clone());
+                    // Before 3.4, the status of a member does not list alarms.
+                    if facts.alarms.is_empty() {
+                        facts.alarms.clone_from(alarms);
+                    }
                 }
             }
             Observed::Unknown { .. } => {

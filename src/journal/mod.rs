@@ -163,6 +163,11 @@ pub enum GateStage {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "effect", rename_all = "kebab-case")]
 pub enum Effect {
+    Compact,
+    Defragment {
+        member: MemberName,
+    },
+    DisarmNoSpace,
     Stage,
     Preflight,
     Prepare,
@@ -300,6 +305,19 @@ impl EffectResult {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum Detail {
+    /// The history before this revision is discarded on every member.
+    Compacted {
+        revision: Revision,
+    },
+    /// The size of the member's database file before and after.
+    Defragmented {
+        before: Bytes,
+        after: Bytes,
+    },
+    /// The members whose NOSPACE alarm was disarmed.
+    Disarmed {
+        members: Vec<MemberId>,
+    },
     Nothing,
     Staged {
         bytes: Bytes,

@@ -32,6 +32,10 @@ macro_rules! features {
 }
 
 features! {
+    /// Defragmentation is not known to damage the database.
+    SafeDefrag = "safe-defrag",
+    /// A snapshot from the leader may arrive during a defragmentation.
+    DefragDuringSnapshot = "defrag-during-snapshot",
     /// The gRPC API on the client port, which quorate uses to talk to members.
     V3Api = "v3-api",
     /// The binary is able to serve the v2 API.

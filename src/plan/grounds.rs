@@ -46,7 +46,7 @@ const GROUNDS: &[(&[&str], Grounds)] = &[
         Grounds { versions: ALL_VERSIONS, sources: &["observed 2.1.1, 2.3.8, 3.1.20, 3.3.27, 3.5.33, 3.6.14"] },
     ),
     (
-        &["no-alarm", "quota-room", "backup-holds-alarm", "all-serve"],
+        &["no-alarm", "quota-room", "backup-holds-alarm", "all-serve", "defrag-safe"],
         Grounds { versions: "3.0+", sources: &[MAINTENANCE] },
     ),
     (

@@ -24,7 +24,7 @@ pub struct PastRun {
 pub enum RunEffect {
     /// The run changed binaries or data, or may have, so it can be rolled back.
     Change,
-    /// The run only started stopped members, unchanged. It has no rollback and does not affect the rollback of the
+    /// The run only started, restarted or defragmented members. It has no rollback and does not affect the rollback of the
     /// previous run.
     Start,
     Nothing,
@@ -38,7 +38,8 @@ impl RunEffect {
             |operation: &Operation| matches!(operation, Operation::Start { .. } | Operation::RewriteSettings);
         let only_starts = |action: &Action| match action {
             Action::Member(action) => action.operations.iter().all(is_start),
-            Action::StartTogether { .. }
+            Action::DisarmNoSpace { .. }
+            | Action::StartTogether { .. }
             | Action::CompareData { .. }
             | Action::Finish { .. }
             | Action::Backup(_)
@@ -49,6 +50,7 @@ impl RunEffect {
             _ => false,
         };
         match plan.kind {
+            Kind::Restart | Kind::Defrag => Self::Start,
             Kind::Backup | Kind::NothingToDo => Self::Nothing,
             // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {

@@ -12,6 +12,7 @@ pub mod file;
 pub mod grounds;
 pub mod layout;
 pub mod leftovers;
+pub(crate) mod maintenance;
 pub mod model;
 pub(crate) mod path;
 pub mod replacing;
@@ -50,6 +51,8 @@ use checks::health;
 use checks::hosts;
 use checks::obsolete;
 use checks::options;
+use checks::quorum;
+use checks::quota;
 use checks::requirements;
 use checks::safe_start;
 use path::downgrade_path;
@@ -172,7 +175,11 @@ fn plan_leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         return Err(nonempty_refusals(findings, &survey));
     };
     hosts::check_declared(input.cluster, &survey, input.knowledge, &mut findings);
-    if way.is_done() && findings.refusals.is_empty() && all_serving(&survey) {
+    let makes_room = quota::is_raised(input.cluster, &survey, &way, input.knowledge);
+    if makes_room {
+        quota::tolerate(&survey, &mut findings);
+    }
+    if way.is_done() && !makes_room && findings.refusals.is_empty() && all_serving(&survey) {
         return Ok(assemble(input, &survey, &way, findings, Vec::new()));
     }
     // No release is needed if members only have to be started, or only the cluster version has to change.
@@ -198,6 +205,7 @@ fn plan_leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         releases: &pins,
         leaves_points: hosts::takes_rollback_points(input.cluster, &survey, &way),
     });
+    quorum::warn_downtime(input.cluster, &survey, &steps, &mut findings);
     v2_content::warn_v2_deletion(&steps, &mut findings);
     let known = (input.cluster, input.knowledge);
     v2_content::warn_v2_api_disabled(known, (&survey, &way), &steps, &mut findings);
@@ -245,7 +253,7 @@ fn run_preflight_checks(
     hosts::check(input.cluster, survey, way, input.knowledge, findings);
     disk_space::check(input, survey, way, release_size, findings);
     options::check(input.cluster, way, &survey.members, input.knowledge, findings);
-    quorum(survey, way, findings);
+    quorum::check(input, survey, way, findings);
     if !way.left.is_empty() {
         backup::check(input.cluster, survey, input.knowledge, findings);
         if let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) {
@@ -348,32 +356,6 @@ fn check_binaries_on_disk(
             },
             None,
         );
-    }
-}
-
-/// Checks that the cluster keeps quorum while one member is stopped.
-fn quorum(survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
-    // A voter that is not in the spec gets its own refusal.
-    let voters = survey.members.len().max(survey.voters());
-    if voters < 3 && !way.left.is_empty() {
-        findings.refuse(
-            PlanRule::QuorumWithoutMember,
-            None,
-            RefusalText {
-                seen: format!("the cluster has {voters} voting member{}", if voters == 1 { "" } else { "s" }),
-                must: "the cluster must keep quorum while one member is stopped, which takes at least three voters"
-                    .to_owned(),
-                fix: "add members until there are three; quorate does not take a cluster offline".to_owned(),
-            },
-            None,
-        );
-    } else if !way.left.is_empty() {
-        let text =
-            format!("{} of {voters} voters stay up while one is stopped; quorum is {}", voters - 1, voters / 2 + 1);
-        match survey.stopped().next() {
-            None => findings.pass(PlanRule::QuorumWithoutMember, text),
-            Some(_) => findings.later(PlanRule::QuorumWithoutMember, format!("once all members are up, {text}")),
-        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod action;
 mod gate;
+mod maintenance;
 mod member;
 mod replace;
 mod restore;
@@ -21,6 +22,7 @@ pub use action::{
     V2Backup, V2KeysInSnapshot, V3Backup,
 };
 pub use gate::Gate;
+pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
 pub use replace::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
@@ -126,6 +128,11 @@ impl Plan {
         self.rungs.iter().all(|rung| rung.steps.is_empty())
     }
 
+    /// Returns whether the steps run even while a NOSPACE alarm is active.
+    pub(crate) fn tolerates_no_space(&self) -> bool {
+        self.steps().flat_map(|step| &step.before).any(|gate| matches!(gate, Gate::AllServe { .. }))
+    }
+
     /// Returns whether any step stages a release on a host.
     pub fn releases_needed(&self) -> bool {
         self.steps().any(|step| matches!(step.action, Action::Stage { .. }))
@@ -199,6 +206,7 @@ impl Plan {
         let mut members = BTreeSet::new();
         for step in self.steps() {
             match &step.action {
+                Action::Defragment(action) => members.extend([&action.member]),
                 Action::Member(action) => members.extend([&action.member]),
                 Action::RepairBinary(action) => members.extend([&action.member]),
                 Action::CreateMember(action) => members.extend([&action.member]),
@@ -213,6 +221,8 @@ impl Plan {
     /// Returns the `quorate` arguments that finish an interrupted run of this plan.
     pub fn finished_by(&self) -> Vec<String> {
         let command = match self.kind {
+            Kind::Restart => "restart",
+            Kind::Defrag => "defrag",
             Kind::NothingToDo | Kind::Create | Kind::Upgrade | Kind::Downgrade => "apply",
             Kind::Backup => "backup",
             Kind::Rollback => "rollback",
@@ -224,7 +234,9 @@ impl Plan {
             if in_backup_dir { backup.id.clone() } else { backup.path.display().to_string() }
         });
         let bump = self.restored_from().and_then(|backup| backup.bump_revision);
+        let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         std::iter::once(command.to_owned())
+            .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)
             .collect()
@@ -273,6 +285,10 @@ impl Plan {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
+    /// A rolling restart that changes nothing.
+    Restart,
+    /// A defragmentation of every member.
+    Defrag,
     NothingToDo,
     Create,
     Upgrade,

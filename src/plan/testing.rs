@@ -96,6 +96,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         client: ClientAccess::default(),
         settings: BTreeMap::new(),
         rollout: Rollout {
+            allow_downtime: false,
             soak: Span::from_secs(10),
             rung_soak: Span::default(),
             hold_before: None,

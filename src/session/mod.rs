@@ -14,6 +14,7 @@ mod error;
 mod history;
 mod import;
 mod locks;
+mod maintenance;
 mod packages;
 mod passwords;
 mod plan;

@@ -146,7 +146,7 @@ impl Session {
     }
 
     /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
-    fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
+    pub(super) fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
         if plan.is_empty() {
             return plan;
         }

@@ -176,6 +176,22 @@ impl<'a> SimMember<'a> {
 
 #[async_trait]
 impl EtcdAdmin for SimMember<'_> {
+    async fn compact(&self, _revision: Revision, _timeout: Duration) -> Result<(), EtcdError> {
+        self.unmodeled("Compact")
+    }
+
+    async fn defragment(&self, _timeout: Duration) -> Result<(), EtcdError> {
+        self.unmodeled("Defragment")
+    }
+
+    async fn alarms(&self) -> Result<Vec<crate::etcd::Alarm>, EtcdError> {
+        self.unmodeled("Alarm")
+    }
+
+    async fn disarm_no_space(&self, _member: MemberId) -> Result<(), EtcdError> {
+        self.unmodeled("Alarm (disarm)")
+    }
+
     fn deadline(&self) -> Duration {
         Duration::from_millis(READ_TIMEOUT)
     }

@@ -253,6 +253,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         client: ClientAccess::default(),
         settings: BTreeMap::new(),
         rollout: Rollout {
+            allow_downtime: false,
             soak: pick_duration(rng, &[0, 1, 3, 10]),
             rung_soak: Span::default(),
             hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),

@@ -389,6 +389,9 @@ impl std::fmt::Debug for Pem {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rollout {
+    /// Whether a cluster of one or two members may lose quorum while a member is restarted or defragmented.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_downtime: bool,
     /// How long all members must stay healthy after each member is changed. Defaults to 10 s.
     pub soak: Span,
     /// How long to wait between the rungs of a multi-version upgrade. Defaults to no wait.

@@ -181,12 +181,21 @@ log "certificate-refused" {
 
 # The alarm line alone is not matched, because a starting member logs old alarms from its raft log again, even if they
 # were disarmed long ago.
+log "quota-exhausted" {
+  in      = "3.0+"
+  class   = "trouble"
+  regex   = "/health.*NOSPACE|database space exceeded"
+  cause   = "no-alarms"
+  what    = "The database quota is exhausted."
+  sources = ["code v3.0.17:etcdserver/quota.go"]
+}
+
 log "no-space" {
   in      = "3.0+"
   class   = "trouble"
-  regex   = "/health.*NOSPACE|database space exceeded|no space left on device"
+  regex   = "no space left on device"
   cause   = "no-alarms"
-  what    = "The database quota is exhausted, or the disk is full."
+  what    = "The disk is full."
   sources = ["code v3.0.17:etcdserver/quota.go"]
 }
 

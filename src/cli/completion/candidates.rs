@@ -98,7 +98,9 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
             Some(BackupCommand::List(_) | BackupCommand::Prune(_)) | None => None,
         },
         Command::Explain(args) => explain::names(args.modules.as_ref().map(|subdir| dir.join(subdir)).as_deref()).ok(),
-        Command::Plan(_)
+        Command::Restart(_)
+        | Command::Defrag(_)
+        | Command::Plan(_)
         | Command::Apply(_)
         | Command::Status(_)
         | Command::Drift(_)

@@ -162,7 +162,7 @@ fn a_full_cluster_takes_no_writes() {
     let status = status_of(&healthy("3.7.1").alarm("NOSPACE", 2));
     let text = status_text(&status, Style::plain(100));
     assert!(text.starts_with("Cluster prod is out of space and rejects writes:"), "{text}");
-    assert!(text.contains("compact, defragment each member"), "{text}");
+    assert!(text.contains("quorate defrag -compact"), "{text}");
 }
 
 /// This is what `apt install etcd-server` leaves on each host. Each member list contains only `localhost`, so all

@@ -85,16 +85,19 @@ impl Shared {
 /// Returns whether the plan stops members one at a time while the cluster keeps serving. Only then is there anything to
 /// measure.
 fn is_rolling(plan: &Plan) -> bool {
-    let is_member = |action: &Action| matches!(action, Action::Member(_));
     let stops_all = |action: &Action| {
         matches!(action, Action::StopAll { .. } | Action::MarkReplacement(_) | Action::ReplaceData(_))
     };
-    plan.steps().any(|step| is_member(&step.action)) && !plan.steps().any(|step| stops_all(&step.action))
+    plan.steps().any(|step| step.action.disrupts().is_some()) && !plan.steps().any(|step| stops_all(&step.action))
 }
 
 impl Watcher {
     pub fn begin(plan: &Plan, world: &World) -> Self {
-        let policy = world.cluster.rollout.availability;
+        let mut policy = world.cluster.rollout.availability;
+        // A full cluster rejects writes throughout, which would look like one long stall.
+        if policy.probe == Probe::Write && plan.tolerates_no_space() {
+            policy.probe = Probe::Read;
+        }
         if policy.probe == Probe::Off || !is_rolling(plan) {
             return Self { watched: None };
         }

@@ -13,6 +13,7 @@ use tokio::sync::Mutex;
 use crate::execute::ExecuteError;
 use crate::execute::clock::TaskHandle;
 use crate::execute::compare;
+use crate::execute::defrag;
 use crate::execute::downgrade;
 use crate::execute::environment::Environment;
 use crate::execute::event::Event;
@@ -153,6 +154,14 @@ impl<'a> Performer<'a> {
             self.logs.expect(member);
         }
         let result = match effect {
+            Effect::Compact => defrag::compact(self, step).await,
+            Effect::Defragment { .. } => defrag::defragment(self, step, observer).await,
+            Effect::DisarmNoSpace => defrag::disarm(self, step).await,
+            Effect::Operate { member, operation: Operation::HandOver { how } }
+                if matches!(step.action, Action::Defragment(_)) =>
+            {
+                member::transfer_leadership(self, member, *how, observer).await
+            }
             Effect::Stage => self.stage(step).await,
             Effect::Preflight => self.preflight(step).await,
             Effect::Prepare => member::prepare(self, step).await,
@@ -237,7 +246,7 @@ impl<'a> Performer<'a> {
     ) -> Result<EffectResult, ExecuteError> {
         self.world.member(&action.member)?.host.be_ready();
         match operation {
-            Operation::HandOver { how } => member::transfer_leadership(self, action, *how, observer).await,
+            Operation::HandOver { how } => member::transfer_leadership(self, &action.member, *how, observer).await,
             Operation::Stop { timeout } => member::stop_member(self, action, *timeout, observer).await,
             Operation::CopyDataDir { size, .. } => member::copy_data(self, step, action, *size, observer).await,
             Operation::SwapBinary => member::swap(self, action, observer).await,

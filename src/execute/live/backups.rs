@@ -44,7 +44,8 @@ impl Backups for World {
             dir: &self.cluster.backup.dir,
             keep: self.cluster.backup.keep,
             needed: &self.needed_backups,
-            before: Some(&plan.summary.to).filter(|_| plan.kind != Kind::Backup),
+            before: Some(&plan.summary.to)
+                .filter(|_| !matches!(plan.kind, Kind::Backup | Kind::Restart | Kind::Defrag)),
             verify: action.verify,
             source: Source {
                 name: &action.member,

@@ -238,6 +238,11 @@ fn a_restored_cluster_may_have_only_a_nospace_alarm() {
     assert!(judged(Gate::AllServe { within: WITHIN }, &with(Alarm::NO_SPACE)).passes());
     assert!(!judged(Gate::AllHealthy { within: WITHIN }, &with(Alarm::NO_SPACE)).passes());
     assert!(!judged(Gate::AllServe { within: WITHIN }, &with("CORRUPT")).passes());
+
+    // The members of a full cluster count toward quorum only in a step that tolerates the alarm.
+    let quorum = Gate::QuorumWithout { member: "m1".parse().unwrap(), within: WITHIN };
+    assert!(!judged(quorum.clone(), &with(Alarm::NO_SPACE)).passes());
+    assert!(judge(&[Gate::AllServe { within: WITHIN }, quorum], &with(Alarm::NO_SPACE), Duration::ZERO).passes());
     let mut unhealthy = observation();
     change(&mut unhealthy, "m2", |facts| facts.unhealthy = Some("no leader".to_owned()));
     assert_culprits(&judged(Gate::AllServe { within: WITHIN }, &unhealthy), &["m2"]);

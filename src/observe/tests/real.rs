@@ -204,6 +204,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         client: ClientAccess::default(),
         settings: BTreeMap::new(),
         rollout: Rollout {
+            allow_downtime: false,
             soak: Span::default(),
             rung_soak: Span::default(),
             hold_before: None,

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, FailureKind, HostFacts, MemberFacts, MemberView, RollbackPointFacts};
 use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
-use crate::plan::checks::{advice, member_list};
+use crate::plan::checks::{advice, member_list, quota};
 use crate::plan::create::conflicts;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::Cluster;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName};
+use crate::units::{ClusterId, MemberId, MemberName};
 
 /// A database at this percentage of its quota is too close to a NOSPACE alarm to start a run.
 pub const QUOTA_SHARE_PERCENT: u64 = 95;
@@ -36,7 +36,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         // members would not be reported at all.
         findings.later(PlanRule::MembersHealthy, format!("down: {}", describe_stopped(survey)));
     }
-    quota(survey, knowledge, findings);
+    quota_room(survey, knowledge, findings);
     equal_data(survey, findings);
 }
 
@@ -478,9 +478,7 @@ pub(crate) const NO_SPACE: &str = "NOSPACE";
 /// Returns the hint for an alarm of this kind.
 pub(crate) fn alarm_hint(kind: &str) -> &'static str {
     match kind {
-        NO_SPACE => {
-            "compact, defragment each member, and run `etcdctl alarm disarm`; then raise quota-backend-bytes if needed"
-        }
+        NO_SPACE => "run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply that alone",
         "CORRUPT" => "find the member whose data differs (HashKV), replace it, then run `etcdctl alarm disarm`",
         _ => "fix the cause, then run `etcdctl alarm disarm`",
     }
@@ -506,22 +504,11 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     none
 }
 
-fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-    // Versions before 3.0 have no database, and no such option.
-    let Some(flag) = knowledge.flag("quota-backend-bytes") else { return };
+fn quota_room(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     for member in &survey.members {
-        let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else {
-            continue;
-        };
-        let configured = facts.option(&flag.name).map(|option| option.value.as_str());
-        // A negative value disables the quota.
-        let Some(quota) = flag.effective(configured, &etcd.server_version).and_then(|quota| quota.trim().parse().ok())
-        else {
-            continue;
-        };
-        let quota = Bytes(quota);
-        if let Some(size) = etcd.db_size
-            && size.0 / QUOTA_SHARE_PERCENT >= quota.0 / 100
+        if let Some(size) = member.etcd().and_then(|etcd| etcd.db_size)
+            && let Some(quota) = quota::running(member, knowledge)
+            && !quota::has_room(size, quota)
         {
             findings.refuse(
                 PlanRule::QuotaRoom,
@@ -533,7 +520,7 @@ fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
                         u128::from(size.0) * 100 / u128::from(quota.0.max(1))
                     ),
                     must: format!("the database must be below {QUOTA_SHARE_PERCENT} % of its quota"),
-                    fix: "compact and defragment, or raise quota-backend-bytes, before the upgrade".to_owned(),
+                    fix: alarm_hint(NO_SPACE).to_owned(),
                 },
                 None,
             );

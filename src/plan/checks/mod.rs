@@ -12,6 +12,8 @@ pub(crate) mod member_list;
 pub(crate) mod obsolete;
 pub(crate) mod options;
 pub(crate) mod packages;
+pub(crate) mod quorum;
+pub(crate) mod quota;
 pub(crate) mod requirements;
 pub(crate) mod restart;
 pub(crate) mod restartable;

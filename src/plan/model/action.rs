@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::observe::inventory::V2Entries;
-use crate::plan::model::{MemberAction, MemberReplacement, ReplaceAction, Replacement, RestoreAction, RestoreSource};
+use crate::plan::model::{
+    DefragAction, MemberAction, MemberReplacement, ReplaceAction, Replacement, RestoreAction, RestoreSource,
+};
 use crate::runtime::CreateSpec;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
@@ -15,6 +17,18 @@ use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Action {
+    /// Discard the history before `revision`, and wait until every member has freed the space.
+    Compact {
+        revision: Revision,
+        /// The timeout for each member.
+        within: Span,
+    },
+    /// Rewrite one member's database without its free pages. The member serves no requests meanwhile.
+    Defragment(DefragAction),
+    /// Disarm NOSPACE, provided that each of these members is below its quota.
+    DisarmNoSpace {
+        quotas: BTreeMap<MemberName, Bytes>,
+    },
     /// Copy a release's programs to several hosts in parallel, next to the existing ones. Does not affect running
     /// members.
     Stage {
@@ -109,6 +123,39 @@ pub enum Action {
         version: Version,
         minor: Minor,
     },
+}
+
+impl Action {
+    /// Returns the one member that does not serve during this action, while the others do. The engine postpones such an
+    /// action while its member is the leader, and never starts it on an outdated observation.
+    pub(crate) fn disrupts(&self) -> Option<&MemberName> {
+        match self {
+            Self::Defragment(action) => Some(&action.member),
+            Self::Member(action) => Some(&action.member),
+            Self::Compact { .. }
+            | Self::DisarmNoSpace { .. }
+            | Self::Stage { .. }
+            | Self::Preflight { .. }
+            | Self::Prepare { .. }
+            | Self::Backup(_)
+            | Self::CompareData { .. }
+            | Self::FirstWrite(_)
+            | Self::DeleteV2Keys { .. }
+            | Self::TakeRaftSnapshots(_)
+            | Self::EnableDowngrade(_)
+            | Self::CancelDowngrade(_)
+            | Self::RepairBinary(_)
+            | Self::CreateMember(_)
+            | Self::StartTogether { .. }
+            | Self::ReadyData { .. }
+            | Self::LayRestored(_)
+            | Self::CompareRestored { .. }
+            | Self::EndReplacement { .. }
+            | Self::Finish { .. } => None,
+            // The whole cluster is down.
+            Self::StopAll { .. } | Self::MarkReplacement(_) | Self::ReplaceData(_) => None,
+        }
+    }
 }
 
 /// The repair of a member's binary that a package replaced with an older one.

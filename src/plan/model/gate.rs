@@ -12,8 +12,8 @@ use crate::units::{Bytes, MemberName, Minor, RaftIndex, Sha256, Span, Version};
 pub enum Gate {
     /// Every member responds and reports healthy, and no alarm is active.
     AllHealthy { within: Span },
-    /// Every member of a restored cluster responds and reports healthy. A NOSPACE alarm is allowed, because the backup
-    /// may contain one.
+    /// Every member responds and reports healthy. A NOSPACE alarm is allowed, because a restored backup may contain
+    /// one, or because the plan makes room.
     AllServe { within: Span },
     /// All members report the same leader.
     OneLeader { within: Span },

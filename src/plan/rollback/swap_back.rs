@@ -5,19 +5,18 @@ use std::collections::BTreeMap;
 
 use crate::observe::settings::SettingsChange;
 use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::checks::{health, hosts};
+use crate::plan::checks::{health, hosts, quorum};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, Plan, Refusal, ReleasePin, Replacement, Role, Step,
     Undo,
 };
 use crate::plan::path::target::{Direction, Transition};
-use crate::plan::quorum;
 use crate::plan::rollback::binaries::{self, MemberVersions, is_on, version};
 use crate::plan::rollback::{Rollback, RollbackInput, assemble};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::readd;
-use crate::plan::steps::upgrade::{self, StepInputs, StepList, cluster_gates, hand_over, member_gates};
-use crate::plan::steps::{bring_up, settings, settle};
+use crate::plan::steps::upgrade::{self, StepInputs, StepList, cluster_gates, member_gates};
+use crate::plan::steps::{bring_up, rolling, settings, settle};
 use crate::plan::summary::clients;
 use crate::plan::summary::{estimate, rung};
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
@@ -101,6 +100,7 @@ pub fn plan(
         }
     }
     let steps = steps(&ingredients, changes, to);
+    quorum::warn_downtime(cluster, survey, &steps, &mut findings);
     let mut clients = rung::client_notes(&from.input, &ground.newest, &steps);
     if !readded.is_empty() {
         clients.push(readd::FOR_CLIENTS.to_owned());
@@ -149,7 +149,7 @@ fn check(
         }
     }
     hosts::check(from.input.cluster, survey, way, from.input.knowledge, findings);
-    quorum(survey, way, findings);
+    quorum::check(&from.input, survey, way, findings);
 }
 
 fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
@@ -320,7 +320,7 @@ fn member_step(
     let stops = operations.iter().any(|operation| matches!(operation, Operation::Stop { .. }));
     let mut before = if change.needs_recovery { Vec::new() } else { health_gates.0.to_vec() };
     if stops {
-        before.push(Gate::QuorumWithout { member: name.clone(), within: rollout.gate_timeout });
+        before.extend(rolling::quorum_gate(from, &name));
     }
     if !change.needs_recovery {
         // If the cluster version has advanced in the meantime, the old binary would not start.
@@ -362,10 +362,9 @@ fn member_step(
 
 fn operations(from: &StepInputs<'_>, change: &Change<'_>, role: Role, running: &Version) -> Vec<Operation> {
     let rollout = &from.cluster.rollout;
-    let features = from.knowledge.features(running);
     let mut operations = Vec::new();
     if role != Role::Down {
-        operations.push(Operation::HandOver { how: hand_over(&features) });
+        operations.extend(rolling::hand_over(from, running).map(|how| Operation::HandOver { how }));
     }
     // A running process that does not respond must be stopped too.
     if role != Role::Down || matches!(change.member.standing, MemberState::Silent { .. }) {

@@ -13,10 +13,9 @@ pub(super) const ALL_HEALTHY: Rule = gate(
 
 pub(super) const ALL_SERVE: Rule = gate(
     "all-serve",
-    "Waits until all restored members respond and report healthy. A NOSPACE alarm is allowed.",
-    "A backup of a full cluster contains that alarm. The restore is still complete, and space can only be freed \
-     afterward.",
-    "Check the log of the member named in the error, then continue with `quorate restore`.",
+    "Waits until all members respond and report healthy. A NOSPACE alarm is allowed.",
+    "A backup of a full cluster contains that alarm, and a plan that makes room has to work while it is active.",
+    "Check the log of the member named in the error, then run the same command again to continue.",
 );
 
 pub(super) const MEMBER_LIST: Rule = gate(

@@ -140,8 +140,8 @@ pub(super) const NO_ALARM: Rule = check(
     "no-alarm",
     "No alarm may be active when a rung starts.",
     "NOSPACE blocks writes, and CORRUPT means that the members' data is inconsistent.",
-    "For NOSPACE, compact, defragment each member, and run `etcdctl alarm disarm`; raise quota-backend-bytes if \
-     needed. For CORRUPT, find the member whose data differs (HashKV), replace it, and run `etcdctl alarm disarm`.",
+    "For NOSPACE, run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply. \
+     For CORRUPT, find the member whose data differs (HashKV), replace it, and run `etcdctl alarm disarm`.",
 );
 
 pub(super) const NO_LEARNER: Rule = check(
@@ -177,12 +177,12 @@ pub(super) const QUORUM_WITHOUT_MEMBER: Rule = check(
     "quorum-without-member",
     "The cluster must keep quorum while one member is stopped.",
     "Writes must continue while members are upgraded one at a time.",
-    "Add members until there are three.",
+    "Add members until there are three, or accept the downtime with allow_downtime = true in the `rollout` block.",
 );
 
 pub(super) const QUOTA_ROOM: Rule = check(
     "quota-room",
     "The database must be well below its quota.",
     "Otherwise the upgrade could trigger a NOSPACE alarm.",
-    "Compact and defragment, or raise the quota, before upgrading.",
+    "Run `quorate defrag -compact`, or raise the quota, before upgrading.",
 );

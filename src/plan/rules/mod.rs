@@ -3,6 +3,7 @@
 
 mod gates;
 mod hosts;
+mod maintenance;
 mod members;
 mod recovery;
 mod settings;
@@ -73,6 +74,7 @@ plan_rules! {
     DataDirAsDeclared => settings::DATA_DIR_AS_DECLARED,
     DataEqual => members::DATA_EQUAL,
     DataOfOneCluster => members::DATA_OF_ONE_CLUSTER,
+    DefragSafe => maintenance::DEFRAG_SAFE,
     DiskBackup => hosts::DISK_BACKUP,
     DiskBinary => hosts::DISK_BINARY,
     DiskData => hosts::DISK_DATA,
@@ -124,6 +126,7 @@ plan_rules! {
     OneCluster => members::ONE_CLUSTER,
     OneLeader => members::ONE_LEADER,
     OneMinorAtATime => versions::ONE_MINOR_AT_A_TIME,
+    OneRelease => maintenance::ONE_RELEASE,
     SettingsRewritten => settings::SETTINGS_REWRITTEN,
     OptionRemoved => settings::OPTION_REMOVED,
     OptionThatGuards => settings::OPTION_THAT_GUARDS,

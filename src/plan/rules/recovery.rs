@@ -14,8 +14,7 @@ pub(super) const BACKUP_HOLDS_ALARM: Rule = check(
     "backup-holds-alarm",
     "The backup contains an alarm that was active when it was taken.",
     "The restored cluster rejects writes until the alarm is disarmed.",
-    "After the restore, compact, defragment each member, and run `etcdctl alarm disarm`. Or raise \
-     quota-backend-bytes before the restore.",
+    "After the restore, run `quorate defrag -compact`. Or raise quota-backend-bytes before the restore.",
 );
 
 pub(super) const BACKUP_OF_ANOTHER_CLUSTER: Rule = check(

@@ -54,13 +54,18 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings:
 }
 
 /// Returns the version that a member runs, or would start with.
-fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
+pub fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
     member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|(_, version, _)| version))
+}
+
+/// Adds the steps that start the stopped members, if there are any.
+pub fn start_stopped(from: &StepInputs<'_>, steps: &mut StepList) {
+    if from.survey.has_quorum() { start_one_by_one(from, steps) } else { start_together(from, steps) }
 }
 
 /// Starts all stopped members at once, each on its installed binary. Used when the serving members lack quorum, which a
 /// single started member might wait for forever.
-pub fn start_together(from: &StepInputs<'_>, steps: &mut StepList) {
+fn start_together(from: &StepInputs<'_>, steps: &mut StepList) {
     let down: Vec<_> = from.survey.stopped().filter_map(|member| Some((member.view, stopped(&member)?))).collect();
     let members: Vec<MemberName> = down.iter().map(|(view, _)| view.name.clone()).collect();
     if members.is_empty() {
@@ -115,7 +120,7 @@ fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, st
 
 /// Starts stopped members one at a time on their installed binaries. No backup or other step starts until all members
 /// are healthy.
-pub fn start_one_by_one(from: &StepInputs<'_>, steps: &mut StepList) {
+fn start_one_by_one(from: &StepInputs<'_>, steps: &mut StepList) {
     let mut down = from.survey.members.iter().filter_map(|member| Some((member, stopped(member)?))).peekable();
     while let Some((member, (facts, version, sha256))) = down.next() {
         let name = member.view.name.clone();

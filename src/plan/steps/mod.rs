@@ -2,10 +2,12 @@
 
 pub(crate) mod backup;
 pub(crate) mod bring_up;
+pub(crate) mod defrag;
 pub(crate) mod first_write;
 pub mod raft_snapshots;
 pub mod readd;
 pub(crate) mod repair;
+pub(crate) mod rolling;
 pub(crate) mod settings;
 pub(crate) mod settle;
 pub(crate) mod start;

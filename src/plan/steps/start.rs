@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::knowledge::Knowledge;
 use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::checks::{health, hosts, safe_start};
+use crate::plan::checks::{health, hosts, quorum, safe_start};
 use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, Step, Undo};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
@@ -154,8 +154,10 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
     let rollout = &input.cluster.rollout;
     let names: Vec<MemberName> = input.cluster.members.iter().map(|member| member.name.clone()).collect();
     let within = rollout.ready_timeout;
+    // A run that was making room may have left a small cluster down, and its alarm cannot be read until it is up.
+    let may_be_full = quorum::accepts_downtime(input.cluster, survey) && survey.stopped().next().is_some();
     let health_gates = [
-        Gate::AllHealthy { within },
+        if may_be_full { Gate::AllServe { within } } else { Gate::AllHealthy { within } },
         Gate::OneLeader { within },
         Gate::DeclaredMembers { names: names.clone(), within },
     ];

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::{Feature, Features, Knowledge};
+use crate::knowledge::{Feature, Knowledge};
 use crate::observe::inventory::{ListedMembers, MemberFacts};
 use crate::observe::settings::SettingsChange;
 use crate::plan::checks::hosts::rollback_point_size;
+use crate::plan::checks::quota;
 use crate::plan::create;
 use crate::plan::layout;
 use crate::plan::model::{
-    Action, BinaryChange, DowngradeOrder, Gate, HandOver, MemberAction, Moment, Operation, ReleasePin, Role, Step,
-    StepId, Undo, V2KeysInSnapshot,
+    Action, BinaryChange, DowngradeOrder, Gate, MemberAction, Moment, Operation, ReleasePin, Role, Step, StepId, Undo,
+    V2KeysInSnapshot,
 };
 use crate::plan::path::downgrade_path;
 use crate::plan::path::target::{self, Transition};
@@ -19,10 +20,10 @@ use crate::plan::steps::bring_up;
 use crate::plan::steps::readd;
 use crate::plan::steps::settings;
 use crate::plan::steps::settle;
-use crate::plan::steps::{first_write, raft_snapshots, v2_content};
+use crate::plan::steps::{defrag, first_write, raft_snapshots, rolling, v2_content};
 use crate::plan::summary::clients;
 use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::survey::{Survey, SurveyedMember};
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
 
@@ -48,13 +49,8 @@ pub struct StepInputs<'a> {
 /// Returns the steps of the rung.
 pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     let mut steps = StepList::default();
-    let to_change = order(from);
-    let features = from.knowledge.features(&from.way.from);
-    if from.survey.has_quorum() {
-        bring_up::start_one_by_one(from, &mut steps);
-    } else {
-        bring_up::start_together(from, &mut steps);
-    }
+    let to_change = rolling::order(from.survey, |member| needs_change(member, from.way));
+    bring_up::start_stopped(from, &mut steps);
     if !to_change.is_empty() {
         let members: Vec<_> = to_change.iter().map(|member| member.view.name.clone()).collect();
         stage(from, &members, &mut steps);
@@ -62,9 +58,7 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
         prepare(from, &to_change, &mut steps);
         first_write(from, &mut steps);
         take_raft_snapshots(from, &to_change, &mut steps);
-        if from.cluster.rollout.compare_hashes == Toggle::On && features.has(Feature::HashKv) {
-            compare(Moment::BeforeFirstStop, from, &mut steps);
-        }
+        compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
         backup(from, &mut steps);
         if let Some(deletion) = v2_content::deletion(from) {
             let why = "the spec sets v2_content = \"delete\", and the preceding backup contains the keys".to_owned();
@@ -75,10 +69,14 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     for (index, member) in to_change.iter().enumerate() {
         member_step(from, member, index == 0, &mut steps);
     }
-    finish(from, &mut steps);
-    if from.cluster.rollout.compare_hashes == Toggle::On && from.knowledge.features(&from.way.to).has(Feature::HashKv) {
-        compare(Moment::AtTheEnd, from, &mut steps);
+    if quota::is_tolerated(from.survey, from.way, from.knowledge) {
+        let quotas = quota::after_restart(from.cluster, from.survey, from.knowledge);
+        if quota::all_fit(from.survey, &quotas) {
+            defrag::disarm(from, quotas, &mut steps);
+        }
     }
+    finish(from, &mut steps);
+    compare_if_enabled(Moment::AtTheEnd, from, &mut steps);
     steps.list
 }
 
@@ -93,28 +91,6 @@ impl StepList {
         let id = StepId(u32::try_from(self.list.len()).unwrap_or(u32::MAX).saturating_add(1));
         let (before, after) = gates;
         self.list.push(Step { id, action, why, before, after, undo, estimate });
-    }
-}
-
-/// Returns the members whose binary changes, in order: stopped members, followers in spec order, then the leader.
-fn order<'a>(from: &StepInputs<'a>) -> Vec<SurveyedMember<'a>> {
-    let leader = from.survey.leader();
-    let mut members: Vec<_> =
-        from.survey.members.iter().copied().filter(|member| needs_change(member, from.way)).collect();
-    members.sort_by_key(|member| match role(member, leader) {
-        Role::Down => 0,
-        Role::Follower => 1,
-        Role::Leader => 2,
-    });
-    members
-}
-
-/// Returns the member's role at planning time.
-fn role(member: &SurveyedMember<'_>, leader: Option<&MemberName>) -> Role {
-    match member.standing {
-        MemberState::Serving { .. } if leader == Some(&member.view.name) => Role::Leader,
-        MemberState::Serving { .. } => Role::Follower,
-        _ => Role::Down,
     }
 }
 
@@ -245,7 +221,12 @@ fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], 
     );
 }
 
-fn compare(moment: Moment, from: &StepInputs<'_>, steps: &mut StepList) {
+/// Adds a comparison of the members' data, if the spec wants it and the members support it at that moment.
+pub fn compare_if_enabled(moment: Moment, from: &StepInputs<'_>, steps: &mut StepList) {
+    let version = if moment == Moment::AtTheEnd { &from.way.to } else { &from.way.from };
+    if from.cluster.rollout.compare_hashes == Toggle::Off || !from.knowledge.features(version).has(Feature::HashKv) {
+        return;
+    }
     let why = match moment {
         Moment::BeforeFirstStop => "finds existing inconsistencies between members before any is stopped",
         Moment::AtTheEnd => "all members must hold the same data",
@@ -260,7 +241,7 @@ fn compare(moment: Moment, from: &StepInputs<'_>, steps: &mut StepList) {
     );
 }
 
-fn backup(from: &StepInputs<'_>, steps: &mut StepList) {
+pub fn backup(from: &StepInputs<'_>, steps: &mut StepList) {
     let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
     else {
         return;
@@ -338,7 +319,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     let new_sha256 = current_sha256.unwrap_or(new.sha256);
     let name = member.view.name.clone();
     // A stopped member has been started by an earlier step.
-    let role = match role(member, leader) {
+    let role = match rolling::role(member, leader) {
         Role::Down => Role::Follower,
         role => role,
     };
@@ -360,7 +341,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     }
     let operations = operations(from, facts, &current, new_sha256, settings.as_ref());
     let mut before = cluster_gates(from);
-    before.push(Gate::QuorumWithout { member: name.clone(), within: rollout.gate_timeout });
+    before.extend(rolling::quorum_gate(from, &name));
     let mut after = member_gates(from, &name, to, new_sha256);
     after.extend(cluster_gates(from));
     if downgrade_option(from).is_some() {
@@ -444,7 +425,7 @@ fn operations(
     let start = Operation::Start { timeout: rollout.ready_timeout };
     let file_is_new = facts.binary.sha256 == Some(new);
     let mut operations = Vec::new();
-    operations.push(Operation::HandOver { how: hand_over(&from.knowledge.features(current)) });
+    operations.extend(rolling::hand_over(from, current).map(|how| Operation::HandOver { how }));
     operations.push(Operation::Stop { timeout: rollout.stop_timeout });
     if from.leaves_points == Toggle::On {
         operations.push(Operation::CopyDataDir {
@@ -463,22 +444,13 @@ fn operations(
     operations
 }
 
-/// Returns how a version transfers leadership before it stops.
-pub fn hand_over(features: &Features) -> HandOver {
-    if features.has(Feature::MoveLeader) {
-        HandOver::MoveLeader
-    } else if features.has(Feature::HandsOverAtStop) {
-        HandOver::AtStop
-    } else {
-        HandOver::None
-    }
-}
-
 /// Returns the cluster-wide gates that must pass between steps.
 pub fn cluster_gates(from: &StepInputs<'_>) -> Vec<Gate> {
     let within = from.cluster.rollout.gate_timeout;
     let members = member_list(from);
-    vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::MemberList { members, within }]
+    let is_full = quota::is_tolerated(from.survey, from.way, from.knowledge);
+    let health = if is_full { Gate::AllServe { within } } else { Gate::AllHealthy { within } };
+    vec![health, Gate::OneLeader { within }, Gate::MemberList { members, within }]
 }
 
 fn member_list(from: &StepInputs<'_>) -> ListedMembers {

@@ -3,6 +3,7 @@
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::Input;
 use crate::plan::checks::hosts::election_timeout;
+use crate::plan::checks::quorum;
 use crate::plan::model::{Action, Operation, Step};
 use crate::plan::survey::Survey;
 use crate::units::{Span, Version};
@@ -34,10 +35,23 @@ pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<St
         Action::Member(action) => action.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. })),
         _ => false,
     };
-    if !steps.iter().any(stops) {
+    let survey = Survey::from_inventory(input.inventory);
+    let defragments = steps.iter().any(|step| matches!(step.action, Action::Defragment(_)));
+    if !defragments && !steps.iter().any(stops) {
         return vec!["no impact: no member is stopped".to_owned()];
     }
-    let survey = Survey::from_inventory(input.inventory);
+    let compaction = steps.iter().find_map(|step| match step.action {
+        Action::Compact { revision, .. } => Some(format!("reads and watches before revision {revision} fail")),
+        _ => None,
+    });
+    if quorum::accepts_downtime(input.cluster, &survey) {
+        let outage = "requests fail or wait during each member's step, because the others have no quorum";
+        return std::iter::once(outage.to_owned()).chain(compaction).collect();
+    }
+    if defragments {
+        let blocked = "requests to a member wait while it is defragmented; the other members keep serving";
+        return std::iter::once(blocked.to_owned()).chain(compaction).collect();
+    }
     let timeout = request_timeout(&survey, input.knowledge);
     let features = input.knowledge.features(from);
     let transfers = features.has(Feature::MoveLeader) || features.has(Feature::HandsOverAtStop);

@@ -47,6 +47,7 @@ pub fn by_size(action: &Action, db_size: Option<Bytes>) -> Span {
     let db = db_size.unwrap_or_default();
     match action {
         Action::TakeRaftSnapshots(needed) => raft_snapshots::estimate(needed),
+        Action::Compact { .. } | Action::Defragment(_) => read(db),
         Action::CompareData { .. } | Action::CompareRestored { .. } => read(db),
         Action::Backup(action) => {
             let v3 = if action.v3.is_some() { db.0 } else { 0 };

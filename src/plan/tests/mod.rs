@@ -11,6 +11,7 @@ mod down;
 mod downgrades;
 mod hosts;
 mod large;
+mod maintenance;
 mod membership;
 mod multi_version;
 mod obsolete;

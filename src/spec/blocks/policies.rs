@@ -19,6 +19,7 @@ use crate::units::{Bytes, Span};
 
 pub const ROLLOUT: Schema = Schema {
     attributes: &[
+        "allow_downtime",
         "soak",
         "rung_soak",
         "hold_before",
@@ -51,6 +52,7 @@ const MAX_SIZE: Bytes = Bytes::mebi(20 * 1024);
 
 pub fn default_rollout() -> Rollout {
     Rollout {
+        allow_downtime: false,
         soak: Span::from_secs(10),
         rung_soak: Span::default(),
         hold_before: None,
@@ -79,6 +81,7 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
     let users = [("may-change", Users::MayChange), ("frozen", Users::Frozen)];
     let failures = [("rollback-member", OnFailure::RollbackMember), ("halt", OnFailure::Halt)];
     Rollout {
+        allow_downtime: section.flag("allow_downtime", cx).map_or(defaults.allow_downtime, |flag| flag.value),
         soak: duration(&section, "soak", cx).unwrap_or(defaults.soak),
         rung_soak: duration(&section, "rung_soak", cx).unwrap_or(defaults.rung_soak),
         hold_before: section.choice("hold_before", &[("no-return", HoldPoint::NoReturn)], cx),

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::observe::settings::{SettingsChange, SettingsKind};
 use crate::plan::model::{
-    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, Moment, NoReturn, Plan, ReplacementPhase, Role, Rung,
-    Step,
+    Action, CheckOutcome, DefragAction, Foreseen, GoesOn, Kind, MemberAction, Moment, NoReturn, Plan, ReplacementPhase,
+    Role, Rung, Step,
 };
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Verify;
@@ -15,7 +15,7 @@ use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{
     alone, is_downgrade, last_line, later_title, mixed_versions, step_after_no_return, unresponsive, version_path,
 };
-use crate::view::plans::step::{diff_tone, member_list, settings_of, subject};
+use crate::view::plans::step::{database_size, diff_tone, member_list, settings_of, subject};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, grouped, listed, names, span};
 
@@ -114,6 +114,11 @@ fn write_changes(page: &mut Page, plan: &Plan) {
         write_attribute(page, 2, "~", "data", &text);
     } else if plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_))) {
         write_attribute(page, 2, "~", "data", "replaced with each member's rollback point");
+    }
+    for step in plan.steps() {
+        if let Action::Defragment(action) = &step.action {
+            write_attribute(page, 2, "~", "database", &format!("of {}: {}", action.member, database_size(action)));
+        }
     }
     write_options(page, 2, plan.steps());
 }
@@ -245,6 +250,8 @@ fn write_notes(page: &mut Page, plan: &Plan) {
 /// The diff marker of a step. Steps that only prepare or check have none.
 fn marker(action: &Action) -> Option<&'static str> {
     match action {
+        Action::Compact { .. } => Some("-"),
+        Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
         Action::CreateMember(_) => Some("+"),
         Action::DeleteV2Keys { .. } => Some("-"),
         Action::Member(_)
@@ -272,6 +279,8 @@ fn marker(action: &Action) -> Option<&'static str> {
 
 fn role(action: &Action) -> &'static str {
     match action {
+        Action::Defragment(DefragAction { role: Role::Leader, .. }) => " (leader)",
+        Action::Defragment(_) => " (follower)",
         Action::Member(MemberAction { role: Role::Follower, .. }) => " (follower)",
         Action::Member(MemberAction { role: Role::Leader, .. }) => " (leader)",
         Action::Member(MemberAction { role: Role::Down, .. }) => " (down)",
@@ -282,6 +291,9 @@ fn role(action: &Action) -> &'static str {
 /// Describes a step in a few words. The plan and the progress lines of its run use the same text.
 pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
     match action {
+        Action::Compact { revision, .. } => format!("discard the history before revision {}", grouped(revision.0)),
+        Action::Defragment(action) => format!("defragment {}", action.member),
+        Action::DisarmNoSpace { .. } => "disarm NOSPACE once every member has room".to_owned(),
         Action::Stage { version, members, .. } => format!("stage etcd {version} on {}", member_list(plan, members)),
         Action::Preflight { version, .. } => format!("check that etcd {version} accepts each member's options"),
         Action::Prepare { .. } => "save the current binaries and prepare the swap".to_owned(),

@@ -179,6 +179,7 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
 /// How a step is undone, and whether a failure does that automatically.
 pub fn undo(step: &Step) -> String {
     match (&step.undo, &step.action) {
+        (_, Action::Defragment(_) | Action::DisarmNoSpace { .. }) => "nothing to undo: no key changes".to_owned(),
         (Undo::NothingToUndo, Action::Member(action)) if action.readds().is_some() => {
             "none: it rejoins as a new member, and the cluster cannot use its old data, which is kept; run a new \
              upgrade to return to the newer version"
@@ -241,6 +242,9 @@ pub fn undo(step: &Step) -> String {
 /// The kind of a step in a word or two.
 pub fn verb(action: &Action) -> &'static str {
     match action {
+        Action::Compact { .. } => "compact",
+        Action::Defragment(_) => "defragment",
+        Action::DisarmNoSpace { .. } => "disarm",
         Action::Stage { .. } => "stage",
         Action::Preflight { .. } => "preflight",
         Action::Prepare { .. } => "prepare",
@@ -279,6 +283,9 @@ fn names_or_count<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> Stri
 /// A step in a few words, for progress and messages: `upgrade m1`.
 pub fn title(action: &Action) -> String {
     let object = match action {
+        Action::Compact { revision, .. } => format!("at revision {}", grouped(revision.0)),
+        Action::Defragment(action) => action.member.to_string(),
+        Action::DisarmNoSpace { .. } => "NOSPACE".to_owned(),
         Action::Stage { version, .. } | Action::Preflight { version, .. } => version.to_string(),
         Action::Prepare { members } => names_or_count(members),
         Action::Backup(backup) => format!("from {}", backup.member),
@@ -310,6 +317,9 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         _ => None,
     };
     match effect {
+        Effect::Compact => (None, "discard old revisions".to_owned()),
+        Effect::Defragment { member } => (Some(member), "defragment its database".to_owned()),
+        Effect::DisarmNoSpace => (None, "disarm NOSPACE".to_owned()),
         Effect::Stage => (None, "stage the release on the hosts".to_owned()),
         Effect::Prepare => (None, "save the old binaries and stage the new ones next to them".to_owned()),
         Effect::Preflight => (None, "check each member's options with the new binary".to_owned()),
@@ -348,6 +358,9 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
 /// An effect as a noun, for reporting its outcome.
 pub fn effect_name(effect: &Effect) -> &'static str {
     match effect {
+        Effect::Compact => "compaction",
+        Effect::Defragment { .. } => "defragmentation",
+        Effect::DisarmNoSpace => "disarming NOSPACE",
         Effect::Stage => "staging",
         Effect::Preflight => "preflight",
         Effect::Prepare => "preparing the swaps",

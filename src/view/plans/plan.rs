@@ -77,6 +77,7 @@ pub fn last_line(plan: &Plan) -> String {
     let started_down = changes(|action| action.only_starts() && action.from > action.to);
     let started_down = if downgrades { started_down } else { 0 };
     let parts: Vec<String> = [
+        (tally(|action| usize::from(matches!(action, Action::Defragment(_)))), "to defragment"),
         (created, "to create"),
         (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
         (replaced, if plan.kind == Kind::Restore { "to restore, all at once" } else { "to roll back, all at once" }),
@@ -125,6 +126,8 @@ fn write_head(page: &mut Page, plan: &Plan) {
 pub(in crate::view) fn title(plan: &Plan) -> String {
     let summary = &plan.summary;
     match (&plan.kind, &summary.from) {
+        (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
+        (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
         (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
         (Kind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {
             format!("Cluster {}: cancel the rollback and stay at {from}", plan.cluster)

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::{
-    Action, BackupAction, CreateAction, FIRST_KEY, Kind, MemberAction, MemberReplacement, Moment, Operation, Plan,
-    ReleasePin, ReplaceAction, Replacement, ReplacementPhase, Role, Step, StepId, Undo,
+    Action, BackupAction, CreateAction, DefragAction, FIRST_KEY, Kind, MemberAction, MemberReplacement, Moment,
+    Operation, Plan, ReleasePin, ReplaceAction, Replacement, ReplacementPhase, Role, Step, StepId, Undo,
 };
 use crate::spec::model::Verify;
 use crate::units::escape::escape;
@@ -49,7 +49,7 @@ impl<'a> StepWriter<'a> {
         page.row(INDENT, &labels, Tone::Strong, &headline(self.plan, &step.action));
 
         let mut rows = rows(self.plan, step);
-        let changes_a_member = matches!(step.action, Action::Member(_) | Action::CreateMember(_));
+        let changes_a_member = step.action.disrupts().is_some() || matches!(step.action, Action::CreateMember(_));
         if let Some((id, first)) = self.first_member.as_ref().filter(|_| changes_a_member) {
             rows = shortened(rows, *id, first);
         }
@@ -129,6 +129,11 @@ pub(super) fn member_list<'a>(plan: &Plan, members: impl IntoIterator<Item = &'a
 /// The members that a step affects, and what it does.
 pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
     match action {
+        Action::Compact { revision, .. } => {
+            format!("all members: discard the history before revision {}", grouped(revision.0))
+        }
+        Action::Defragment(action) => format!("{}: {}", action.member, database_size(action)),
+        Action::DisarmNoSpace { .. } => "all members: disarm NOSPACE, if each is below its quota".to_owned(),
         Action::Preflight { version, members } if plan.kind == Kind::Rollback => {
             format!("{}: check each member's options with the saved etcd {version} binary", member_list(plan, members))
         }
@@ -219,6 +224,11 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
     }
 }
 
+pub(super) fn database_size(action: &DefragAction) -> String {
+    let in_use = action.in_use.map(|in_use| format!(", {in_use} in use")).unwrap_or_default();
+    format!("{}{in_use}", action.db_size)
+}
+
 fn mark_headline(replacement: &Replacement) -> String {
     let all: Vec<MemberName> = replacement.members.keys().cloned().collect();
     match replacement.phase {
@@ -278,7 +288,7 @@ pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
     }
     push("after", gates(&step.after, subject), Tone::Plain);
     let takes = format!("about {}", span(step.estimate));
-    if step.undo == Undo::NothingToUndo && !matches!(step.action, Action::Member(_)) {
+    if step.undo == Undo::NothingToUndo && step.action.disrupts().is_none() {
         push("takes", format!("{takes}; does not affect running members"), Tone::Faint);
     } else {
         push("undo", undo(step), Tone::Plain);
@@ -290,6 +300,8 @@ pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
 /// The member that a step changes, if it changes exactly one.
 pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
     match action {
+        Action::Defragment(action) => Some(&action.member),
+        Action::Compact { .. } | Action::DisarmNoSpace { .. } => None,
         Action::Member(member) => Some(&member.member),
         Action::CreateMember(create) => Some(&create.member),
         Action::ReplaceData(replace) => Some(&replace.member),
@@ -317,6 +329,15 @@ pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
 
 fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
     match action {
+        Action::Compact { within, .. } => vec![("timeout", format!("{} for each member", span(*within)))],
+        Action::Defragment(action) => {
+            let transfer = action.hand_over.map(|how| operation(&Operation::HandOver { how }, None));
+            let defragment = format!("defragment its database, within {}", span(action.within));
+            vec![("does", joined(transfer.into_iter().chain([defragment])))]
+        }
+        Action::DisarmNoSpace { quotas } => {
+            vec![("quotas", joined(quotas.iter().map(|(member, quota)| format!("{member} {quota}"))))]
+        }
         Action::Stage { version, .. } => {
             plan.releases.iter().filter(|pin| pin.version == *version).map(|pin| ("from", release(pin))).collect()
         }

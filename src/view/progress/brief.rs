@@ -56,7 +56,7 @@ impl Brief {
 fn is_routine(event: &Event) -> bool {
     match event {
         Event::Journal(line) => match &line.entry {
-            Entry::Outcome { effect: Effect::PutBack { .. }, .. } => false,
+            Entry::Outcome { effect: Effect::Defragment { .. } | Effect::PutBack { .. }, .. } => false,
             Entry::ReadyFor { .. }
             | Entry::Outcome { result: EffectResult::Done { .. } | EffectResult::Skipped { .. }, .. } => true,
             _ => false,

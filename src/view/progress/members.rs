@@ -68,6 +68,7 @@ impl Members {
             Entry::Intent { step, effect } => (self.affected(*step, effect), during(effect).into()),
             Entry::Outcome { step, effect, result, .. } => (self.affected(*step, effect), after(effect, result)?),
             Entry::StepDone { step, .. } => match self.actions.get(step)? {
+                Action::Defragment(action) => (vec![action.member.clone()], "done, defragmented".to_owned().into()),
                 Action::Member(action) => (vec![action.member.clone()], format!("done, runs {}", action.to).into()),
                 Action::StartTogether { members } => (members.clone(), running(format!("runs {}", self.to))),
                 _ => return None,
@@ -87,7 +88,9 @@ impl Members {
     /// The members that an effect changes.
     fn affected(&self, step: StepId, effect: &Effect) -> Vec<MemberName> {
         match effect {
-            Effect::ReplaceData { member } | Effect::ReplaceBinary { member } => vec![member.clone()],
+            Effect::Defragment { member } | Effect::ReplaceData { member } | Effect::ReplaceBinary { member } => {
+                vec![member.clone()]
+            }
             _ => touched(effect, self.actions.get(&step)),
         }
     }

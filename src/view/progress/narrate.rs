@@ -282,6 +282,9 @@ fn waiting(for_what: &[String], waited_ms: u64, bound_ms: u64) -> String {
 
 fn done(detail: &Detail, doing: &str) -> String {
     match detail {
+        Detail::Compacted { revision } => format!("compacted at revision {}", grouped(revision.0)),
+        Detail::Defragmented { before, after } => format!("database {before} -> {after}"),
+        Detail::Disarmed { .. } => "NOSPACE is disarmed".to_owned(),
         Detail::Nothing => format!("done: {doing}"),
         Detail::Staged { bytes, already_there } => {
             format!(

@@ -328,6 +328,8 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     match &summary.ending {
         Some(Ending::Succeeded) => {
             let what = match summary.kind {
+                Kind::Restart => "is restarted".to_owned(),
+                Kind::Defrag => "is defragmented".to_owned(),
                 Kind::Create => format!("is created at {to}"),
                 Kind::Upgrade if summary.only_starts => "is started".to_owned(),
                 Kind::Upgrade | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),

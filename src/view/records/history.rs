@@ -71,6 +71,8 @@ impl RunRecord {
         let (tone, mut how) = describe_state(&self.state);
         if matches!(self.state, RunState::Died { .. }) {
             how.push_str(match self.kind {
+                Some(Kind::Restart) => "; run `quorate restart` to continue",
+                Some(Kind::Defrag) => "; run `quorate defrag` to continue",
                 Some(Kind::Rollback) => "; run `quorate rollback` to continue",
                 Some(Kind::Restore) => "; run `quorate restore` to continue",
                 _ => "; run `quorate plan` to see the remaining work",
@@ -131,8 +133,13 @@ impl RunRecord {
     /// Returns whether this run completed what an earlier run of the same cluster left unfinished.
     fn finished(&self, earlier: &Self) -> bool {
         let same_target = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
-        let changes = |run: &Self| run.kind.is_some_and(|kind| kind != Kind::Backup);
-        same_target && changes(self) && changes(earlier) && self.has_succeeded() && !earlier.has_succeeded()
+        let changes =
+            |run: &Self| run.kind.is_some_and(|kind| !matches!(kind, Kind::Backup | Kind::Restart | Kind::Defrag));
+        let is_repeat = self.kind == earlier.kind && matches!(self.kind, Some(Kind::Restart | Kind::Defrag));
+        same_target
+            && (is_repeat || changes(self) && changes(earlier))
+            && self.has_succeeded()
+            && !earlier.has_succeeded()
     }
 
     pub(in crate::view) fn description(&self) -> String {
@@ -144,6 +151,7 @@ impl RunRecord {
                 let goal = self.on_the_way_to.as_ref().map(|goal| format!(" (target {goal})"));
                 format!("{from} to {to}{}", goal.unwrap_or_default())
             }
+            (Some(kind @ (Kind::Restart | Kind::Defrag)), _) => format!("{} at {to}", kind_word(kind)),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Create), _) => format!("creation at {to}"),
             (Some(kind), _) => format!("{} {to}", kind_word(kind)),

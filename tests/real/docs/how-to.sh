@@ -15,7 +15,7 @@ BACKUP=
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-case "\$*" in apply | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+case "\$*" in restart | defrag* | apply | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
@@ -73,6 +73,10 @@ run_documented upgrade 0 "quorate plan -out=upgrade.plan"
 run_documented upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
 run_documented drift 1 "quorate apply pr.plan"
+
+run_documented restart 0 "quorate restart"
+run_documented defrag 0 "quorate defrag"
+run_documented defrag 0 "quorate defrag -compact"
 
 run_documented drift 0 "quorate drift"
 run_documented drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"

@@ -15,6 +15,11 @@ variable "ports" {
   description = "The client port and the peer port of each member."
 }
 
+variable "allow_downtime" {
+  type    = bool
+  default = false
+}
+
 variable "address" {
   type    = string
   default = "127.0.0.1"
@@ -108,6 +113,8 @@ cluster "test" {
   }
 
   rollout {
+    allow_downtime = var.allow_downtime
+
     soak          = var.soak
     v2_settle     = var.v2_settle
     ready_timeout = var.ready_timeout

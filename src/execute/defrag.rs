@@ -1,0 +1,82 @@
+//! Reclaims database space: compaction, defragmentation, and disarming NOSPACE.
+
+use crate::etcd::{Alarm, EtcdError};
+use crate::execute::ExecuteError;
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::event::Event;
+use crate::execute::observer::Observer;
+use crate::journal::{Detail, EffectResult};
+use crate::plan::checks::quota::has_room;
+use crate::plan::model::{Action, Step};
+
+/// Compacts through every member in turn. The first request compacts the whole cluster, but each member frees its pages
+/// in the background, and only its own response shows that it is done.
+pub async fn compact(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+    let Action::Compact { revision, within } = &step.action else {
+        return Err(ExecuteError::WrongStep { step: step.id });
+    };
+    let mut compacted = false;
+    for (name, member) in &performer.world.members {
+        let what = format!("waiting for {name} to compact");
+        (performer.events)(Event::slow_operation(step.id, what, Some(within.duration())));
+        match member.client.compact(*revision, within.duration()).await {
+            Ok(()) => compacted = true,
+            Err(EtcdError::Compacted { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(if compacted {
+        done(Detail::Compacted { revision: *revision })
+    } else {
+        skipped("that revision is already compacted")
+    })
+}
+
+pub async fn defragment(
+    performer: &Performer<'_>,
+    step: &Step,
+    observer: &mut Observer<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    let Action::Defragment(action) = &step.action else {
+        return Err(ExecuteError::WrongStep { step: step.id });
+    };
+    let (client, timeout) = (performer.world.member(&action.member)?.client, action.within.duration());
+    let before = client.status().await?.db_size;
+    (performer.events)(Event::slow_operation(step.id, format!("defragmenting {}", action.member), Some(timeout)));
+    observer.forget(&action.member);
+    client.defragment(timeout).await?;
+    Ok(done(Detail::Defragmented { before, after: client.status().await?.db_size }))
+}
+
+/// Disarms NOSPACE, unless a member is still so full that it would raise the alarm again.
+pub async fn disarm(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+    let (Action::DisarmNoSpace { quotas }, Some(any)) = (&step.action, performer.world.members.values().next()) else {
+        return Err(ExecuteError::WrongStep { step: step.id });
+    };
+    let mut alarms = any.client.alarms().await?;
+    alarms.retain(|alarm| alarm.kind == Alarm::NO_SPACE);
+    if alarms.is_empty() {
+        return Ok(skipped("no NOSPACE alarm is active"));
+    }
+    let mut full = Vec::new();
+    for (name, quota) in quotas {
+        let size = performer.world.member(name)?.client.status().await?.db_size;
+        if !has_room(size, *quota) {
+            full.push(format!("{name} uses {size} of {quota}"));
+        }
+    }
+    if !full.is_empty() {
+        return Ok(EffectResult::Refused {
+            reason: format!("NOSPACE stays active, because there is still no room: {}", full.join(", ")),
+            todo: vec![
+                "delete keys and run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and run \
+                 `quorate apply`"
+                    .to_owned(),
+            ],
+        });
+    }
+    for alarm in &alarms {
+        any.client.disarm_no_space(alarm.member).await?;
+    }
+    Ok(done(Detail::Disarmed { members: alarms.iter().map(|alarm| alarm.member).collect() }))
+}

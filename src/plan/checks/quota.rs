@@ -1,0 +1,89 @@
+//! The database quota. A cluster that has reached it is normally refused, except by the plans that make room.
+
+use std::collections::BTreeMap;
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{Alarm, MemberFacts};
+use crate::plan::checks::findings::Findings;
+use crate::plan::checks::health::QUOTA_SHARE_PERCENT;
+use crate::plan::path::target::Transition;
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::settings::at_start;
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::spec::model::Cluster;
+use crate::units::{Bytes, MemberName, Version};
+
+const OPTION: &str = "quota-backend-bytes";
+
+/// Returns whether a database of this size is far enough from a NOSPACE alarm.
+pub fn has_room(size: Bytes, quota: Bytes) -> bool {
+    size.0 / QUOTA_SHARE_PERCENT < quota.0 / 100
+}
+
+fn configured(facts: &MemberFacts) -> Option<&str> {
+    facts.option(OPTION).map(|option| option.value.as_str())
+}
+
+/// Returns `None` if there is no quota: a negative value disables it, and versions before 3.0 have no database.
+fn effective(value: Option<&str>, version: &Version, knowledge: &Knowledge) -> Option<Bytes> {
+    knowledge.flag(OPTION)?.effective(value, version)?.trim().parse().ok().map(Bytes)
+}
+
+/// Returns the quota that a serving member runs with.
+pub fn running(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
+    effective(configured(member.facts()?), &member.etcd()?.server_version, knowledge)
+}
+
+/// Returns each member's quota once it has started with the declared settings.
+pub fn after_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeMap<MemberName, Bytes> {
+    let declared = cluster.settings.get(OPTION).map(String::as_str);
+    let quota = |member: &SurveyedMember<'_>| {
+        let facts = at_start(member.facts()?);
+        let quota = effective(declared.or(configured(&facts)), &cluster.version, knowledge)?;
+        Some((member.view.name.clone(), quota))
+    };
+    survey.members.iter().filter_map(quota).collect()
+}
+
+/// Returns whether every serving member's database fits these quotas.
+pub fn all_fit(survey: &Survey<'_>, quotas: &BTreeMap<MemberName, Bytes>) -> bool {
+    survey
+        .serving()
+        .all(|(view, etcd)| etcd.db_size.zip(quotas.get(&view.name)).is_none_or(|(size, quota)| has_room(size, *quota)))
+}
+
+fn has_alarm(survey: &Survey<'_>) -> bool {
+    survey.serving().flat_map(|(_, etcd)| &etcd.alarms).any(|alarm| alarm.kind == Alarm::NO_SPACE)
+}
+
+/// Returns whether NOSPACE is active, or may be raised at any moment.
+pub fn is_exhausted(survey: &Survey<'_>, knowledge: &Knowledge) -> bool {
+    let is_full = |member: &SurveyedMember<'_>| {
+        let size = member.etcd().and_then(|etcd| etcd.db_size);
+        size.zip(running(member, knowledge)).is_some_and(|(size, quota)| !has_room(size, quota))
+    };
+    has_alarm(survey) || survey.members.iter().any(is_full)
+}
+
+/// Returns whether the plan works on a full cluster. It never does while versions change.
+pub fn is_tolerated(survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge) -> bool {
+    way.from == way.to && !way.cluster_version_behind && way.told_down_to.is_none() && is_exhausted(survey, knowledge)
+}
+
+/// Returns whether the cluster is full, and the spec declares a quota that gives every member room.
+pub fn is_raised(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge) -> bool {
+    cluster.settings.contains_key(OPTION)
+        && is_tolerated(survey, way, knowledge)
+        && all_fit(survey, &after_restart(cluster, survey, knowledge))
+}
+
+/// Withdraws the refusals of a full cluster. Any other alarm is still refused.
+pub fn tolerate(survey: &Survey<'_>, findings: &mut Findings) {
+    findings.refusals.retain(|refusal| !refusal.is(PlanRule::QuotaRoom));
+    let mut alarms = survey.serving().flat_map(|(_, etcd)| &etcd.alarms);
+    if has_alarm(survey) && alarms.all(|alarm| alarm.kind == Alarm::NO_SPACE) {
+        findings.refusals.retain(|refusal| !refusal.is(PlanRule::NoAlarm));
+        let text = "NOSPACE is active: etcd rejects writes until every member has room and the alarm is disarmed";
+        findings.warn(PlanRule::NoAlarm, None, text, None);
+    }
+}

@@ -1,0 +1,138 @@
+//! Plans the jobs that pass over all members without changing what the spec declares: restart and defragmentation.
+//!
+//! Both are safe to repeat, so an interrupted run is finished by starting any stopped member and making a whole pass.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::observe::inventory::Inventory;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::path::releases;
+use crate::plan::path::target::{Direction, Transition};
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::upgrade::{self, StepInputs};
+use crate::plan::steps::{backup, bring_up, defrag, settings, start};
+use crate::plan::summary::rung;
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::plan::{Input, assemble, check_binaries_on_disk, nonempty_refusals, replacing, run_preflight_checks};
+use crate::spec::model::{Cluster, SettingsPolicy, Toggle, V2Content};
+use crate::units::Version;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Job {
+    Restart,
+    Defrag { compact: bool },
+}
+
+/// Returns the running release for each host's architecture. The backup and the check of the options need it.
+pub(crate) fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, String)> {
+    let release =
+        |member: &SurveyedMember<'_>| Some((bring_up::version_of(member)?.clone(), member.host()?.arch.clone()));
+    Survey::from_inventory(inventory).members.iter().filter_map(release).collect()
+}
+
+/// Returns the plan, or every reason to refuse.
+pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
+    let under_way = replacing::refusals(input.inventory);
+    if !under_way.is_empty() {
+        return Err(under_way);
+    }
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
+    safe_start::check(&survey, &mut findings);
+    let is_down = survey.members.iter().all(|member| bring_up::stopped(member).is_some());
+    health::check(input.cluster, &survey, input.knowledge, &mut findings);
+    quota::tolerate(&survey, &mut findings);
+    let version = common_release(&survey, &mut findings);
+    let Some(version) = version.filter(|_| survey.any_serving() || (is_down && job == Job::Restart)) else {
+        return Err(nonempty_refusals(findings, &survey));
+    };
+    if job == Job::Restart {
+        settings::warn_not_restarted(input.cluster, &survey.members, |_| true, input.knowledge, &mut findings);
+    }
+    let cluster = as_it_runs(input.cluster, version);
+    let unchanged = Input { cluster: &cluster, ..*input };
+    let plan =
+        if is_down { start::plan(&unchanged, &survey, findings)? } else { pass(&unchanged, &survey, job, findings)? };
+    let kind = match job {
+        Job::Restart => Kind::Restart,
+        Job::Defrag { .. } => Kind::Defrag,
+    };
+    Ok(Plan { kind, declared: input.cluster.sealed(), releases: input.releases.to_vec(), ..plan })
+}
+
+/// Returns the spec without the changes that it may ask for, which are left to `apply`.
+fn as_it_runs(declared: &Cluster, version: &Version) -> Cluster {
+    let mut cluster = Cluster { version: version.clone(), settings: BTreeMap::new(), ..declared.clone() };
+    cluster.rollout.settings = SettingsPolicy::Keep;
+    cluster.rollout.v2_content = V2Content::Keep;
+    cluster.rollout.hold_before = None;
+    cluster
+}
+
+/// Returns the release that all members run, and refuses while a version change is unfinished.
+fn common_release<'a>(survey: &Survey<'a>, findings: &mut Findings) -> Option<&'a Version> {
+    let versions: BTreeSet<&Version> = survey.members.iter().filter_map(bring_up::version_of).collect();
+    let version = *versions.first()?;
+    let mut cluster_versions = survey.serving().filter_map(|(_, etcd)| etcd.cluster_version.as_ref());
+    let seen = if versions.len() > 1 {
+        format!("the members run {}", versions.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and "))
+    } else if let Some(to) = survey.downgrade_to() {
+        format!("a downgrade to {to} is enabled")
+    } else if let Some(other) = cluster_versions.find(|other| other.minor() != version.minor()) {
+        format!("the members run {version}, but the cluster version is {}", other.minor())
+    } else {
+        return Some(version);
+    };
+    findings.refuse(
+        PlanRule::OneRelease,
+        None,
+        RefusalText {
+            seen,
+            must: "a version change must be finished before members are restarted or defragmented".to_owned(),
+            fix: "finish it with `quorate apply`, or revert it with `quorate rollback`".to_owned(),
+        },
+        None,
+    );
+    None
+}
+
+fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
+    let Input { cluster, knowledge, .. } = *input;
+    let way = Transition {
+        from: cluster.version.clone(),
+        to: cluster.version.clone(),
+        left: survey.members.iter().map(|member| member.view.name.clone()).collect(),
+        cluster_version_behind: false,
+        direction: Direction::Up,
+        told_down_to: None,
+    };
+    let pins = releases::pins(input, survey, &mut findings);
+    if job == Job::Restart || survey.stopped().next().is_some() {
+        let release_size = pins.values().map(|pin| upgrade::release_size(pin)).max().unwrap_or_default();
+        hosts::check_declared(cluster, survey, knowledge, &mut findings);
+        check_binaries_on_disk(survey, &BTreeMap::new(), None, &mut findings);
+        run_preflight_checks(input, survey, &way, release_size, &mut findings);
+    } else {
+        quorum::check(input, survey, &way, &mut findings);
+        backup::check(cluster, survey, knowledge, &mut findings);
+        if let Some(action) = backup::action(cluster, survey, knowledge, &way.to) {
+            disk_space::check_controller(input, survey, &action, &mut findings);
+        }
+    }
+    if let Job::Defrag { compact } = job {
+        defrag::check(survey, &way.to, compact, knowledge, &mut findings);
+    }
+    if !findings.refusals.is_empty() {
+        return Err(findings.refusals);
+    }
+    let from = StepInputs { cluster, survey, knowledge, way: &way, releases: &pins, leaves_points: Toggle::Off };
+    let steps = match job {
+        Job::Restart => upgrade::steps(&from),
+        Job::Defrag { compact } => defrag::steps(&from, compact),
+    };
+    quorum::warn_downtime(cluster, survey, &steps, &mut findings);
+    let rung = rung::build(input, survey, &way, steps);
+    Ok(assemble(input, survey, &way, findings, vec![rung]))
+}

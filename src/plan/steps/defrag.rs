@@ -1,0 +1,188 @@
+//! The checks and steps of a defragmentation, and the step that disarms NOSPACE.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::knowledge::{Feature, Knowledge};
+use crate::observe::inventory::UNKNOWN_FILE_SYSTEM;
+use crate::plan::checks::disk_space::HEADROOM;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::quota;
+use crate::plan::model::{Action, DefragAction, Gate, Moment, Role, Step, Undo};
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::upgrade::{self, CAUGHT_UP_ENTRIES, StepInputs, StepList, cluster_gates};
+use crate::plan::steps::{backup, bring_up, rolling};
+use crate::plan::summary::estimate;
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::units::{Bytes, MemberName, Span, Version};
+
+/// The slowest rate at which a member is expected to rewrite its database, in bytes per second.
+const MIN_RATE: u64 = 2 * 1024 * 1024;
+const MIN_TIMEOUT_SECS: u64 = 60;
+
+fn timeout(size: Bytes) -> Span {
+    Span::from_secs(MIN_TIMEOUT_SECS + size.0 / MIN_RATE)
+}
+
+/// Returns the size of the member's database file, and the part in use if that is known.
+fn sizes(member: &SurveyedMember<'_>) -> (Bytes, Option<Bytes>) {
+    let on_disk = || member.facts()?.data_dir.db_size;
+    let size = member.etcd().and_then(|etcd| etcd.db_size).or_else(on_disk);
+    (size.unwrap_or_default(), member.etcd().and_then(|etcd| etcd.db_size_in_use))
+}
+
+/// Checks that members that run `version` can be defragmented.
+pub fn check(survey: &Survey<'_>, version: &Version, compact: bool, knowledge: &Knowledge, findings: &mut Findings) {
+    check_release(version, knowledge, findings);
+    for member in &survey.members {
+        check_disk(member, findings);
+        let in_use = sizes(member).1.zip(quota::running(member, knowledge));
+        if !compact && in_use.is_some_and(|(in_use, quota)| !quota::has_room(in_use, quota)) {
+            let text = format!(
+                "the data and history of {} fill its quota, so defragmenting alone makes no room; add -compact",
+                member.view.name
+            );
+            findings.warn(PlanRule::QuotaRoom, Some(&member.view.name), text, None);
+        }
+    }
+}
+
+fn check_release(version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+    let features = knowledge.features(version);
+    if features.has(Feature::SafeDefrag) {
+        if !features.has(Feature::DefragDuringSnapshot) {
+            let text = format!(
+                "{version} may corrupt its database if it receives a snapshot from the leader while it is \
+                 defragmented. Each member must catch up first, but avoid heavy writes during the run"
+            );
+            findings.warn(PlanRule::DefragSafe, None, text, None);
+        }
+        return;
+    }
+    let (seen, fix) = if features.has(Feature::V3Api) {
+        let latest = knowledge.minors().iter().filter_map(|minor| knowledge.latest(*minor));
+        let safe = latest.filter(|latest| *latest > version);
+        let safe = safe.filter(|latest| knowledge.features(latest).has(Feature::SafeDefrag)).min();
+        (
+            format!("the members run {version}, whose defragmentation may corrupt the database"),
+            format!(
+                "upgrade to {} first. If the cluster is full, raise quota-backend-bytes in `settings` and apply that \
+                 before the upgrade",
+                safe.map_or_else(|| "a newer release".to_owned(), Version::to_string)
+            ),
+        )
+    } else {
+        (format!("the members run {version}, which has no database to defragment"), "no action is needed".to_owned())
+    };
+    let must = "the running release must be able to defragment safely".to_owned();
+    findings.refuse(PlanRule::DefragSafe, None, RefusalText { seen, must, fix }, None);
+}
+
+/// etcd writes the new database next to the old one, and some releases crash if the disk fills up meanwhile.
+fn check_disk(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
+    let (size, in_use) = sizes(member);
+    let copy = in_use.unwrap_or(size);
+    let needed = Bytes(copy.0.saturating_add(HEADROOM.0));
+    if data.file_system != UNKNOWN_FILE_SYSTEM && data.free < needed {
+        findings.refuse(
+            PlanRule::DiskData,
+            Some(member.view),
+            RefusalText {
+                seen: format!("{} free on the file system of {}", data.free, data.path),
+                must: format!("{needed} must be free: {copy} for a copy of the database, and {HEADROOM} of headroom"),
+                fix: "free up disk space there; `quorate clean` removes what earlier runs left".to_owned(),
+            },
+            None,
+        );
+    }
+}
+
+/// Returns the steps that defragment every member, after a compaction if `compact` is set.
+pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
+    let mut steps = StepList::default();
+    bring_up::start_stopped(from, &mut steps);
+    stage_backup_tool(from, &mut steps);
+    upgrade::compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
+    upgrade::backup(from, &mut steps);
+    if compact {
+        compact_history(from, &mut steps);
+    }
+    for member in rolling::order(from.survey, |_| true) {
+        defragment(from, &member, &mut steps);
+    }
+    if quota::is_tolerated(from.survey, from.way, from.knowledge) {
+        let mut quotas = quota::after_restart(from.cluster, from.survey, from.knowledge);
+        // Only the stopped members start anew.
+        let serving: BTreeSet<_> = from.survey.serving().map(|(view, _)| &view.name).collect();
+        quotas.retain(|name, _| !serving.contains(name));
+        let running =
+            |member: &SurveyedMember<'_>| Some((member.view.name.clone(), quota::running(member, from.knowledge)?));
+        quotas.extend(from.survey.members.iter().filter_map(running));
+        disarm(from, quotas, &mut steps);
+    }
+    upgrade::compare_if_enabled(Moment::AtTheEnd, from, &mut steps);
+    steps.list
+}
+
+fn stage_backup_tool(from: &StepInputs<'_>, steps: &mut StepList) {
+    let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, &from.way.to) else { return };
+    let Some(program) = backup::host_program(&action) else { return };
+    steps.push(
+        Action::Stage {
+            version: action.tools,
+            members: vec![action.member],
+            folder: from.cluster.runtime.store(),
+            programs: vec![program],
+        },
+        "etcdctl takes the v2 backup on the member's host".to_owned(),
+        (Vec::new(), Vec::new()),
+        Undo::NothingToUndo,
+        estimate::SHORT,
+    );
+}
+
+fn compact_history(from: &StepInputs<'_>, steps: &mut StepList) {
+    let Some(revision) = from.survey.serving().filter_map(|(_, etcd)| etcd.revision).max() else { return };
+    let size = from.survey.members.iter().map(|member| sizes(member).0).max().unwrap_or_default();
+    steps.push(
+        Action::Compact { revision, within: timeout(size) },
+        "old revisions use space until they are compacted; the preceding backup contains them".to_owned(),
+        (cluster_gates(from), Vec::new()),
+        Undo::RestoreBackup,
+        estimate::read(size),
+    );
+}
+
+fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut StepList) {
+    let (name, rollout) = (&member.view.name, &from.cluster.rollout);
+    let caught_up =
+        Gate::CaughtUp { member: name.clone(), entries: CAUGHT_UP_ENTRIES, within: rollout.catch_up_timeout };
+    let mut before = cluster_gates(from);
+    before.extend(rolling::quorum_gate(from, name));
+    // A member that lags may be sent a snapshot, which some releases cannot apply during a defragmentation.
+    before.push(caught_up.clone());
+    let mut after = vec![caught_up];
+    after.extend(cluster_gates(from));
+    after.extend((!rollout.soak.is_zero()).then_some(Gate::Soak { span: rollout.soak }));
+    let (role, why) = match rolling::role(member, from.survey.leader()) {
+        Role::Leader => (Role::Leader, "the leader goes last, so leadership changes only once"),
+        // A stopped member has been started by an earlier step.
+        Role::Follower | Role::Down => (Role::Follower, "a member serves no requests while it is defragmented"),
+    };
+    let (db_size, in_use) = sizes(member);
+    let duration = estimate::read(in_use.unwrap_or(db_size)).duration() + estimate::wait(&after).duration();
+    let hand_over = rolling::hand_over(from, &from.way.to);
+    let action = DefragAction { member: name.clone(), role, hand_over, db_size, in_use, within: timeout(db_size) };
+    steps.push(Action::Defragment(action), why.to_owned(), (before, after), Undo::NothingToUndo, duration.into());
+}
+
+/// Adds the step that disarms NOSPACE, provided that every member is then below its quota.
+pub fn disarm(from: &StepInputs<'_>, quotas: BTreeMap<MemberName, Bytes>, steps: &mut StepList) {
+    steps.push(
+        Action::DisarmNoSpace { quotas },
+        "etcd rejects writes until the alarm is disarmed, even if there is room again".to_owned(),
+        (cluster_gates(from), vec![Gate::AllHealthy { within: from.cluster.rollout.gate_timeout }]),
+        Undo::NothingToUndo,
+        estimate::SHORT,
+    );
+}
