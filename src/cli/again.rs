@@ -31,6 +31,7 @@ fn until(plan: &Plan) -> Option<String> {
     let goal = plan.goal().minor();
     let changes_version = matches!(plan.kind, Kind::Upgrade | Kind::Downgrade);
     let changes_version = changes_version && plan.summary.from.as_ref() != Some(&plan.summary.to);
+    let changes_version = changes_version || (plan.kind == Kind::Membership && !plan.later.is_empty());
     (changes_version && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
 }
 

@@ -39,7 +39,8 @@ pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 fn request(args: &ApplyArgs) -> Request {
-    let options = args.until.iter().map(|minor| format!("-until={minor}")).collect();
+    let until = args.until.iter().map(|minor| format!("-until={minor}"));
+    let options = until.chain(args.replace.iter().map(|name| format!("-replace={name}"))).collect();
     Request { command: "apply", planned_by: Some(&["plan"]), options }
 }
 
@@ -70,7 +71,7 @@ async fn plan_and_apply(args: &ApplyArgs, context: &Context) -> Result<Exit, Fai
     let mut session = session::open(context)?;
     session.stop_at_minor(args.until);
     session::lock_for_run(context, &mut session, "apply")?;
-    let Planned { mut plan, live } = super::plan::make(context, &session).await?;
+    let Planned { mut plan, live } = super::plan::make(context, &session, &args.replace).await?;
     super::plan::stop_at(&mut plan, args.until)?;
     context.screen.show_plan(&plan);
     if plan.is_empty() && plan.later.is_empty() {
@@ -110,7 +111,7 @@ impl Frontend for Terminal<'_> {
     type Error = Failure;
 
     async fn plan(&self) -> Result<Planned, Failure> {
-        super::plan::make(self.context, self.session).await
+        super::plan::make(self.context, self.session, &[]).await
     }
 
     async fn run(&self, plan: &Plan, live: Live, Completed { rungs, took }: Completed) -> Result<Ending, Failure> {

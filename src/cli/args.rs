@@ -131,6 +131,9 @@ pub struct PlanArgs {
     /// Stop at this minor version, such as 3.4, instead of the declared version.
     #[arg(long, value_name = "MINOR", value_parser = parse_minor)]
     pub until: Option<Minor>,
+    /// Rebuild this member from the others, in place or at its new address. Can be repeated.
+    #[arg(long, value_name = "NAME", conflicts_with = "rollback")]
+    pub replace: Vec<crate::units::MemberName>,
     /// Plan a rollback, as `rollback` would perform it.
     #[arg(long)]
     pub rollback: bool,
@@ -156,6 +159,9 @@ pub struct ApplyArgs {
     /// Stop at this minor version, such as 3.4, instead of the declared version.
     #[arg(long, value_name = "MINOR", value_parser = parse_minor, conflicts_with = "plan_file")]
     pub until: Option<Minor>,
+    /// Rebuild this member from the others, in place or at its new address. Can be repeated.
+    #[arg(long, value_name = "NAME", conflicts_with = "plan_file")]
+    pub replace: Vec<crate::units::MemberName>,
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
     pub verbose: bool,

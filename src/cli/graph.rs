@@ -23,7 +23,7 @@ pub fn run(args: &GraphArgs, context: &Context) -> Result<Exit, Failure> {
 fn planned(context: &Context) -> Result<Plan, Failure> {
     let session = session::open(context)?;
     super::runtime()?.block_on(async {
-        let Planned { plan, live } = session::make_plan(&session, &|_| {}).await?;
+        let Planned { plan, live } = session::make_plan(&session, &[], &|_| {}).await?;
         live.close().await;
         Ok(plan)
     })

@@ -10,7 +10,7 @@ use super::session::{self, Planned};
 use crate::plan::file;
 use crate::plan::model::Plan;
 use crate::session::{Session, run_under_way};
-use crate::units::Minor;
+use crate::units::{MemberName, Minor};
 use crate::view::{active_run_text, saved_text};
 
 pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
@@ -41,7 +41,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
                 RollbackPlanning::Reported(exit) => return Ok(Err(exit)),
             }
         } else {
-            let mut planned = make(context, &session).await?;
+            let mut planned = make(context, &session, &args.replace).await?;
             stop_at(&mut planned.plan, args.until)?;
             planned
         };
@@ -81,14 +81,14 @@ pub(super) fn stop_at(plan: &mut Plan, until: Option<Minor>) -> Result<(), Failu
 }
 
 /// Creates a plan, and reports download progress.
-pub(super) async fn make(context: &Context, session: &Session) -> Result<Planned, Failure> {
+pub(super) async fn make(context: &Context, session: &Session, replace: &[MemberName]) -> Result<Planned, Failure> {
     let reporter = context.screen.reporter(None);
     let events = |event| reporter.event(&event);
     let planned = session::with_wait_notice(
         &context.screen,
         &reporter,
         session.describe_timeouts(),
-        session::make_plan(session, &events),
+        session::make_plan(session, replace, &events),
     )
     .await;
     reporter.close();

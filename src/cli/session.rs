@@ -100,8 +100,12 @@ fn warn(context: &Context, warnings: &[Diagnostic]) {
 }
 
 /// Observes the cluster, resolves the releases, and plans.
-pub async fn make_plan(session: &Session, events: Events<'_>) -> Result<Planned, Failure> {
-    session.plan(events).await.map_err(|error| session_failure(error, session))
+pub async fn make_plan(
+    session: &Session,
+    replace: &[crate::units::MemberName],
+    events: Events<'_>,
+) -> Result<Planned, Failure> {
+    session.plan_replacing(replace, events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Observes the cluster, and plans a restart or a defragmentation.

@@ -6,8 +6,8 @@ use futures_util::stream::{self, StreamExt as _};
 use tonic::async_trait;
 
 use super::{
-    Alarm, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, StatusAnswer, V2Content, V2Tree,
-    VersionAnswer,
+    Alarm, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest, StatusAnswer, V2Content,
+    V2Tree, VersionAnswer,
 };
 use crate::units::{MemberId, Minor, Revision};
 
@@ -55,6 +55,8 @@ pub(crate) trait EtcdAdmin: Send + Sync {
     async fn v2_delete_all(&self) -> Result<u64, EtcdError>;
     async fn v2_delete_hidden(&self, paths: &[String]) -> Result<u64, EtcdError>;
     async fn v2_delete_accounts(&self) -> Result<(), EtcdError>;
+
+    async fn change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError>;
 }
 
 #[async_trait]
@@ -184,5 +186,9 @@ impl EtcdAdmin for Client {
 
     async fn v2_delete_accounts(&self) -> Result<(), EtcdError> {
         Client::v2_delete_accounts(self).await
+    }
+
+    async fn change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError> {
+        Client::change_members(self, request).await
     }
 }

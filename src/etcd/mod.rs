@@ -20,6 +20,7 @@ mod http;
 mod key_ranges;
 mod login;
 mod maintenance;
+mod members;
 mod pages;
 mod responses;
 pub mod snapshot;
@@ -48,6 +49,7 @@ pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, co
 pub(crate) use error::quote_untrusted;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
 pub use login::Login;
+pub(crate) use members::MemberRequest;
 pub(crate) use snapshot_db::SnapshotDb;
 pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Node, V2Tree};

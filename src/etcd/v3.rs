@@ -262,7 +262,12 @@ impl Client {
         self.call(name, request, |channel, request| call(api(channel), request)).await
     }
 
-    async fn call<R, T, F>(&self, name: &str, request: R, call: impl Fn(Channel, R) -> F) -> Result<T, EtcdError>
+    pub(super) async fn call<R, T, F>(
+        &self,
+        name: &str,
+        request: R,
+        call: impl Fn(Channel, R) -> F,
+    ) -> Result<T, EtcdError>
     where
         R: Clone,
         F: Future<Output = Result<tonic::Response<T>, Status>>,

@@ -48,7 +48,7 @@ async fn compare_data(
     progress: ProgressSink<'_>,
     kind: Kind,
 ) -> Result<EffectResult, ExecuteError> {
-    let versions = join_all(world.members.values().map(|member| member.client.version())).await;
+    let versions = join_all(world.present().map(|(_, member)| member.client.version())).await;
     let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
     let Some(oldest) = versions.iter().min() else {
         return Ok(skipped("there are no members"));
@@ -84,7 +84,7 @@ async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
 /// Returns `None` if a compaction came between the members' responses in every attempt.
 async fn by_hash(world: &Environment<'_>, progress: ProgressSink<'_>) -> Result<Option<EffectResult>, ExecuteError> {
     for _ in 0..MAX_ATTEMPTS {
-        let statuses = join_all(world.members.values().map(|member| member.client.status())).await;
+        let statuses = join_all(world.present().map(|(_, member)| member.client.status())).await;
         let mut lowest: Option<Revision> = None;
         for status in statuses {
             let status = status?;
@@ -93,12 +93,13 @@ async fn by_hash(world: &Environment<'_>, progress: ProgressSink<'_>) -> Result<
         let Some(revision) = lowest else {
             return Ok(Some(skipped("there are no members")));
         };
-        let longest = world.members.values().map(|member| member.client.hash_deadline()).max().unwrap_or_default();
-        let pending = PendingResponses::new(progress, ("the hash of all data", longest), world.members.keys());
-        let each = world.members.iter().map(|(name, member)| pending.track(name, member.client.hash_kv(revision)));
+        let longest = world.present().map(|(_, member)| member.client.hash_deadline()).max().unwrap_or_default();
+        let pending =
+            PendingResponses::new(progress, ("the hash of all data", longest), world.present().map(|(name, _)| name));
+        let each = world.present().map(|(name, member)| pending.track(name, member.client.hash_kv(revision)));
         let responses = join_all(each).await;
         let mut hashes = Vec::new();
-        for (name, response) in world.members.keys().zip(responses) {
+        for (name, response) in world.present().map(|(name, _)| name).zip(responses) {
             hashes.push((name, response?));
         }
         if let Some(verdict) = verdict(revision, &hashes) {

@@ -33,7 +33,7 @@ pub async fn compare(
 ) -> Result<EffectResult, ExecuteError> {
     let features = world.knowledge.features(version);
     let members: Vec<(&MemberName, &dyn EtcdAdmin)> =
-        world.members.iter().map(|(name, member)| (name, member.client)).collect();
+        world.present().map(|(name, member)| (name, member.client)).collect();
     let slowest = world.members.values().map(|member| member.client.deadline()).max().unwrap_or_default();
     events(Event::Progress {
         step,

@@ -130,6 +130,8 @@ impl<'a> Driver<'a> {
         // A backup is not expected to start members that were already down.
         let observations =
             observations.into_iter().filter(|(member, _)| plan.kind != Kind::Backup || was_responding(member));
+        let observations =
+            observations.filter(|(member, _)| plan.declared.absent.iter().all(|absent| absent.name != *member));
         let unresponsive = observations.filter_map(|(member, observed)| Some((member, observed.why()?.to_owned())));
         let members: BTreeMap<_, _> = unresponsive.collect();
         if members.is_empty() { Ok(()) } else { self.write(Entry::FellSilent { members }) }

@@ -561,6 +561,10 @@ pub fn effects(step: &Step) -> Vec<Effect> {
         }
         Action::EndReplacement { .. } => vec![Effect::EndReplacement],
         Action::Finish { .. } => Vec::new(),
+        Action::Membership(action) => {
+            let effect = |&operation| Effect::Membership { member: action.member.clone(), operation };
+            action.change.operations().iter().map(effect).collect()
+        }
     }
 }
 

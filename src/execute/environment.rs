@@ -64,6 +64,11 @@ impl<'a> Environment<'a> {
         self.members.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })
     }
 
+    /// Returns the members that are not declared absent.
+    pub fn present(&self) -> impl Iterator<Item = (&MemberName, &MemberHandle<'a>)> {
+        self.members.iter().filter(|(name, _)| self.cluster.absent.iter().all(|absent| absent.name != **name))
+    }
+
     pub fn clients(&self) -> BTreeMap<MemberName, &'a dyn EtcdAdmin> {
         self.members.iter().map(|(name, member)| (name.clone(), member.client)).collect()
     }

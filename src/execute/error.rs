@@ -76,6 +76,8 @@ pub enum ExecuteError {
         if *suspended { format!(". The process is suspended and handles no signals until you run `kill -CONT {pid}` on its host") } else { String::new() }
     )]
     WouldNotStop { member: MemberName, pid: u32, waited: Duration, suspended: bool },
+    #[error("the change of {member} is not in every member list after {waited:?}: {obstacle}")]
+    ListUnchanged { member: MemberName, waited: Duration, obstacle: String },
 }
 
 impl Hinted for ExecuteError {

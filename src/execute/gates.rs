@@ -198,6 +198,7 @@ fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: boo
         }
         Gate::Serving { members, .. } => serving(observation, members, &mut judgement),
         Gate::DeclaredMembers { names, .. } => declared_members(observation, names, &mut judgement),
+        Gate::Voters { members, peer_urls, .. } => voters(observation, members, peer_urls, &mut judgement),
         Gate::Soak { .. } | Gate::V2Settle { .. } => {}
     }
     judgement
@@ -457,6 +458,37 @@ fn serving(observation: &GateObservation, members: &[MemberName], judgement: &mu
         for name in members {
             judgement.blame(name, format!("{} do not see the same leader", list(members)));
         }
+    }
+}
+
+/// Checks only these members. The leader may be another one, which is about to be removed.
+fn voters(observation: &GateObservation, members: &[MemberName], peer_urls: &[String], judgement: &mut Judgement) {
+    let responding = || members.iter().filter_map(|name| observation.facts(name));
+    let newest = responding().filter_map(applied).max().unwrap_or_default();
+    let leader = responding().find_map(|facts| facts.leader);
+    for name in members {
+        let Some(facts) = observation.facts(name) else {
+            blame_unresponsive_member(observation, name, judgement);
+            continue;
+        };
+        let voters = facts.members.iter().filter(|listed| !listed.is_learner);
+        let mut listed: Vec<&str> = voters.flat_map(|listed| &listed.peer_urls).map(String::as_str).collect();
+        listed.sort_unstable();
+        let lag = newest.0.saturating_sub(applied(facts).unwrap_or(newest).0);
+        let problem = if let Some(reason) = &facts.unhealthy {
+            format!("reports that it is unhealthy: {reason}")
+        } else if let Some(alarm) = facts.alarms.first() {
+            format!("reports the alarm {}", alarm.kind)
+        } else if facts.leader.is_none() || facts.leader != leader {
+            "sees no leader, or a different one than the others".to_owned()
+        } else if listed != peer_urls {
+            format!("lists the voters [{}], but the plan expects [{}]", listed.join(", "), peer_urls.join(", "))
+        } else if lag > QUORUM_LAG.0 {
+            format!("is {lag} entries behind")
+        } else {
+            continue;
+        };
+        judgement.blame(name, format!("{name} {problem}"));
     }
 }
 

@@ -51,8 +51,9 @@ impl Logs {
         plan: &Plan,
         events: &(dyn Fn(Event) + Send + Sync),
     ) {
-        let each =
-            self.cursors.iter().flatten().map(async |(name, cursor)| (name, self.read(world, name, cursor).await));
+        // A removed member logs errors as it leaves, and its log may have been moved.
+        let staying = self.cursors.iter().flatten().filter(|(name, _)| !plan.removes(name));
+        let each = staying.map(async |(name, cursor)| (name, self.read(world, name, cursor).await));
         events(Event::slow_operation(StepId(0), "reading the members' logs", Some(LOG_DEADLINE)));
         for (name, read) in join_all(each).await {
             let report = |lines, left_out, unread, causes| {

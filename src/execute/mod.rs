@@ -24,6 +24,7 @@ pub mod locks;
 mod logs;
 mod manual_recovery;
 pub mod member;
+mod membership;
 mod observer;
 mod pending;
 mod raft_snapshots;

@@ -102,6 +102,7 @@ pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -
     let declared = cluster
         .members
         .iter()
+        .chain(&cluster.absent)
         .find(|member| member.name == *name)
         .ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })?;
     let known = KnownPaths {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use self::availability::Answers;
 use crate::legacy;
-use crate::plan::model::{Operation, StepId};
+use crate::plan::model::{MembershipOperation, Operation, StepId};
 use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
 
 /// The format version of a journal line.
@@ -211,6 +211,11 @@ pub enum Effect {
     /// Stops any process left by the failed start, restores the old binary, and starts it.
     PutBack {
         member: MemberName,
+    },
+    /// One operation of adding or removing a member.
+    Membership {
+        member: MemberName,
+        operation: MembershipOperation,
     },
 }
 
@@ -428,6 +433,14 @@ pub enum Detail {
     Readded {
         was: MemberId,
         aside: String,
+    },
+    /// The learner is a voter in every member list.
+    Promoted {
+        id: MemberId,
+    },
+    /// The paths to which a removed member's data and files were moved.
+    Retired {
+        aside: Vec<String>,
     },
 }
 

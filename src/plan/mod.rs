@@ -13,6 +13,7 @@ pub mod grounds;
 pub mod layout;
 pub mod leftovers;
 pub(crate) mod maintenance;
+pub(crate) mod membership;
 pub mod model;
 pub(crate) mod path;
 pub mod replacing;

@@ -4,6 +4,7 @@ mod action;
 mod gate;
 mod maintenance;
 mod member;
+mod membership;
 mod replace;
 mod restore;
 
@@ -24,6 +25,7 @@ pub use action::{
 pub use gate::Gate;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
+pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement};
 pub use replace::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
 };
@@ -95,7 +97,7 @@ impl Plan {
     /// Drops the rungs after `minor`, or all rungs if the cluster is already at `minor`. Returns `false` if no rung
     /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
-        let reached = self.summary.from.clone().filter(|from| from.minor() == minor);
+        let reached = self.summary.from.clone().filter(|from| from.minor() == minor && self.kind != Kind::Membership);
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
         let continues = self.summary.to.minor() != minor || only_restarts;
@@ -212,6 +214,7 @@ impl Plan {
                 Action::CreateMember(action) => members.extend([&action.member]),
                 Action::StartTogether { members: started } => members.extend(started),
                 Action::ReplaceData(action) => members.extend([&action.member]),
+                Action::Membership(action) => members.extend([&action.member]),
                 _ => {}
             }
         }
@@ -227,6 +230,7 @@ impl Plan {
             Kind::Backup => "backup",
             Kind::Rollback => "rollback",
             Kind::Restore => "restore",
+            Kind::Membership => "apply",
         };
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
@@ -239,6 +243,7 @@ impl Plan {
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)
+            .chain(self.replace_options())
             .collect()
     }
 
@@ -260,7 +265,7 @@ impl Plan {
         match (self.kind, self.replacement()) {
             (Kind::Rollback, Some(_)) => format!("plan -rollback -points -to={}", self.summary.to),
             (Kind::Rollback, None) => "plan -rollback".to_owned(),
-            _ => "plan".to_owned(),
+            _ => std::iter::once("plan".to_owned()).chain(self.replace_options()).collect::<Vec<_>>().join(" "),
         }
     }
 
@@ -300,6 +305,8 @@ pub enum Kind {
     Rollback,
     /// A restore of the whole cluster from a backup.
     Restore,
+    /// Members are added, removed or replaced.
+    Membership,
 }
 
 impl Kind {
@@ -487,6 +494,10 @@ pub enum Undo {
     Readd,
     /// Restore the backup taken before the step, which has the only copy of the deleted data.
     RestoreBackup,
+    /// Add the member again, as a new member.
+    AddAgain,
+    /// Remove the member again. This is automatic if it fails to join.
+    RemoveAgain,
 }
 
 /// The result of a preflight check.

@@ -81,6 +81,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         }
     };
     Cluster {
+        absent: Vec::new(),
         name: "prod".parse().unwrap(),
         version: version(declared),
         via: BTreeMap::new(),

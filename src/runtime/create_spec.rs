@@ -48,6 +48,9 @@ pub struct CreateSpec {
     /// built-in template is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit_template: Option<UnitTemplate>,
+    /// The member joins an existing cluster, and so never bootstraps one, even if it loses its data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub joins: bool,
 }
 
 /// A template's text and origin.
@@ -99,7 +102,7 @@ pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
         ("initial-advertise-peer-urls", spec.advertise_peer_urls.join(",")),
         ("initial-cluster", initial.join(",")),
         ("initial-cluster-token", spec.token.clone()),
-        ("initial-cluster-state", "new".to_owned()),
+        ("initial-cluster-state", if spec.joins { "existing" } else { "new" }.to_owned()),
     ];
     options.retain(|(name, _)| !spec.settings.contains_key(*name) || IDENTITY.contains(name));
     for (name, value) in &spec.settings {

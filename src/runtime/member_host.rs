@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use tonic::async_trait;
 
 use super::{
-    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, RaftSnapshot, Replaced, RestoreRequest,
+    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, PortState, RaftSnapshot, Replaced, RestoreRequest,
     RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
 };
 use crate::host::Host;
@@ -60,6 +60,9 @@ pub(crate) trait MemberHost: Send + Sync {
     async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>;
     /// See [`wal::v2_entries`].
     async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries>;
+
+    /// Tries a TCP connection from this host.
+    async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError>;
 }
 
 #[async_trait]
@@ -162,5 +165,9 @@ impl MemberHost for Host {
 
     async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries> {
         wal::v2_entries(self, tail, limit).await
+    }
+
+    async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError> {
+        super::peer_port::probe_port(self, address, port).await
     }
 }

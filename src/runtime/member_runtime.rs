@@ -7,8 +7,8 @@ use tonic::async_trait;
 use super::process::ProcessMember;
 use super::systemd::SystemdMember;
 use super::{
-    CreateSpec, Digest, Installer, LogCursor, LogLines, MemberNow, Room, RuntimeError, Service, Site, StartOutcome,
-    StopOutcome, Templates,
+    CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, RuntimeError, Service, Site,
+    StartOutcome, StopOutcome, Templates,
 };
 use crate::host::Host;
 use crate::spec::model::Runtime;
@@ -36,6 +36,11 @@ pub(crate) trait MemberRuntime: Send + Sync {
     async fn create(&self, spec: &CreateSpec, templates: &Templates) -> Result<(), RuntimeError>;
     /// See [`super::remove_created`].
     async fn remove(&self) -> Result<(), RuntimeError>;
+    /// Disables a stopped member and moves its data aside, with what [`Self::create`] made unless `keeps_service`.
+    /// Returns the new paths.
+    async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError>;
+    /// Makes the member start at boot again, after [`Self::retire`] has kept its service.
+    async fn enable(&self) -> Result<(), RuntimeError>;
 
     async fn log_cursor(&self) -> Result<LogCursor, RuntimeError> {
         self.read_log("", 1).await.map(|read| read.cursor)

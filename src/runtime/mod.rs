@@ -22,6 +22,7 @@ mod log;
 mod member_host;
 mod member_runtime;
 mod package;
+mod peer_port;
 mod process;
 mod raft_snapshot;
 mod readd;
@@ -55,6 +56,7 @@ pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
 pub(crate) use member_host::MemberHost;
 pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, layout, member_runtime};
 pub(crate) use package::owning_package;
+pub(crate) use peer_port::PortState;
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
 pub use readd::{DataState, end_joining, inspect_data, set_data_aside, start_joining};
 pub use replace::{

@@ -61,6 +61,10 @@ scripts! {
     LEFTOVERS = "list leftovers", ["lib-common.sh", "lib-leftovers.sh", "leftovers.sh"];
     REMOVE_LEFTOVERS = "remove leftovers", ["lib-common.sh", "lib-leftovers.sh", "remove-leftovers.sh"];
     REMOVE_PROCESS = "remove the member", ["lib-common.sh", "lib-process.sh", "remove-process.sh"];
+    PROBE_PORT = "check a peer port", ["lib-common.sh", "probe-port.sh"];
+    RETIRE_PROCESS = "retire the member", ["lib-common.sh", "lib-replace.sh", "lib-retire.sh", "retire-process.sh"];
+    RETIRE_SYSTEMD = "retire the member", ["lib-common.sh", "lib-systemd.sh", "lib-replace.sh", "lib-retire.sh", "retire-systemd.sh"];
+    ENABLE_SYSTEMD = "enable the unit", ["lib-common.sh", "enable-systemd.sh"];
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use crate::host::{Host, HostLock, LockError, LockPlace, LockRequest};
 use crate::session::connect::{Hosts, connect_each};
 use crate::session::run::controller;
 use crate::session::{Session, SessionError};
-use crate::spec::model::Connection;
+use crate::spec::model::{Cluster, Connection};
 use crate::state::{Holder, State};
 use crate::units::Hinted;
 
@@ -51,9 +51,10 @@ impl Session {
     /// what is observed under it stays valid.
     pub(super) async fn connect<T>(
         &self,
+        cluster: &Cluster,
         then: impl AsyncFn(&Connection, &Host) -> T,
     ) -> Result<(Hosts, HostLocks, Vec<T>), SessionError> {
-        let members = || self.cluster.members.iter();
+        let members = || cluster.members.iter();
         let first = members().min_by_key(|member| &member.name).map(|member| &member.connection);
         // Members that share a connection use the process runtime, and share a lock.
         let lock_of = |connection: &Connection| {
@@ -76,7 +77,7 @@ impl Session {
             Ok::<_, SessionError>((take(connection, host).await?, then(connection, host).await))
         };
         // An unreachable host is a fact for the planner to evaluate, not an error.
-        let (hosts, results) = connect_each(&self.cluster, &self.state.socket_dir(), each).await?;
+        let (hosts, results) = connect_each(cluster, &self.state.socket_dir(), each).await?;
         let (mut held, mut missing, mut done): (Vec<HostLock>, Vec<String>, Vec<T>) = Default::default();
         for (lock, then) in results {
             match lock {

@@ -15,6 +15,7 @@ mod history;
 mod import;
 mod locks;
 mod maintenance;
+mod membership;
 mod packages;
 mod passwords;
 mod plan;

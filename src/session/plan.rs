@@ -19,12 +19,13 @@ use crate::plan::summary::pace::{self, StepTook};
 use crate::plan::{Creation, Input, basis, plan, refused_creation, replacing, wanted_releases};
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
+use crate::session::membership::Scope;
 use crate::session::records::{changing_runs, has_succeeded};
 use crate::session::releases::{FetchedReleases, get};
 use crate::session::{Events, Session, SessionError, packages};
 use crate::spec::model::Toggle;
 use crate::state::{StoredRun, new_id};
-use crate::units::{Bytes, Span};
+use crate::units::{Bytes, MemberName, Span};
 
 /// The timeouts for each round trip to a host during an observation, and for each etcd request.
 const PROBE_DEADLINE: Span = Span::from_secs(30);
@@ -43,6 +44,7 @@ pub struct Live {
     /// The backup to restore, if any.
     pub(super) restore: Option<RestoreWorld>,
     pub(super) locks: HostLocks,
+    pub(super) scope: Scope,
 }
 
 /// A plan, with the connections and observation that it was made from.
@@ -82,14 +84,26 @@ impl Live {
 impl Session {
     /// Observes the cluster, fetches the required releases, and plans.
     pub async fn plan(&self, events: Events<'_>) -> Result<Planned, SessionError> {
+        self.plan_replacing(&[], events).await
+    }
+
+    /// Like [`Self::plan`], but also replaces these members.
+    pub(crate) async fn plan_replacing(
+        &self,
+        replace: &[MemberName],
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
         // Most hosts have the controller's platform, so read its cached release while connecting.
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
         let (live, ()) = tokio::join!(
-            self.observe(self.cluster.rollout.compare_hashes),
+            self.observe_in(Scope::Membership, self.cluster.rollout.compare_hashes),
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
+        if let Some(plan) = self.plan_membership(&mut live, replace, events).await? {
+            return Ok(Planned { plan, live });
+        }
         let members = &mut live.observation.inventory.members;
         let changes =
             |view: &MemberView| view.etcd.known().is_some_and(|etcd| etcd.server_version != self.cluster.version);
@@ -164,7 +178,11 @@ impl Session {
         if saved.declared != self.cluster.sealed() {
             return Err(SessionError::Stale(vec!["the spec has changed since the plan was made".to_owned()]));
         }
-        let mut live = self.observe(Toggle::Off).await?;
+        let scope = if saved.kind == Kind::Membership { Scope::Membership } else { Scope::Present };
+        let mut live = self.observe_in(scope, Toggle::Off).await?;
+        if scope == Scope::Membership {
+            self.observe_new_members(&mut live.observation, &live.hosts).await;
+        }
         let differences = changed_since(saved, &live.observation.inventory);
         if !differences.is_empty() {
             return Err(SessionError::Stale(differences));
@@ -251,10 +269,14 @@ impl Session {
     pub(super) async fn observe_again(&self, live: &Live) -> Inventory {
         let seen_files = FileCache::read(&self.state.seen_files());
         let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
-        let members = self.cluster.members.iter().filter_map(|member| Some((member, live.hosts.get(&member.name)?)));
+        let cluster = self.cluster.with_absent();
+        let members = cluster.members.iter().filter_map(|member| Some((member, live.hosts.get(&member.name)?)));
         let observations =
-            join_all(members.map(|(member, host)| observe_member(&self.cluster, member, host, &options))).await;
-        let observation = combine_observations(&self.cluster, observations, &options).await;
+            join_all(members.map(|(member, host)| observe_member(&cluster, member, host, &options))).await;
+        let mut observation = combine_observations(&cluster, observations, &options).await;
+        if live.scope == Scope::Membership {
+            self.observe_new_members(&mut observation, &live.hosts).await;
+        }
         self.remember_files(&seen_files, &observation);
         observation.inventory
     }
@@ -267,7 +289,12 @@ impl Session {
         }
     }
 
-    fn observe_options<'a>(&'a self, seen_files: &'a FileCache, nonce: &str, hashes: Toggle) -> ObserveOptions<'a> {
+    pub(super) fn observe_options<'a>(
+        &'a self,
+        seen_files: &'a FileCache,
+        nonce: &str,
+        hashes: Toggle,
+    ) -> ObserveOptions<'a> {
         ObserveOptions {
             knowledge: &self.modules.knowledge,
             seen_files,
@@ -280,31 +307,36 @@ impl Session {
     }
 
     pub(super) async fn observe(&self, hashes: Toggle) -> Result<Live, SessionError> {
+        self.observe_in(Scope::Present, hashes).await
+    }
+
+    async fn observe_in(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
+        let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
         let options = || self.observe_options(&seen_files, &nonce, hashes);
         tracing::debug!("connecting to the hosts and observing each one");
         let (hosts, locks, observations) = self
-            .connect(async |connection, host| {
+            .connect(&cluster, async |connection, host| {
                 let (host, options) = (Ok(host.clone()), options());
-                let on_host = self.cluster.members.iter().filter(|member| member.connection == *connection);
-                join_all(on_host.map(|member| observe_member(&self.cluster, member, &host, &options))).await
+                let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
+                join_all(on_host.map(|member| observe_member(&cluster, member, &host, &options))).await
             })
             .await?;
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
-        for member in &self.cluster.members {
+        for member in &cluster.members {
             if let Some(unreached @ Err(_)) = hosts.get(&member.name) {
-                observations.push(observe_member(&self.cluster, member, unreached, &options).await);
+                observations.push(observe_member(&cluster, member, unreached, &options).await);
             }
         }
-        let mut observation = combine_observations(&self.cluster, observations, &options).await;
+        let mut observation = combine_observations(&cluster, observations, &options).await;
         observation.inventory.places_here = self.local_disks();
         tracing::debug!("observed all hosts and members");
         self.remember_files(&seen_files, &observation);
         self.record_if_serving(&observation.inventory);
         self.remember_new_members(&observation.inventory);
-        Ok(Live { hosts, observation, found: FetchedReleases::default(), restore: None, locks })
+        Ok(Live { hosts, observation, found: FetchedReleases::default(), restore: None, locks, scope })
     }
 
     /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any

@@ -39,7 +39,7 @@ impl Session {
             return Err(SessionError::HostsNotLocked { missing: live.locks.missing.clone() });
         }
         // Do this before creating the run, so that a failure to start leaves no record.
-        let world = self.world(live)?;
+        let world = self.world(plan, live)?;
         let run = match &lock.holder.run {
             Some(id) if !self.state.run_ids()?.contains(id) => self.state.begin_run_as(id, plan)?,
             _ => self.state.begin_run(plan)?,
@@ -94,10 +94,21 @@ impl Session {
         Ok(ending)
     }
 
-    fn world(&self, live: &Live) -> Result<World, SessionError> {
+    fn world(&self, plan: &Plan, live: &Live) -> Result<World, SessionError> {
         let mut members = BTreeMap::new();
         for declared in &self.cluster.members {
-            members.insert(declared.name.clone(), self.member_world(live, &declared.name)?);
+            let mut member = self.member_world(live, &declared.name)?;
+            // The paths of a new member may be derived from the others.
+            if let Some(create) = plan.creation_of(&declared.name).filter(|create| create.spec.joins) {
+                member.site = create.spec.site().map_err(ExecuteError::from)?;
+            }
+            members.insert(declared.name.clone(), member);
+        }
+        // The host of an absent member may be gone, or may no longer have it.
+        for absent in &self.cluster.absent {
+            if plan.removes(&absent.name) && facts_of(&live.observation.inventory, &absent.name).is_some() {
+                members.insert(absent.name.clone(), self.member_world(live, &absent.name)?);
+            }
         }
         let by_version =
             |release: &Release| ((release.version.clone(), release.platform.arch.clone()), release.dir.clone());

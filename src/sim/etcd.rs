@@ -371,4 +371,8 @@ impl EtcdAdmin for SimMember<'_> {
     async fn v2_delete_accounts(&self) -> Result<(), EtcdError> {
         self.unmodeled("delete v2 accounts")
     }
+
+    async fn change_members(&self, _request: crate::etcd::MemberRequest<'_>) -> Result<(), EtcdError> {
+        self.unmodeled("a membership change")
+    }
 }

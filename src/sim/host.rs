@@ -325,4 +325,8 @@ impl MemberHost for SimMember<'_> {
     async fn wal_v2_entries(&self, _tail: &WalTail<'_>, _limit: Bytes) -> Option<V2Entries> {
         None
     }
+
+    async fn probe_port(&self, _address: &str, _port: &str) -> Result<crate::runtime::PortState, RuntimeError> {
+        Err(self.not_modeled("probe a port"))
+    }
 }

@@ -188,6 +188,19 @@ impl MemberRuntime for SimMember<'_> {
     async fn remove(&self) -> Result<(), RuntimeError> {
         Err(self.not_modeled("remove"))
     }
+
+    async fn retire(
+        &self,
+        _at: crate::runtime::DataPaths<'_>,
+        _keeps_service: bool,
+        _id: &str,
+    ) -> Result<Vec<String>, RuntimeError> {
+        Err(self.not_modeled("retire"))
+    }
+
+    async fn enable(&self) -> Result<(), RuntimeError> {
+        Err(self.not_modeled("enable"))
+    }
 }
 
 #[async_trait]

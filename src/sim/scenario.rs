@@ -233,6 +233,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         unit: None,
     };
     Cluster {
+        absent: Vec::new(),
         // The constant is a valid name.
         name: "prod".parse().unwrap_or_else(|_| unreachable!()),
         version: declared.clone(),

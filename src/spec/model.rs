@@ -41,6 +41,9 @@ pub struct Cluster {
     pub via: BTreeMap<Minor, Version>,
     /// The members, in spec order. There is at least one, and names and addresses are unique.
     pub members: Vec<Member>,
+    /// The members with `state = "absent"`. They are removed from the cluster, and otherwise ignored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent: Vec<Member>,
     pub runtime: Runtime,
     /// The release sources, in spec order. The first that has a release is used. Defaults to upstream.
     pub releases: Vec<ReleaseSource>,
@@ -246,13 +249,23 @@ impl Cluster {
     /// that concerns a single member.
     #[must_use]
     pub fn runtime_of(&self, name: &MemberName) -> Runtime {
-        let own_unit = self.members.iter().find(|member| member.name == *name).and_then(|member| member.unit.as_ref());
+        let own_unit = self
+            .members
+            .iter()
+            .chain(&self.absent)
+            .find(|member| member.name == *name)
+            .and_then(|member| member.unit.as_ref());
         match (&self.runtime, own_unit) {
             (Runtime::Systemd(systemd), Some(unit)) => {
                 Runtime::Systemd(Systemd { unit: unit.clone(), ..systemd.clone() })
             }
             (runtime, _) => runtime.clone(),
         }
+    }
+
+    /// Returns the cluster with its absent members among the others.
+    pub(crate) fn with_absent(&self) -> Self {
+        Self { members: [self.members.as_slice(), &self.absent].concat(), absent: Vec::new(), ..self.clone() }
     }
 
     /// Returns a member's client URL based on the spec alone.

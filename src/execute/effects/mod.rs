@@ -194,6 +194,7 @@ impl<'a> Performer<'a> {
                 _ => Err(ExecuteError::WrongStep { step: step.id }),
             },
             Effect::StartTogether => self.start_together(step, observer).await,
+            Effect::Membership { operation, .. } => super::membership::perform(self, step, *operation, observer).await,
             Effect::PutBack { .. } => match &step.action {
                 Action::Member(action) => roll_back(self, action, observer).await,
                 _ => Err(ExecuteError::WrongStep { step: step.id }),

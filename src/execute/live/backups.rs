@@ -68,7 +68,7 @@ impl Backups for World {
             now: OffsetDateTime::now_utc(),
             progress,
         };
-        let follower = follower(self, action, request.source.cluster_id).await;
+        let follower = follower(self, plan, action, request.source.cluster_id).await;
         let taken = take_with_follower(&request, follower).await?;
         let manifest = taken.manifest;
         let detail = Detail::Backup {
@@ -134,11 +134,17 @@ fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, Ex
 }
 
 /// Returns the first voting follower of the cluster that responds, other than the backup's source.
-async fn follower<'w>(world: &'w World, action: &BackupAction, cluster: ClusterId) -> Option<LiveMember<'w>> {
+async fn follower<'w>(
+    world: &'w World,
+    plan: &Plan,
+    action: &BackupAction,
+    cluster: ClusterId,
+) -> Option<LiveMember<'w>> {
     if action.v3.is_none() || action.verify == Verify::Hash {
         return None;
     }
-    let others = world.members.iter().filter(|(name, _)| **name != action.member);
+    // A member may be replaced because its data is wrong.
+    let others = world.members.iter().filter(|(name, _)| **name != action.member && !plan.removes(name));
     let mut responses: FuturesUnordered<_> = others
         .map(|(name, member)| async move {
             let status = member.client.status().await.ok()?;

@@ -195,6 +195,7 @@ fn member(name: &str) -> Member {
 
 fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
     Cluster {
+        absent: Vec::new(),
         name: "real".parse().unwrap(),
         version: version.parse().unwrap(),
         via: BTreeMap::new(),

@@ -15,6 +15,16 @@ use crate::spec::model::{Cluster, Member};
 use crate::units::{Hinted, MemberName};
 
 pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
+    actions_with(input, survey, findings, |_| {})
+}
+
+/// Like [`actions`], but lets the caller adjust each member's description first.
+pub fn actions_with(
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+    adjust: impl Fn(&mut CreateSpec),
+) -> Vec<CreateAction> {
     let features = input.knowledge.features(&input.cluster.version);
     let token = token(input, survey);
     let mut actions = Vec::new();
@@ -30,6 +40,7 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
         spec.unit_template = input.templates.own_unit();
         spec.tells_ready = features.has(Feature::TellsReady);
         spec.token.clone_from(&token);
+        adjust(&mut spec);
         let unit_file = planner(&input.cluster.runtime).service_definition(&spec);
         match member_args(&spec).and_then(|args| Ok((args, unit_file?, spec.site()?))) {
             Ok((args, unit_file, site)) => actions.push(CreateAction {
@@ -152,6 +163,7 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
         environment,
         tells_ready: true,
         unit_template: None,
+        joins: false,
     }
 }
 

@@ -27,7 +27,7 @@ pub use existing::{
     add_start_over_hint, conflicts, created_from_older_spec, hosts_are_empty, leftovers, mark_never_served_as_stopped,
     only_needs_start, refuse_recreation,
 };
-pub use member::{actions, scheme_and_port, site};
+pub use member::{actions, actions_with, scheme_and_port, site};
 
 /// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
@@ -75,18 +75,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let pins = pins(input, survey, &mut findings);
     let size = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
     disk_space::check_store(input, survey, size, &mut findings);
-    declared::check_all(&cluster.settings, &cluster.version, input.knowledge, &mut findings);
-    certificates_fit_urls(cluster, &mut findings);
-    start::ports_free(cluster, survey, &mut findings);
-    disks_mounted(survey, &mut findings);
-    let fix = certificate_hint(cluster);
-    for (view, host) in survey.members.iter().filter_map(|member| Some((member.view, member.host()?))) {
-        check_certificate_files(view, &host.certificates_without_member, &fix, &mut findings);
-    }
-    for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
-        let text = "the search for an existing member on its host timed out, so check by hand that there is none";
-        findings.warn(PlanRule::HostsEmpty, Some(&member.view.name), text.to_owned(), None);
-    }
+    check_new_members(input, survey, &mut findings);
     let actions = actions(input, survey, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
@@ -105,6 +94,23 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     }
     steps.extend(start::steps(input, survey, &cluster.version));
     Ok(assemble(input, survey, findings, steps, pins.into_values().cloned().collect()))
+}
+
+/// Checks the options, ports, disks and certificates of members that are to be created.
+pub(super) fn check_new_members(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+    let cluster = input.cluster;
+    declared::check_all(&cluster.settings, &cluster.version, input.knowledge, findings);
+    certificates_fit_urls(cluster, findings);
+    start::ports_free(cluster, survey, findings);
+    disks_mounted(survey, findings);
+    let fix = certificate_hint(cluster);
+    for (view, host) in survey.members.iter().filter_map(|member| Some((member.view, member.host()?))) {
+        check_certificate_files(view, &host.certificates_without_member, &fix, findings);
+    }
+    for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
+        let text = "the search for an existing member on its host timed out, so check by hand that there is none";
+        findings.warn(PlanRule::HostsEmpty, Some(&member.view.name), text.to_owned(), None);
+    }
 }
 
 /// Refuses if a new member's data disk is not mounted. Its data would be hidden once the disk is mounted, such as after

@@ -123,6 +123,8 @@ pub enum Action {
         version: Version,
         minor: Minor,
     },
+    /// One step of adding or removing a member.
+    Membership(super::MembershipAction),
 }
 
 impl Action {

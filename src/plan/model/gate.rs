@@ -38,6 +38,9 @@ pub enum Gate {
     Serving { members: Vec<MemberName>, within: Span },
     /// The members of the created cluster are exactly the declared ones.
     DeclaredMembers { names: Vec<MemberName>, within: Span },
+    /// These members are healthy and caught up, agree on the leader, and list voters with exactly these peer URLs,
+    /// which are sorted. Other members may be down.
+    Voters { members: Vec<MemberName>, peer_urls: Vec<String>, within: Span },
 }
 
 impl Gate {
@@ -54,7 +57,8 @@ impl Gate {
             | Self::ClusterVersion { within, .. }
             | Self::StorageReadable { within, .. }
             | Self::Serving { within, .. }
-            | Self::DeclaredMembers { within, .. } => *within,
+            | Self::DeclaredMembers { within, .. }
+            | Self::Voters { within, .. } => *within,
             Self::Soak { span } | Self::V2Settle { span, .. } => *span,
         }
     }

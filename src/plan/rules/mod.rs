@@ -5,6 +5,7 @@ mod gates;
 mod hosts;
 mod maintenance;
 mod members;
+mod membership;
 mod recovery;
 mod settings;
 mod versions;
@@ -169,6 +170,13 @@ plan_rules! {
     WayBackByAddingAgain => recovery::WAY_BACK_BY_ADDING_AGAIN,
     WayDownKnown => versions::WAY_DOWN_KNOWN,
     WritesLost => recovery::WRITES_LOST,
+    InitialCluster => membership::INITIAL_CLUSTER,
+    MemberCanJoin => membership::MEMBER_CAN_JOIN,
+    MemberRetired => membership::MEMBER_RETIRED,
+    MembershipFirst => membership::MEMBERSHIP_FIRST,
+    MembershipQuorum => membership::MEMBERSHIP_QUORUM,
+    MembershipSupported => membership::MEMBERSHIP_SUPPORTED,
+    OddVoters => membership::ODD_VOTERS,
     AllHealthy => gates::ALL_HEALTHY,
     AllServe => gates::ALL_SERVE,
     MemberList => gates::MEMBER_LIST,
@@ -181,6 +189,7 @@ plan_rules! {
     DeclaredMembers => gates::DECLARED_MEMBERS,
     Soak => gates::SOAK,
     V2Settle => gates::V2_SETTLE,
+    Voters => membership::VOTERS,
 }
 
 impl PlanRule {
@@ -290,6 +299,7 @@ mod tests {
             Gate::Serving { members: vec![member], within },
             Gate::DeclaredMembers { names: Vec::new(), within },
             Gate::Soak { span: within },
+            Gate::Voters { members: Vec::new(), peer_urls: Vec::new(), within },
         ];
         for gate in gates {
             let value = serde_json::to_value(&gate).unwrap();

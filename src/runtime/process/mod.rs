@@ -5,13 +5,14 @@ use std::time::Duration;
 use tonic::async_trait;
 
 use super::create::CREATE_DEADLINE;
+use super::replace::{RENAME_DEADLINE, check_id, checked};
 use super::response::run_script;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::check_path;
 use super::{
-    CreateSpec, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room, RuntimeError,
-    START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts, staged_path,
-    store_dir,
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room,
+    RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts,
+    staged_path, store_dir,
 };
 use crate::host::Host;
 use crate::spec::model::Process;
@@ -126,6 +127,18 @@ impl MemberRuntime for ProcessMember<'_> {
 
     async fn remove(&self) -> Result<(), RuntimeError> {
         run_script(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop)
+    }
+
+    /// A plain process is never adopted, so its whole directory is moved.
+    async fn retire(&self, at: DataPaths<'_>, _keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError> {
+        let (data, wal) = checked(at)?;
+        let args = [self.dir, &data, &wal, check_id(id)?];
+        Ok(run_script(self.host, scripts::RETIRE_PROCESS, &args, RENAME_DEADLINE).await?.texts("aside"))
+    }
+
+    /// Nothing starts a plain process at boot.
+    async fn enable(&self) -> Result<(), RuntimeError> {
+        Ok(())
     }
 }
 

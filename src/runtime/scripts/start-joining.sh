@@ -13,8 +13,11 @@ main() {
     fi
     command=$(own_command "$1")
     [ -n "$command" ] || refuse failed "cannot append arguments to the command of $1 (this requires busctl and a single ExecStart)"
+    # From 3.3 on, etcd exits if an option is both a flag and a variable.
+    variables='ETCD_INITIAL_CLUSTER ETCD_INITIAL_CLUSTER_STATE'
+    case $2 in *'"--config-file="'*) variables="$variables ETCD_CONFIG_FILE" ;; esac
     output=$({ mkdir -p -- "${drop_in%/*}" &&
-        printf '[Service]\nExecStart=\nExecStart=%s %s\n' "$command" "$2" >"$drop_in.part" &&
+        printf '[Service]\nExecStart=\nExecStart=%s %s\nUnsetEnvironment=%s\n' "$command" "$2" "$variables" >"$drop_in.part" &&
         mv -f -- "$drop_in.part" "$drop_in"; } 2>&1) || {
         rm -f -- "$drop_in.part"
         refuse_failed "writing $drop_in" "$output"

@@ -10,12 +10,13 @@ use tonic::async_trait;
 
 use self::unit::{check_user, systemd_quote};
 use super::create::CREATE_DEADLINE;
+use super::replace::{RENAME_DEADLINE, check_id, checked};
 use super::response::run_script;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::{check_path, check_unit};
 use super::{
-    CreateSpec, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room, RuntimeError,
-    START_WATCH, Service, Site, StartOutcome, StopOutcome, log, scripts, staged_path, store_dir,
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room,
+    RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, log, scripts, staged_path, store_dir,
 };
 use crate::host::Host;
 use crate::observe::DEFAULT_DATA_DIR;
@@ -141,6 +142,20 @@ impl MemberRuntime for SystemdMember<'_> {
     async fn remove(&self) -> Result<(), RuntimeError> {
         let value = self.site.binary.clone();
         Err(RuntimeError::Value { what: "member", value, rule: "is run by systemd, so quorate does not remove it" })
+    }
+
+    async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError> {
+        let ((data, wal), file) = (checked(at)?, format!("{UNIT_DIR}/{}", self.unit));
+        let mut args = vec![self.unit, &data, &wal, check_id(id)?];
+        if !keeps_service {
+            // The unit goes last, because it is how the next observation finds an unfinished retirement.
+            args.extend([self.site.binary.as_str(), &file]);
+        }
+        Ok(run_script(self.host, scripts::RETIRE_SYSTEMD, &args, RENAME_DEADLINE).await?.texts("aside"))
+    }
+
+    async fn enable(&self) -> Result<(), RuntimeError> {
+        run_script(self.host, scripts::ENABLE_SYSTEMD, &[self.unit], MARGIN).await.map(drop)
     }
 }
 

@@ -177,6 +177,7 @@ mod tests {
             environment: BTreeMap::new(),
             tells_ready: true,
             unit_template: None,
+            joins: false,
         }
     }
 

@@ -250,6 +250,7 @@ fn spec(fixture: &Fixture) -> CreateSpec {
         environment: BTreeMap::from([("ETCD_UNSUPPORTED_ARCH".to_owned(), "arm 64".to_owned())]),
         tells_ready: true,
         unit_template: None,
+        joins: false,
     }
 }
 

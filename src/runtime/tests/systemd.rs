@@ -141,6 +141,7 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
         environment: BTreeMap::new(),
         tells_ready: true,
         unit_template: None,
+        joins: false,
     };
     let templates = Templates::default();
     let site = create(host, &spec, &templates).await.unwrap();

@@ -89,11 +89,13 @@ fn read_body(
     }
     let backup = section.block("backup", cx).map(|block| policies::backup(file, block, state_dir, cx));
     let points = section.block("rollback_points", cx).map(|block| policies::rollback_points(file, block, cx));
+    let (absent, members): (Vec<_>, Vec<_>) = members.into_iter().partition(|read| read.is_absent);
     Some(Cluster {
         name: name?,
         version: version?,
         via,
         members: members.into_iter().map(|read| read.member).collect(),
+        absent: absent.into_iter().map(|read| read.member).collect(),
         runtime,
         releases,
         client,
@@ -198,6 +200,10 @@ fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<membe
     {
         let detail = "host names a single host. With several members, set it in each member's own connection block.";
         cx.reports.error(SpecRule::Hosts, site, "Same host for all members", detail);
+    }
+    if !members.is_empty() && !is_broken && members.iter().all(|member| member.is_absent) {
+        let detail = "All members are absent, but a cluster requires at least one member.";
+        cx.reports.error(SpecRule::Missing, section.site, "Cluster has no members", detail);
     }
     if members.is_empty() && !blocks.is_empty() && !is_broken {
         let detail = "for_each is empty, but a cluster requires at least one member.";

@@ -16,7 +16,7 @@ use super::{paths, runtime};
 use crate::units::MemberName;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit"],
+    attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit", "state"],
     blocks: &["connection"],
 };
 /// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
@@ -36,6 +36,7 @@ pub struct DecodedMember {
     pub client_endpoint: String,
     pub peer_endpoint: String,
     pub is_local: bool,
+    pub is_absent: bool,
 }
 
 /// The members that one block declares.
@@ -177,6 +178,7 @@ fn member(
     let peer = url(section, "peer_url", cx);
     let data_dir = paths::on_host(section, "data_dir", cx);
     let unit = runtime::unit(section, cx);
+    let is_absent = is_absent(section, cx);
     let connection = match section.block("connection", cx) {
         Some(block) => connection::read(section.file, block, cx).merged_over(base),
         None => base.clone(),
@@ -192,6 +194,7 @@ fn member(
     let (peer_endpoint, peer_site) = endpoint("peer_url", &peer, PEER_PORT);
     Some(DecodedMember {
         is_local: connection.is_local(),
+        is_absent,
         unit_site: unit.as_ref().map(|unit| unit.site),
         member: Member {
             name: name.value,
@@ -208,6 +211,15 @@ fn member(
         client_endpoint,
         peer_endpoint,
     })
+}
+
+fn is_absent(section: &Section, cx: &mut Cx) -> bool {
+    let Some(Placed { value, site }) = section.text("state", cx) else { return false };
+    if value != "present" && value != "absent" {
+        let detail = format!("{} is not a member state. Use \"present\" or \"absent\".", text::quoted(&value));
+        cx.reports.error(SpecRule::Value, site, "Invalid state", detail);
+    }
+    value == "absent"
 }
 
 fn name(section: &Section, default: &str, cx: &mut Cx) -> Option<Placed<MemberName>> {

@@ -11,6 +11,7 @@ use crate::plan::rules::PlanRule;
 use crate::spec::model::Verify;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
+use crate::view::plans::membership;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{
     alone, is_downgrade, last_line, later_title, mixed_versions, step_after_no_return, unresponsive, version_path,
@@ -65,7 +66,8 @@ fn cluster_line(plan: &Plan) -> String {
         return format!("Cluster {}: new, {members}", plan.cluster);
     }
     let down = unresponsive(plan);
-    let up = plan.basis.members.len() - down.len();
+    let listed_members = if plan.kind == Kind::Membership { summary.members } else { plan.basis.members.len() };
+    let up = listed_members.saturating_sub(down.len());
     let checked = plan
         .checks
         .iter()
@@ -95,6 +97,10 @@ fn marker_tone(marker: &str) -> Tone {
 
 fn write_changes(page: &mut Page, plan: &Plan) {
     let path = version_path(plan);
+    for (marker, name) in membership::changed_members(plan) {
+        let text = if marker == "~" { format!("{name} (replaced)") } else { name.to_string() };
+        write_attribute(page, 2, marker, "member", &text);
+    }
     if plan.kind == Kind::Create {
         write_attribute(page, 2, "+", "version", &plan.summary.to.to_string());
     } else if path.len() > 1 {
@@ -254,6 +260,7 @@ fn marker(action: &Action) -> Option<&'static str> {
         Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
         Action::CreateMember(_) => Some("+"),
         Action::DeleteV2Keys { .. } => Some("-"),
+        Action::Membership(action) => membership::marker(action),
         Action::Member(_)
         | Action::RepairBinary(_)
         | Action::ReplaceData(_)
@@ -334,6 +341,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         Action::CompareRestored { .. } => "compare each member with the backup".to_owned(),
         Action::EndReplacement { .. } => "remove the marker files".to_owned(),
         Action::Finish { minor, .. } => format!("check that the cluster version is {minor}"),
+        Action::Membership(action) => membership::describe(action),
     }
 }
 

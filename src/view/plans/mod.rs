@@ -4,6 +4,7 @@ pub(crate) mod choices;
 pub(crate) mod diff;
 pub(crate) mod graph;
 pub(crate) mod markdown;
+mod membership;
 mod merge;
 pub(crate) mod phrases;
 pub(crate) mod plan;

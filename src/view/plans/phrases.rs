@@ -5,6 +5,7 @@ use crate::journal::Effect;
 use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Moment, Operation, Step, Undo};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Span, Version};
+use crate::view::plans::membership;
 use crate::view::terminal::words::{format_duration, grouped, names, span};
 
 /// A gate's condition and timeout. The step's `subject` is not named, so that every member step has the same text.
@@ -46,7 +47,8 @@ fn limit(gate: &Gate) -> Option<Span> {
         | Gate::ClusterVersion { within, .. }
         | Gate::StorageReadable { within, .. }
         | Gate::Serving { within, .. }
-        | Gate::DeclaredMembers { within, .. } => Some(*within),
+        | Gate::DeclaredMembers { within, .. }
+        | Gate::Voters { within, .. } => Some(*within),
     }
 }
 
@@ -97,6 +99,9 @@ fn condition(gate: &Gate, subject: Option<&MemberName>) -> String {
             format!("every member has storage version {minor}, which the older binaries can read")
         }
         Gate::Serving { members, .. } => format!("{} healthy, with a leader among them", names(members)),
+        Gate::Voters { members, .. } => {
+            format!("{} healthy and caught up, with one leader and the expected voters", names(members))
+        }
         Gate::DeclaredMembers { names: declared, .. } => {
             format!("the member list is {}, as declared", names(declared))
         }
@@ -236,6 +241,8 @@ pub fn undo(step: &Step) -> String {
         (Undo::StopAgain, _) => "stop them again".to_owned(),
         (Undo::MoveBack, _) => "nothing is deleted: the old data is intact and can be moved back".to_owned(),
         (Undo::RemoveCreated, _) => "remove what was created".to_owned(),
+        (Undo::AddAgain, _) => "none for this member ID; the member can join again as a new one".to_owned(),
+        (Undo::RemoveAgain, _) => "remove it again; this is automatic if it fails to start or to catch up".to_owned(),
     }
 }
 
@@ -270,6 +277,7 @@ pub fn verb(action: &Action) -> &'static str {
         Action::ReplaceData(_) => "replace",
         Action::EndReplacement { .. } => "unmark",
         Action::Finish { .. } => "finish",
+        Action::Membership(action) => membership::verb(action),
     }
 }
 
@@ -306,6 +314,7 @@ pub fn title(action: &Action) -> String {
         Action::MarkReplacement(replacement) => names_or_count(replacement.members.keys()),
         Action::ReplaceData(replace) => replace.member.to_string(),
         Action::Finish { minor, .. } => minor.to_string(),
+        Action::Membership(action) => action.member.to_string(),
     };
     format!("{} {object}", verb(action))
 }
@@ -352,6 +361,7 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
             (Some(member), "revert its configuration and start it".to_owned())
         }
         Effect::PutBack { member } => (Some(member), "reinstall the old binary and start it".to_owned()),
+        Effect::Membership { member, operation } => (Some(member), membership::operation(*operation).to_owned()),
     }
 }
 
@@ -395,5 +405,6 @@ pub fn effect_name(effect: &Effect) -> &'static str {
         Effect::ReplaceBinary { .. } => "replacing the binary",
         Effect::EndReplacement => "removing the marker files",
         Effect::PutBack { .. } => "rollback",
+        Effect::Membership { operation, .. } => membership::operation_name(*operation),
     }
 }

@@ -5,6 +5,7 @@ use crate::plan::model::{
 };
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
+use crate::view::plans::membership;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
 use crate::view::plans::step::StepWriter;
@@ -101,6 +102,7 @@ pub fn last_line(plan: &Plan) -> String {
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
     let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
+    let what = if plan.kind == Kind::Membership { membership::totals(plan) } else { what };
     if plan.later.is_empty() {
         return format!("Plan: {what}. About {}.", span(plan.summary.estimate));
     }
@@ -134,6 +136,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         }
         (Kind::Rollback, Some(from)) => format!("Cluster {}: roll back from {from} to {}", plan.cluster, summary.to),
         (Kind::Restore, _) => format!("Cluster {}: restore from a backup, at {}", plan.cluster, summary.to),
+        (Kind::Membership, _) => format!("Cluster {}: change members at {}", plan.cluster, summary.to),
         (_, Some(_)) if awaits_cluster_version(plan) => {
             let version = plan.basis.cluster_version.map_or_else(String::new, |minor| format!(" {minor}"));
             format!(
@@ -157,7 +160,9 @@ pub(super) fn version_path(plan: &Plan) -> Vec<String> {
 /// The members that did not respond when the plan was made.
 pub(super) fn unresponsive(plan: &Plan) -> Vec<&str> {
     let members = plan.basis.members.iter().filter(|(_, member)| member.server_version.is_none());
-    members.map(|(name, _)| name.as_str()).collect()
+    // A membership change also observes the hosts of members that are not in the cluster.
+    let is_listed = |name: &&str| plan.basis.member_list.iter().any(|listed| listed.name == *name);
+    members.map(|(name, _)| name.as_str()).filter(|name| plan.kind != Kind::Membership || is_listed(name)).collect()
 }
 
 pub(super) fn is_downgrade(rung: &Rung) -> bool {

@@ -10,6 +10,7 @@ use crate::plan::model::{
 use crate::spec::model::Verify;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Version};
+use crate::view::plans::membership;
 use crate::view::plans::phrases::{gates, joined, operation, undo, verb};
 use crate::view::plans::restore::{expected, staging_rows};
 use crate::view::terminal::page::{Page, Tone, cell};
@@ -218,6 +219,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
         Action::EndReplacement { members, .. } => {
             format!("{}: remove the marker files", member_list(plan, members.keys()))
         }
+        Action::Membership(action) => membership::headline(action),
         Action::Finish { version, minor } => {
             format!("all members at {version}: wait until every member reports cluster version {minor}")
         }
@@ -306,6 +308,7 @@ pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
         Action::CreateMember(create) => Some(&create.member),
         Action::ReplaceData(replace) => Some(&replace.member),
         Action::RepairBinary(repair) => Some(&repair.member),
+        Action::Membership(action) => Some(&action.member),
         Action::Backup(_)
         | Action::Stage { .. }
         | Action::Preflight { .. }
@@ -350,6 +353,7 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
             vec![("does", joined(operations))]
         }
         Action::CreateMember(create) => created(create),
+        Action::Membership(action) => membership::details(action),
         Action::LayRestored(action) => staging_rows(action),
         Action::ReplaceData(replace) => vec![("does", joined(replaced(replace)))],
         Action::ReadyData { id, members } => vec![("does", joined(staged_copies(id.as_deref(), members)))],

@@ -339,6 +339,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 }
                 Kind::Rollback => format!("is back at {to}"),
                 Kind::Restore => format!("is restored, at {to}"),
+                Kind::Membership => "has the declared members".to_owned(),
             };
             (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
         }
@@ -359,6 +360,9 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
 /// How to roll back a run that was paused or interrupted.
 pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
+        (Kind::Membership, _) => {
+            "declare the previous members and apply: a removed member joins again as a new one".to_owned()
+        }
         (Kind::Downgrade, Some(from)) => {
             format!(
                 "declare version = \"{from}\" and apply: this cancels the downgrade and upgrades the changed members again"

@@ -153,6 +153,7 @@ impl RunRecord {
             }
             (Some(kind @ (Kind::Restart | Kind::Defrag)), _) => format!("{} at {to}", kind_word(kind)),
             (Some(Kind::Backup), _) => "backup".to_owned(),
+            (Some(Kind::Membership), _) => format!("membership change at {to}"),
             (Some(Kind::Create), _) => format!("creation at {to}"),
             (Some(kind), _) => format!("{} {to}", kind_word(kind)),
         }

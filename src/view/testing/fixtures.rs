@@ -643,5 +643,6 @@ fn create_spec(n: u32, to: &str) -> CreateSpec {
         environment: BTreeMap::new(),
         tells_ready: true,
         unit_template: None,
+        joins: false,
     }
 }

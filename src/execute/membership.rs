@@ -1,0 +1,329 @@
+//! Adds and removes members. Every request to change the member list is preceded by a fresh check of the step's gates,
+//! and its result is read from the member list, because etcd may apply a request that it reports as failed.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::etcd::{EtcdError, MemberRequest};
+use crate::execute::ExecuteError;
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::environment::MemberHandle;
+use crate::execute::event::Event;
+use crate::execute::gates::{GateObservation, judge};
+use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, describe_death};
+use crate::execute::observer::Observer;
+use crate::journal::{Detail, EffectResult};
+use crate::observe::inventory::ListedMember;
+use crate::plan::host_of;
+use crate::plan::model::{Action, Gate, Joining, MembershipChange, MembershipOperation, Retirement, Step};
+use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
+use crate::runtime::{DataPaths, Digest, MemberNow, PortState, Room, StartOutcome, StopOutcome};
+use crate::units::{Hinted, MemberId, MemberName};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// One effect on one member.
+struct Task<'t, 'w> {
+    performer: &'t Performer<'w>,
+    step: &'t Step,
+    name: &'t MemberName,
+}
+
+pub(super) async fn perform(
+    performer: &Performer<'_>,
+    step: &Step,
+    operation: MembershipOperation,
+    observer: &mut Observer<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    use MembershipOperation as Op;
+    let Action::Membership(action) = &step.action else { return Err(ExecuteError::WrongStep { step: step.id }) };
+    let task = Task { performer, step, name: &action.member };
+    match (operation, &action.change) {
+        (Op::CheckPeers, MembershipChange::CheckPeers { peer_urls, peers }) => task.check_peers(peer_urls, peers).await,
+        (Op::TransferLeadership, MembershipChange::Remove { transferee: Some(to), .. }) => {
+            task.transfer_leadership(to, observer).await
+        }
+        (Op::Remove, MembershipChange::Remove { id, .. }) => {
+            task.remove(*id, &step.before, observer).await?;
+            Ok(done(Detail::LeftCluster { id: *id }))
+        }
+        (Op::Retire, MembershipChange::Retire(retirement)) => {
+            Ok(done(Detail::Retired { aside: task.retire(retirement, observer).await? }))
+        }
+        (Op::Add, MembershipChange::Join(joining)) => task.add(joining, observer).await,
+        (Op::Start, MembershipChange::Join(joining)) => {
+            let result = task.start(joining, observer).await;
+            Ok(task.undo_if_failed(result, joining, observer).await)
+        }
+        (Op::Promote, MembershipChange::Join(joining)) => {
+            let result = task.promote(joining, observer).await;
+            Ok(task.undo_if_failed(result, joining, observer).await)
+        }
+        _ => Err(ExecuteError::WrongStep { step: step.id }),
+    }
+}
+
+impl<'w> Task<'_, 'w> {
+    fn member(&self) -> Result<&'w MemberHandle<'w>, ExecuteError> {
+        self.performer.world.member(self.name)
+    }
+
+    /// Returns the other voters, which carry out the change.
+    fn peers(&self) -> &[MemberName] {
+        let voters = self.step.before.iter().find_map(|gate| match gate {
+            Gate::Voters { members, .. } => Some(members.as_slice()),
+            _ => None,
+        });
+        voters.unwrap_or_default()
+    }
+
+    /// Returns the member's entry in the list of any peer.
+    fn entry<'o>(&self, joining: &Joining, observation: &'o GateObservation) -> Option<&'o ListedMember> {
+        self.peers().iter().find_map(|peer| find(&observation.members.get(peer)?.known()?.members, joining))
+    }
+
+    async fn check_peers(&self, own_urls: &[String], peers: &[MemberName]) -> Result<EffectResult, ExecuteError> {
+        // Nothing listens on the new member's port yet, so a refused connection shows that its host is reachable.
+        let mut probes = Vec::new();
+        for peer in peers {
+            let listed = self.performer.plan.basis.member_list.iter().filter(|listed| listed.name == peer.as_str());
+            probes.extend(listed.flat_map(|listed| &listed.peer_urls).map(|url| (self.name, url, true)));
+            probes.extend(own_urls.iter().map(|url| (peer, url, false)));
+        }
+        let each = probes.into_iter().map(async |(from, url, listens)| {
+            let state = match (host_of(url), url.rsplit_once(':')) {
+                (Some(address), Some((_, port))) => {
+                    self.performer.world.member(from)?.host.probe_port(address, port).await?
+                }
+                _ => PortState::Unknown,
+            };
+            Ok::<_, ExecuteError>((from, url, listens, state))
+        });
+        let (mut problems, mut is_complete) = (Vec::new(), true);
+        for probe in join_all(each).await {
+            match probe? {
+                (from, url, _, PortState::Unreachable) | (from, url, true, PortState::Closed) => {
+                    problems.push(format!("the host of {from} cannot reach {url}"));
+                }
+                (.., state) => is_complete &= state != PortState::Unknown,
+            }
+        }
+        Ok(if !problems.is_empty() {
+            let todo = vec!["check the peer URLs, routes and firewalls; the member list was not changed".to_owned()];
+            EffectResult::Refused { reason: problems.join("; "), todo }
+        } else if is_complete {
+            done(Detail::Nothing)
+        } else {
+            skipped("some connections were not tried, because that needs bash and a TCP peer URL")
+        })
+    }
+
+    async fn transfer_leadership(
+        &self,
+        to: &MemberName,
+        observer: &mut Observer<'_>,
+    ) -> Result<EffectResult, ExecuteError> {
+        let clock = self.performer.world.clock;
+        let (started, mut result) = (clock.stopwatch(), skipped("it is not the leader"));
+        while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
+            let observation = observer.observation(&[], false).await;
+            match (observation.leader(), observation.members.get(to).and_then(|observed| observed.known())) {
+                (Some(leader), _) if leader != self.name => return Ok(result),
+                (Some(_), Some(transferee)) => {
+                    self.member()?.client.move_leader(transferee.member_id).await?;
+                    result = done(Detail::HandedOver { to: to.clone() });
+                }
+                _ => {}
+            }
+            clock.sleep(POLL_INTERVAL).await;
+        }
+        Err(ExecuteError::StillLeads { member: self.name.clone(), waited: LEADER_TRANSFER_TIMEOUT })
+    }
+
+    /// Repeats `request` while `gates` pass, until the member list of every peer satisfies `is_done`. etcd refuses
+    /// changes for a few seconds after a member has connected.
+    async fn change_list(
+        &self,
+        request: MemberRequest<'_>,
+        gates: &[Gate],
+        is_done: impl Fn(&[ListedMember]) -> bool,
+        observer: &mut Observer<'_>,
+    ) -> Result<GateObservation, ExecuteError> {
+        let world = self.performer.world;
+        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.gate_timeout.duration());
+        let mut obstacle = String::new();
+        loop {
+            let observation = observer.observation(&[], true).await;
+            let lists = self.peers().iter().filter_map(|peer| observation.members.get(peer)?.known());
+            let applied = lists.filter(|facts| is_done(&facts.members)).count();
+            if applied == self.peers().len() {
+                return Ok(observation);
+            }
+            if started.elapsed() > timeout {
+                return Err(ExecuteError::ListUnchanged { member: self.name.clone(), waited: timeout, obstacle });
+            }
+            let judgement = judge(gates, &observation, Duration::ZERO);
+            let through = observation.leader_of_others(self.name).or(self.peers().first());
+            if !judgement.passes() {
+                obstacle = judgement.waiting.join("; ");
+            } else if let Some(through) = through.filter(|_| applied == 0) {
+                match world.member(through)?.client.change_members(request).await {
+                    Ok(()) => continue,
+                    Err(error @ EtcdError::Denied { .. }) => return Err(error.into()),
+                    Err(error) => obstacle = error.advised().seen,
+                }
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn remove(&self, id: MemberId, gates: &[Gate], observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
+        let is_gone = |list: &[ListedMember]| list.iter().all(|listed| listed.id != id);
+        self.change_list(MemberRequest::Remove(id), gates, is_gone, observer).await.map(drop)
+    }
+
+    async fn stop(&self, observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
+        let (member, timeout) = (self.member()?, self.performer.world.cluster.rollout.stop_timeout.duration());
+        let _away = member.disconnect().await;
+        observer.forget(self.name);
+        match member.runtime.stop(timeout, Room::Whatever).await? {
+            StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+            StopOutcome::StillAlive { pid, waited, suspended } => {
+                Err(ExecuteError::WouldNotStop { member: self.name.clone(), pid, waited, suspended })
+            }
+        }
+    }
+
+    /// Returns the paths that things were moved to.
+    async fn retire(&self, retirement: &Retirement, observer: &mut Observer<'_>) -> Result<Vec<String>, ExecuteError> {
+        self.stop(observer).await?;
+        let paths = DataPaths { data: &retirement.data_dir, wal: retirement.wal_dir.as_deref() };
+        Ok(self.member()?.runtime.retire(paths, retirement.keeps_service, self.performer.run).await?)
+    }
+
+    async fn add(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+        let request = MemberRequest::Add { peer_urls: &joining.peer_urls, as_learner: joining.as_learner };
+        let is_listed = |list: &[ListedMember]| find(list, joining).is_some();
+        let observation = self.change_list(request, &self.step.before, is_listed, observer).await?;
+        // Only a member that has never started may start without data.
+        match self.entry(joining, &observation) {
+            Some(entry) if entry.name.is_empty() => Ok(done(Detail::JoinedCluster { id: entry.id })),
+            _ => Ok(EffectResult::Refused {
+                reason: format!("a member with the peer URL of {} was added and started outside this run", self.name),
+                todo: vec!["check the member list with `quorate status`".to_owned()],
+            }),
+        }
+    }
+
+    async fn start(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+        let runtime = &self.member()?.runtime;
+        if !joining.first_start.is_empty() {
+            let first = self.start_with(&joining.first_start).await?;
+            if !matches!(first, EffectResult::Done { .. }) {
+                return Ok(first);
+            }
+            // The restart shows that its own configuration works, while the cluster does not depend on it yet.
+            runtime.end_joining().await?;
+            runtime.enable().await?;
+            self.stop(observer).await?;
+        }
+        observer.forget(self.name);
+        self.start_with(&[]).await
+    }
+
+    /// Starts the member and waits until it responds, which it does only after it has applied the log up to its start.
+    async fn start_with(&self, arguments: &[String]) -> Result<EffectResult, ExecuteError> {
+        let (member, world) = (self.member()?, self.performer.world);
+        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
+        (self.performer.events)(Event::slow_operation(self.step.id, format!("starting {}", self.name), Some(timeout)));
+        let watch = member.runtime.start_watch(timeout);
+        let outcome = match arguments {
+            [] => member.runtime.start(watch).await?,
+            arguments => member.runtime.start_joining(arguments, watch).await?,
+        };
+        let pid = match outcome {
+            StartOutcome::Running(process) => process.pid,
+            StartOutcome::Died(death) => {
+                return Ok(EffectResult::failed(&describe_death(self.name, &death), death.log));
+            }
+        };
+        while member.client.version().await.is_err() {
+            let has_exited = matches!(member.runtime.is_running(Digest::Skip).await?, MemberNow::Stopped { .. });
+            if has_exited || started.elapsed() > timeout {
+                return Err(ExecuteError::NotJoined { member: self.name.clone(), waited: started.elapsed() });
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        }
+        Ok(done(Detail::Started { pid }))
+    }
+
+    async fn promote(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+        let world = self.performer.world;
+        let (started, within) = (world.clock.stopwatch(), world.cluster.rollout.catch_up_timeout);
+        let what = format!("waiting for {} to catch up", self.name);
+        (self.performer.events)(Event::slow_operation(self.step.id, what, Some(within.duration())));
+        let caught_up = [Gate::CaughtUp { member: self.name.clone(), entries: CAUGHT_UP_ENTRIES, within }];
+        let id = loop {
+            let observation = observer.observation(&[], false).await;
+            // A learner cannot authenticate clients, so it may not report its index. etcd then decides alone.
+            let is_ready = match observation.members.get(self.name).and_then(|observed| observed.known()) {
+                Some(_) => judge(&caught_up, &observation, Duration::ZERO).passes(),
+                None => self.member()?.client.version().await.is_ok(),
+            };
+            if let Some(entry) = self.entry(joining, &observation).filter(|entry| is_ready && !entry.name.is_empty()) {
+                break entry.id;
+            }
+            let has_exited =
+                matches!(self.member()?.runtime.is_running(Digest::Skip).await?, MemberNow::Stopped { .. });
+            if has_exited || started.elapsed() > within.duration() {
+                return Err(ExecuteError::NotJoined { member: self.name.clone(), waited: started.elapsed() });
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        };
+        let is_voter = |list: &[ListedMember]| list.iter().any(|listed| listed.id == id && !listed.is_learner);
+        self.change_list(MemberRequest::Promote(id), &self.step.before, is_voter, observer).await?;
+        Ok(done(Detail::Promoted { id }))
+    }
+
+    /// Removes and retires a member that failed to join, and adds the outcome to the failure.
+    async fn undo_if_failed(
+        &self,
+        result: Result<EffectResult, ExecuteError>,
+        joining: &Joining,
+        observer: &mut Observer<'_>,
+    ) -> EffectResult {
+        let mut result = result.unwrap_or_else(|error| EffectResult::from_error(&error, Vec::new()));
+        if let EffectResult::Failed { reason, .. } = &mut result {
+            let outcome = match self.undo(joining, observer).await {
+                Ok(Some(aside)) if aside.is_empty() => "it was removed from the cluster again".to_owned(),
+                Ok(Some(aside)) => format!("it was removed from the cluster again, and moved to {}", aside.join(", ")),
+                Ok(None) => "it stays in the cluster, because it is already a voter".to_owned(),
+                Err(error) => format!("removing it again also failed: {error}"),
+            };
+            reason.push_str(&format!("; {outcome}"));
+        }
+        result
+    }
+
+    /// Returns `None` if the promotion took effect after all, because the cluster may then depend on the member.
+    async fn undo(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<Option<Vec<String>>, ExecuteError> {
+        let observation = observer.observation(&[], false).await;
+        match self.entry(joining, &observation) {
+            Some(entry) if joining.as_learner && !entry.is_learner => return Ok(None),
+            Some(entry) => {
+                // The gate of a learner still applies, and keeps it from being removed if a promotion arrives late.
+                let within = self.performer.world.cluster.rollout.gate_timeout;
+                let serving = [Gate::Serving { members: self.peers().to_vec(), within }];
+                let gates = if joining.as_learner { self.step.before.as_slice() } else { serving.as_slice() };
+                self.remove(entry.id, gates, observer).await?;
+            }
+            None => {}
+        }
+        self.retire(&joining.on_failure, observer).await.map(Some)
+    }
+}
+
+fn find<'l>(list: &'l [ListedMember], joining: &Joining) -> Option<&'l ListedMember> {
+    list.iter().find(|listed| listed.peer_urls.iter().any(|url| joining.peer_urls.contains(url)))
+}

@@ -1,0 +1,124 @@
+//! Compares the declared members with the member list and the hosts.
+
+use crate::observe::inventory::{EtcdFacts, ListedMember};
+use crate::plan::Input;
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::spec::model::{Cluster, Member};
+use crate::units::{ClusterId, MemberId, MemberName, Version};
+
+/// What happens to one member.
+pub struct Change<'a> {
+    pub declared: &'a Member,
+    pub member: SurveyedMember<'a>,
+    /// Its entry in the member list, which is removed.
+    pub entry: Option<&'a ListedMember>,
+    /// Its host has a service or data to retire.
+    pub retires: bool,
+    pub joins: bool,
+}
+
+impl Change<'_> {
+    pub fn name(&self) -> &MemberName {
+        &self.declared.name
+    }
+
+    /// Returns whether the member is a healthy voter, and so counts toward quorum until it is removed.
+    pub fn is_up(&self) -> bool {
+        self.is_voting() && self.member.etcd().is_some_and(|etcd| etcd.unhealthy.is_none())
+    }
+
+    /// Returns whether the member responds as a voter of this cluster.
+    pub fn is_voting(&self) -> bool {
+        self.member.etcd().zip(self.entry).is_some_and(|(etcd, entry)| etcd.member_id == entry.id && !entry.is_learner)
+    }
+}
+
+/// All changes, and the cluster that they start from.
+pub struct Changes<'a> {
+    /// In the order of execution: members that are down or new, then replacements, then removals.
+    pub all: Vec<Change<'a>>,
+    /// The declared members that do not change.
+    pub kept: Vec<SurveyedMember<'a>>,
+    pub list: &'a [ListedMember],
+    pub cluster_id: ClusterId,
+    pub leader_id: Option<MemberId>,
+    /// The leader, if it is a member that responds.
+    pub leader: Option<&'a MemberName>,
+    /// The oldest running version, which new members get, so that the cluster version stays as it is.
+    pub version: Version,
+}
+
+impl<'a> Changes<'a> {
+    /// Returns `None` if nothing changes, or no voter is serving.
+    pub fn find(input: &Input<'a>, survey: &Survey<'a>, replace: &[MemberName]) -> Option<Self> {
+        // A member that was just removed may still report the old list.
+        let (_, newest) = survey.serving_voters().max_by_key(|(_, etcd)| etcd.raft_index)?;
+        let (mut all, mut kept) = (Vec::new(), Vec::new());
+        for declared in &input.cluster.members {
+            let member = *survey.member(&declared.name)?;
+            let entry = entry(&member, &newest.members);
+            let is_half_added = entry.is_none_or(|entry| entry.is_learner || entry.name.is_empty());
+            let is_resumed = input.cut_off && is_half_added && !has_foreign_data(&member, newest);
+            let is_rebuilt = replace.contains(&declared.name) || is_resumed;
+            let is_empty = matches!(member.standing, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
+            if is_rebuilt || (entry.is_none() && is_empty) {
+                let retires = member.facts().is_some() || (is_rebuilt && is_partly_created(&member));
+                all.push(Change { declared, member, entry, retires, joins: true });
+            } else {
+                kept.push(member);
+            }
+        }
+        for declared in &input.cluster.absent {
+            let Some(&member) = survey.member(&declared.name) else { continue };
+            let (entry, retires) = (entry(&member, &newest.members), has_remains(input.cluster, &member, newest));
+            if entry.is_some() || retires {
+                all.push(Change { declared, member, entry, retires, joins: false });
+            }
+        }
+        // The leader goes last within its group, so that leadership moves at most once.
+        all.sort_by_key(|change| (change.is_up(), !change.joins, change.entry.map(|entry| entry.id) == newest.leader));
+        let version = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?.clone();
+        (!all.is_empty()).then(|| Self {
+            all,
+            kept,
+            list: &newest.members,
+            cluster_id: newest.cluster_id,
+            leader_id: newest.leader,
+            leader: newest.leader.and_then(|id| survey.name_of(id)),
+            version,
+        })
+    }
+
+    pub fn joining(&self) -> impl Iterator<Item = &Change<'a>> {
+        self.all.iter().filter(|change| change.joins)
+    }
+
+    pub fn removes(&self, id: MemberId) -> bool {
+        self.all.iter().any(|change| change.entry.is_some_and(|entry| entry.id == id))
+    }
+}
+
+/// Returns the member's entry. The name also finds a member that responds under an ID that is no longer listed.
+fn entry<'l>(member: &SurveyedMember<'_>, list: &'l [ListedMember]) -> Option<&'l ListedMember> {
+    member.entry_in(list).or_else(|| list.iter().find(|listed| listed.name == member.view.name.as_str()))
+}
+
+fn has_foreign_data(member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
+    let own = member.etcd().map(|etcd| etcd.cluster_id).or_else(|| member.facts()?.data_dir.cluster_id);
+    own.is_some_and(|id| id != cluster.cluster_id)
+}
+
+/// Returns whether the member's own directory exists, although it has no arguments yet.
+fn is_partly_created(member: &SurveyedMember<'_>) -> bool {
+    member.host().is_some_and(|host| host.managed.is_some())
+}
+
+/// Returns whether the host of an absent member still has something of it. The host may have been given to another
+/// cluster since, whose member is left alone.
+fn has_remains(spec: &Cluster, member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
+    let Some(facts) = member.facts() else { return false };
+    let has_other_name = facts.option("name").is_some_and(|name| name.value != member.view.name.as_str());
+    // An adopted member keeps its unit, so it is retired once it has neither data nor a process.
+    let is_retired = !spec.runtime.is_managed() && matches!(member.standing, MemberState::NeverStarted { .. });
+    !(has_other_name || has_foreign_data(member, cluster) || is_retired)
+}

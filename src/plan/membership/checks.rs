@@ -1,0 +1,198 @@
+//! Checks that the member list may be changed.
+
+use super::changes::{Change, Changes};
+use crate::knowledge::{Feature, Knowledge};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::health;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::plan::survey::{MemberState, Survey};
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+
+/// Checks that the members to replace are declared, and that there is a cluster for them to join.
+pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName]) -> Vec<Refusal> {
+    let mut findings = Findings::default();
+    for name in replace.iter().filter(|name| cluster.members.iter().all(|member| member.name != **name)) {
+        let text = RefusalText {
+            seen: format!("-replace names {name}, but the spec does not declare it, or declares it absent"),
+            must: "only a declared member can be replaced".to_owned(),
+            fix: "correct the name".to_owned(),
+        };
+        findings.refuse(PlanRule::MemberDeclared, None, text, None);
+    }
+    if !replace.is_empty() && survey.serving_voters().next().is_none() && health::one_cluster(survey, &mut findings) {
+        let text = RefusalText {
+            seen: "no voting member is serving".to_owned(),
+            must: "a member is replaced through a cluster that has quorum".to_owned(),
+            fix: "start the members that have their data, or restore a backup with `quorate restore BACKUP`".to_owned(),
+        };
+        findings.refuse(PlanRule::ClusterAnswers, None, text.with_hints(&survey.failure_hints()), None);
+    }
+    findings.refusals
+}
+
+/// Runs all checks. `cluster` and `kept` describe only the members that do not change.
+pub fn check(
+    cluster: &Cluster,
+    kept: &Survey<'_>,
+    changes: &Changes<'_>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    if !has_quorum(changes, findings) {
+        return;
+    }
+    health::check(cluster, kept, knowledge, findings);
+    for member in kept.stopped() {
+        let name = &member.view.name;
+        let text = RefusalText {
+            seen: format!("{name} is down"),
+            must: "all other members must be healthy while the member list changes".to_owned(),
+            fix: format!("start it on its host. If it cannot start, replace it too by adding -replace={name}"),
+        };
+        findings.refuse(PlanRule::MembersHealthy, Some(member.view), text, None);
+    }
+    for change in &changes.all {
+        check_identity(change, changes, findings);
+    }
+    check_leader(changes, findings);
+    check_version(kept, changes, knowledge, findings);
+    warn_of_size(changes, findings);
+    warn_of_own_cluster(changes, findings);
+}
+
+fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
+    let voters = changes.list.iter().filter(|listed| !listed.is_learner).count();
+    // A running member that cannot be queried may be serving, and has its own refusal.
+    let may_serve = |state: MemberState<'_>| match state {
+        MemberState::Serving { .. } => true,
+        MemberState::Silent { kind, .. } => !kind.is_unresponsive(),
+        _ => false,
+    };
+    let kept = changes.kept.iter().filter(|member| may_serve(member.standing)).count();
+    let (up, quorum) = (kept + changes.all.iter().filter(|change| change.is_voting()).count(), voters / 2 + 1);
+    let text = if up < quorum {
+        RefusalText {
+            seen: format!("{up} of {voters} voters are declared and serving; quorum is {quorum}"),
+            must: "the cluster must have quorum to change its member list".to_owned(),
+            fix: "declare all members, and start those that have their data. If a majority is lost, run `quorate \
+                  restore BACKUP`"
+                .to_owned(),
+        }
+    } else if kept == 0 {
+        RefusalText {
+            seen: "every serving member would be removed or replaced".to_owned(),
+            must: "at least one serving member must stay, because new members copy their data from it".to_owned(),
+            fix: "keep one member for now, and change it in a second apply".to_owned(),
+        }
+    } else {
+        findings.pass(PlanRule::MembershipQuorum, format!("{up} of {voters} voters are serving; quorum is {quorum}"));
+        return true;
+    };
+    findings.refuse(PlanRule::MembershipQuorum, None, text, None);
+    false
+}
+
+/// Checks that the block refers to the member that the user means.
+fn check_identity(change: &Change<'_>, changes: &Changes<'_>, findings: &mut Findings) {
+    let (name, view) = (change.name(), Some(change.member.view));
+    if let Some(entry) = change.entry.filter(|entry| !entry.name.is_empty() && entry.name != name.as_str()) {
+        let text = RefusalText {
+            seen: format!("the member labeled {name} in the spec is named {} ({}) in etcd", entry.name, entry.id),
+            must: "the label of a `member` block must be the member's name in etcd".to_owned(),
+            fix: "correct the block's label or its address".to_owned(),
+        };
+        findings.refuse(PlanRule::MemberNamed, view, text, None);
+    }
+    if let Some(etcd) = change.member.etcd().filter(|etcd| change.retires && etcd.cluster_id != changes.cluster_id) {
+        let text = RefusalText {
+            seen: format!("{name} is serving in cluster {}, not in {}", etcd.cluster_id, changes.cluster_id),
+            must: "quorate never stops a member of another cluster".to_owned(),
+            fix: "check its address. If that is right, stop the member on its host, then plan again".to_owned(),
+        };
+        findings.refuse(PlanRule::OneCluster, view, text, None);
+    }
+    if change.entry.is_some() && !change.retires {
+        let text = format!(
+            "{name} was not found at {}, so it is only removed from the member list. If its old host returns, stop and \
+             disable etcd there",
+            change.declared.address
+        );
+        findings.warn(PlanRule::MemberRetired, Some(name), text, None);
+    }
+}
+
+/// Refuses to remove a leader that cannot be asked to transfer leadership.
+fn check_leader(changes: &Changes<'_>, findings: &mut Findings) {
+    let is_leader = |change: &&Change<'_>| change.entry.is_some_and(|entry| Some(entry.id) == changes.leader_id);
+    if let Some(change) = changes.all.iter().find(is_leader).filter(|change| !change.is_voting()) {
+        let text = RefusalText {
+            seen: format!("{} is the leader, but quorate cannot query it", change.name()),
+            must: "leadership must move before the leader is removed".to_owned(),
+            fix: "if it has just failed, wait for the election. Otherwise stop it, or run `etcdctl move-leader`"
+                .to_owned(),
+        };
+        findings.refuse(PlanRule::OneLeader, Some(change.member.view), text, None);
+    }
+}
+
+fn check_version(kept: &Survey<'_>, changes: &Changes<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    let (version, features) = (&changes.version, knowledge.features(&changes.version));
+    let mut refuse = |seen: String, must: &str, fix: &str| {
+        let text = RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() };
+        findings.refuse(PlanRule::MembershipSupported, None, text, None);
+    };
+    if !features.has(Feature::V3Api) {
+        let fix = "upgrade with the current members first, or change the member list with etcdctl";
+        return refuse(format!("the cluster runs {version}"), "quorate changes members through the v3 API", fix);
+    }
+    if let Some(minor) = kept.downgrade_to() {
+        let must = "the cluster version must not change while the member list does";
+        refuse(format!("a downgrade to {minor} is enabled"), must, "finish or cancel the downgrade first");
+    }
+    if features.has(Feature::Learners) || changes.joining().next().is_none() {
+        return;
+    }
+    let up = changes.kept.len() + changes.all.iter().filter(|change| change.is_up()).count();
+    let replaces_live = changes.joining().any(Change::is_up);
+    let is_grown_first = changes.joining().any(|change| !change.is_up());
+    if up < 2 || (replaces_live && !is_grown_first && up < 3) {
+        return refuse(
+            format!("{version} has no learners, and a voter would be added to a cluster of one"),
+            "a new member that never starts must not cost the cluster its quorum",
+            "upgrade to a version with learners first",
+        );
+    }
+    let text = format!("{version} has no learners, so a new member counts toward quorum before it has caught up");
+    findings.warn(PlanRule::MembershipSupported, None, text, None);
+}
+
+fn warn_of_size(changes: &Changes<'_>, findings: &mut Findings) {
+    let voters = changes.kept.len() + changes.joining().count();
+    if voters.is_multiple_of(2) {
+        let text =
+            format!("the cluster will have {voters} voters, which tolerate no more failures than {}", voters - 1);
+        findings.warn(PlanRule::OddVoters, None, text, None);
+    } else if voters == 1 {
+        findings.warn(PlanRule::OddVoters, None, "the cluster will have one voter, and tolerate no failure", None);
+    }
+}
+
+/// etcd ignores `initial-cluster` while a member has data. Without data, a member that lists only itself would form a
+/// cluster of its own, whereas one that lists others cannot reach quorum.
+fn warn_of_own_cluster(changes: &Changes<'_>, findings: &mut Findings) {
+    for member in changes.kept.iter().filter(|_| changes.joining().next().is_some()) {
+        let Some(facts) = member.facts() else { continue };
+        let name = &member.view.name;
+        let is_own = |entry: &str| entry.split('=').next() == Some(name.as_str());
+        let is_alone = facts.option("initial-cluster").is_none_or(|option| option.value.split(',').all(is_own));
+        if is_alone && facts.option("initial-cluster-state").is_none_or(|state| state.value != "existing") {
+            let text = format!(
+                "the initial-cluster of {name} lists no other member, so a start without its data would create a new \
+                 cluster. Afterwards, run `quorate apply -replace={name}` or set initial-cluster-state to existing"
+            );
+            findings.warn(PlanRule::InitialCluster, Some(name), text, None);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! Derives a new member of an adopted cluster from the existing ones.
+
+use std::collections::BTreeMap;
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{Inventory, MemberFacts};
+use crate::plan::checks::options::host_of;
+use crate::plan::survey::{MemberState, Survey};
+use crate::spec::model::{Cluster, Member, Ownership, Runtime};
+use crate::units::Version;
+
+/// The options that a new member gets from its own block, or must not have.
+const NOT_COPIED: [&str; 11] = [
+    "name",
+    "data-dir",
+    "config-file",
+    "force-new-cluster",
+    "listen-client-urls",
+    "advertise-client-urls",
+    "listen-peer-urls",
+    "initial-advertise-peer-urls",
+    "initial-cluster",
+    "initial-cluster-state",
+    "initial-cluster-token",
+];
+
+/// Returns a spec under which quorate would create `new` like the existing members: with their account, paths, ports
+/// and options. Returns `None` unless the cluster is adopted and serving, and the member's host does not have it.
+pub(crate) fn derived_cluster(
+    cluster: &Cluster,
+    inventory: &Inventory,
+    new: &Member,
+    knowledge: &Knowledge,
+) -> Option<Cluster> {
+    let Runtime::Systemd(systemd) = &cluster.runtime else { return None };
+    let survey = Survey::from_inventory(inventory);
+    if cluster.runtime.is_managed() || !matches!(survey.member(&new.name)?.standing, MemberState::Absent { .. }) {
+        return None;
+    }
+    let mut serving = cluster.members.iter().filter_map(|declared| match survey.member(&declared.name)?.standing {
+        MemberState::Serving { facts, etcd, running } if !survey.is_in_other_cluster(etcd) => {
+            Some((declared, facts, etcd, running?))
+        }
+        _ => None,
+    });
+    let (model, facts, etcd, process) = serving.next()?;
+    let other = serving.next().map(|(_, facts, ..)| facts);
+    // A value that all members share is copied as it is, even if it happens to contain a member's name.
+    let adapt = |value: &str, others: Option<&str>| match others {
+        Some(others) if others == value => value.to_owned(),
+        _ => replace_word(&replace_word(value, &model.address, &new.address), model.name.as_str(), new.name.as_str()),
+    };
+    let mut settings = BTreeMap::new();
+    for (name, value) in flags(facts, &etcd.server_version, knowledge) {
+        if !NOT_COPIED.contains(&name) && !name.starts_with("discovery") {
+            let others = other.map(|other| other.option(name).map_or("", |option| option.value.as_str()));
+            settings.insert(name.to_owned(), adapt(value, others));
+        }
+    }
+    settings.extend(cluster.settings.clone());
+
+    let listed = etcd.members.iter().find(|listed| listed.id == etcd.member_id)?;
+    let url = |urls: &[String]| urls.first().and_then(|url| with_host(url, &new.address));
+    let data_dir = adapt(&facts.data_dir.path, other.map(|other| other.data_dir.path.as_str()));
+    let member = Member {
+        client_url: new.client_url.clone().or_else(|| url(&listed.client_urls)),
+        peer_url: new.peer_url.clone().or_else(|| url(&listed.peer_urls)),
+        data_dir: new.data_dir.clone().or(Some(data_dir)),
+        ..new.clone()
+    };
+    let mut systemd = systemd.clone();
+    systemd.ownership = Ownership::Managed;
+    systemd.user.clone_from(&process.user);
+    systemd.bin_dir = facts.binary.path.rsplit_once('/')?.0.to_owned();
+    Some(Cluster { members: vec![member], runtime: Runtime::Systemd(systemd), settings, ..cluster.clone() })
+}
+
+/// Returns the member's effective options that `version` accepts as flags, wherever they are set.
+pub fn flags<'f>(facts: &'f MemberFacts, version: &Version, knowledge: &Knowledge) -> Vec<(&'f str, &'f str)> {
+    let set = facts.options.iter().filter(|option| option.effective && !option.value.is_empty());
+    let known = set.filter(|option| knowledge.has_flag(&option.name, version));
+    known.map(|option| (option.name.as_str(), option.value.as_str())).collect()
+}
+
+fn with_host(url: &str, address: &str) -> Option<String> {
+    host_of(url)?;
+    let (scheme, port) = crate::plan::create::scheme_and_port(url)?;
+    let is_ipv6 = address.contains(':') && !address.starts_with('[');
+    Some(if is_ipv6 { format!("{scheme}://[{address}]:{port}") } else { format!("{scheme}://{address}:{port}") })
+}
+
+/// Replaces `old` where it is not part of a longer word or number.
+fn replace_word(text: &str, old: &str, new: &str) -> String {
+    let (mut replaced, mut from) = (String::new(), 0);
+    for (start, _) in text.match_indices(old) {
+        let end = start + old.len();
+        if !text[..start].ends_with(char::is_alphanumeric) && !text[end..].starts_with(char::is_alphanumeric) {
+            replaced.extend([&text[from..start], new]);
+            from = end;
+        }
+    }
+    replaced + &text[from..]
+}

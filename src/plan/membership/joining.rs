@@ -1,0 +1,223 @@
+//! Checks the hosts of the members that join, and decides how each one starts.
+
+use std::collections::BTreeMap;
+
+use super::changes::{Change, Changes};
+use super::derive::{derived_cluster, flags};
+use super::only;
+use crate::observe::inventory::{HostFacts, MemberFacts};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::hosts::check_certificate_files;
+use crate::plan::checks::{disk_space, safe_start};
+use crate::plan::model::{CreateAction, ReleasePin, Retirement};
+use crate::plan::rules::PlanRule;
+
+use crate::plan::steps::upgrade::release_size;
+use crate::plan::survey::Survey;
+use crate::plan::{Input, create};
+use crate::spec::model::Cluster;
+use crate::units::{HIDDEN, MemberName};
+
+/// A member that joins.
+pub struct Joiner {
+    pub peer_urls: Vec<String>,
+    /// `None` if it keeps its adopted unit.
+    pub create: Option<CreateAction>,
+    /// See [`crate::plan::model::Joining::first_start`].
+    pub first_start: Vec<String>,
+    pub on_failure: Retirement,
+}
+
+/// The member list at one point of the run: each peer URL with its member's name.
+type Peers = Vec<(MemberName, String)>;
+
+pub fn prepare(
+    input: &Input<'_>,
+    changes: &Changes<'_>,
+    pins: &BTreeMap<String, &ReleasePin>,
+    findings: &mut Findings,
+) -> BTreeMap<MemberName, Joiner> {
+    let kept = changes.kept.iter().map(|member| (&member.view.name, member.entry_in(changes.list)));
+    let up = changes.all.iter().filter(|change| change.is_up()).map(|change| (change.name(), change.entry));
+    let mut peers = Peers::new();
+    for (name, entry) in kept.chain(up) {
+        peers.extend(entry.iter().flat_map(|entry| &entry.peer_urls).map(|url| (name.clone(), url.clone())));
+    }
+    let mut joiners = BTreeMap::new();
+    for change in changes.joining() {
+        peers.retain(|(name, _)| name != change.name());
+        let joiner = match (change.member.host(), change.member.facts()) {
+            (None, _) => {
+                let text = RefusalText {
+                    seen: change.member.view.host.why().unwrap_or_default().to_owned(),
+                    must: "the host of a new member must be reachable".to_owned(),
+                    fix: "if the host is lost, set the member's `address` to another one".to_owned(),
+                };
+                findings.refuse(PlanRule::HostReachable, Some(change.member.view), text, None);
+                None
+            }
+            (_, Some(facts)) if !input.cluster.runtime.is_managed() => {
+                Some(with_own_unit(input, changes, (change, facts), &peers, findings))
+            }
+            (Some(host), _) => created(input, changes, (change, host), (&peers, pins), findings),
+        };
+        let Some(joiner) = joiner else { continue };
+        if let Some((other, url)) = peers.iter().find(|(_, url)| joiner.peer_urls.contains(url)) {
+            refuse(change, format!("{other} already has the peer URL {url}"), "set another `peer_url`", findings);
+        }
+        peers.extend(joiner.peer_urls.iter().map(|url| (change.name().clone(), url.clone())));
+        joiners.insert(change.name().clone(), joiner);
+    }
+    joiners
+}
+
+/// Plans a member whose service quorate creates.
+fn created(
+    input: &Input<'_>,
+    changes: &Changes<'_>,
+    (change, host): (&Change<'_>, &HostFacts),
+    (peers, pins): (&Peers, &BTreeMap<String, &ReleasePin>),
+    findings: &mut Findings,
+) -> Option<Joiner> {
+    let mut cluster = if input.cluster.runtime.is_managed() {
+        Cluster { members: vec![change.declared.clone()], ..input.cluster.clone() }
+    } else if let Some(derived) = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge) {
+        derived
+    } else {
+        let seen = "no existing member can serve as its model".to_owned();
+        refuse(change, seen, "make sure that a declared member is serving and can be inspected", findings);
+        return None;
+    };
+    cluster.version = changes.version.clone();
+    // Options of a later version are set by the rung that brings it.
+    let is_for_later =
+        |option: &str| !input.knowledge.has_flag(option, &changes.version) && changes.version != input.cluster.version;
+    cluster.settings.retain(|option, _| !is_for_later(option));
+    let inventory = only(input.inventory, |name| name == change.name());
+    let (input, survey) =
+        (&Input { cluster: &cluster, inventory: &inventory, ..*input }, Survey::from_inventory(&inventory));
+
+    check_host(&cluster, change, host, findings);
+
+    create::check_new_members(input, &survey, findings);
+    let size = pins.get(&host.arch).map(|pin| release_size(pin)).unwrap_or_default();
+    disk_space::check_store(input, &survey, size, findings);
+
+    let token = changes.kept.iter().find_map(|member| member.facts()?.option("initial-cluster-token"));
+    let action = create::actions_with(input, &survey, findings, |spec| {
+        let own = spec.advertise_peer_urls.iter().map(|url| (spec.name.clone(), url.clone()));
+        spec.initial_cluster = peers.iter().cloned().chain(own).collect();
+        spec.joins = true;
+        if let Some(token) = token {
+            spec.token.clone_from(&token.value);
+        }
+    })
+    .pop()?;
+    check_no_secret(change, &action.args, findings);
+    let wal_dir = action.spec.site().ok().and_then(|site| site.wal_dir);
+    let peer_urls = match cluster.settings.get("initial-advertise-peer-urls") {
+        Some(urls) => urls.split(',').map(str::to_owned).collect(),
+        None => action.spec.advertise_peer_urls.clone(),
+    };
+    Some(Joiner {
+        peer_urls,
+        first_start: Vec::new(),
+        on_failure: Retirement { data_dir: action.data_dir.clone(), wal_dir, keeps_service: false },
+        create: Some(action),
+    })
+}
+
+/// Checks that the host has no other etcd, and that the old member's client URL also reaches the new one.
+fn check_host(cluster: &Cluster, change: &Change<'_>, host: &HostFacts, findings: &mut Findings) {
+    if let Some(facts) = change.member.facts() {
+        let advertised = facts.option("advertise-client-urls").filter(|_| facts.data_dir.has_member);
+        let declared = cluster.client_url(change.declared);
+        let is_set = cluster.settings.contains_key("advertise-client-urls");
+        if let Some(old) = advertised.filter(|old| !is_set && !old.value.split(',').any(|url| url == declared)) {
+            let seen = format!("its client URL would change from {} to {declared} on the same host", old.value);
+            refuse(change, seen, "keep the URL, or remove the member and add one with another name", findings);
+        }
+        return;
+    }
+    // What an earlier removal moved aside is not in the way.
+    let mut host = host.clone();
+    host.elsewhere.data.retain(|path| !path.contains(".quorate-"));
+    host.elsewhere.units.retain(|path| !path.contains(".quorate-"));
+    host.managed.take_if(|_| change.retires);
+    let found = create::conflicts(cluster, &host);
+    if !found.is_empty() {
+        let text = RefusalText {
+            seen: format!("the host of the new member {} has {}", change.name(), found.join(", and ")),
+            must: "a member is added only on a host with no trace of another etcd".to_owned(),
+            fix: "check the member's address and `unit`. If these are no longer needed, remove them by hand".to_owned(),
+        };
+        findings.refuse(PlanRule::HostsEmpty, Some(change.member.view), text, None);
+    }
+}
+
+/// Plans an adopted member that keeps its unit, binary and configuration.
+fn with_own_unit(
+    input: &Input<'_>,
+    changes: &Changes<'_>,
+    (change, facts): (&Change<'_>, &MemberFacts),
+    peers: &Peers,
+    findings: &mut Findings,
+) -> Joiner {
+    let (name, version) = (change.name(), &changes.version);
+    let value = |option: &str| facts.option(option).map(|set| set.value.as_str()).filter(|value| !value.is_empty());
+    let mut refuse = |seen: String, fix: &str| refuse(change, seen, fix, findings);
+    if facts.binary.version.as_ref().is_none_or(|own| own.minor() != version.minor()) {
+        let fix = format!("install etcd {version} there");
+        refuse(format!("{} is not etcd {}", facts.binary.path, version.minor()), &fix);
+    }
+    if value("name") != Some(name.as_str()) {
+        refuse(format!("its configuration does not name it {name}"), "correct its name, or its address in the spec");
+    }
+    if let Some(option) = ["discovery", "discovery-srv"].into_iter().find(|option| value(option).is_some()) {
+        refuse(format!("it sets {option}, which etcd rejects together with a member list"), "remove that option");
+    }
+    if facts.started_by_other {
+        refuse("its unit starts etcd through a script".to_owned(), "make the unit start etcd directly");
+    }
+    let own = value("initial-advertise-peer-urls");
+    if own.is_none() {
+        refuse("it does not set initial-advertise-peer-urls".to_owned(), "set that option to its peer URL");
+    }
+    let peer_urls: Vec<String> = own.iter().flat_map(|urls| urls.split(',')).map(|url| url.trim().to_owned()).collect();
+    let all = peers.iter().map(|(name, url)| (name, url)).chain(peer_urls.iter().map(|url| (name, url)));
+    let all: Vec<String> = all.map(|(name, url)| format!("{name}={url}")).collect();
+
+    // etcd ignores all flags if it has a config file, so the first start gets the file's options as flags instead.
+    let mut first_start = Vec::new();
+    if facts.config_file.is_some() {
+        let options = flags(facts, version, input.knowledge).into_iter().filter(|(name, _)| *name != "config-file");
+        first_start.extend(options.map(|(name, value)| format!("--{name}={value}")));
+        first_start.push("--config-file=".to_owned());
+    }
+    first_start.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
+    check_no_secret(change, &first_start, findings);
+    safe_start::check_force_new_cluster(&change.member, findings);
+    check_certificate_files(change.member.view, &facts.certificates, "correct the file on its host", findings);
+    let inventory = only(input.inventory, |other| other == name);
+    create::disks_mounted(&Survey::from_inventory(&inventory), findings);
+    let data = &facts.data_dir;
+    let on_failure = Retirement { data_dir: data.path.clone(), wal_dir: data.wal_dir.clone(), keeps_service: true };
+    Joiner { peer_urls, create: None, first_start, on_failure }
+}
+
+/// Refuses arguments with a value that was redacted when it was observed.
+fn check_no_secret(change: &Change<'_>, args: &[String], findings: &mut Findings) {
+    if let Some(arg) = args.iter().find(|arg| arg.contains(HIDDEN)) {
+        let seen = format!("it needs {arg}, and quorate does not copy secrets");
+        refuse(change, seen, "remove that option, or add the member with etcdctl", findings);
+    }
+}
+
+fn refuse(change: &Change<'_>, seen: String, fix: &str, findings: &mut Findings) {
+    let text = RefusalText {
+        seen: format!("{} cannot join: {seen}", change.name()),
+        must: "a member must be able to start before the member list changes".to_owned(),
+        fix: fix.to_owned(),
+    };
+    findings.refuse(PlanRule::MemberCanJoin, Some(change.member.view), text, None);
+}

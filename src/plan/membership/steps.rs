@@ -1,0 +1,185 @@
+//! Orders the steps of a membership change.
+
+use std::collections::BTreeMap;
+
+use super::changes::{Change, Changes};
+use super::joining::Joiner;
+use crate::knowledge::Feature;
+use crate::plan::model::{
+    Action, BackupAction, Gate, Joining, MembershipAction, MembershipChange, Moment, ReleasePin, Retirement, Step, Undo,
+};
+use crate::plan::steps::backup;
+use crate::plan::steps::upgrade::{StepList, release_size};
+use crate::plan::summary::estimate;
+use crate::plan::survey::Survey;
+use crate::plan::{Input, create};
+use crate::spec::model::Toggle;
+use crate::units::{Bytes, MemberName, Span};
+
+/// etcd refuses a membership change until its members have been connected for this long (`HealthInterval`).
+const CONNECTED_FOR: Span = Span::from_secs(5);
+
+/// Builds the steps, and tracks the member list that each one starts from.
+struct Builder<'a> {
+    input: &'a Input<'a>,
+    changes: &'a Changes<'a>,
+    steps: StepList,
+    /// The peer URLs of all voters.
+    voters: Vec<String>,
+    /// The voters that are serving.
+    serving: Vec<MemberName>,
+    db_size: Bytes,
+}
+
+pub fn build(
+    input: &Input<'_>,
+    changes: &Changes<'_>,
+    kept: &Survey<'_>,
+    (backup, pins): (Option<BackupAction>, &BTreeMap<String, &ReleasePin>),
+    mut joiners: BTreeMap<MemberName, Joiner>,
+) -> Vec<Step> {
+    let up = changes.all.iter().filter(|change| change.is_up()).map(|change| change.name().clone());
+    let voters = changes.list.iter().filter(|listed| !listed.is_learner);
+    let mut builder = Builder {
+        input,
+        changes,
+        steps: StepList::default(),
+        voters: voters.flat_map(|listed| listed.peer_urls.clone()).collect(),
+        serving: changes.kept.iter().map(|member| member.view.name.clone()).chain(up).collect(),
+        db_size: kept.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default(),
+    };
+    builder.prepare(&joiners, backup.as_ref(), pins);
+    if let Some(action) = backup {
+        let (why, duration) =
+            ("the backup is verified before the member list changes", backup::estimate(&action, kept));
+        let gates = (vec![builder.gate()], Vec::new());
+        builder.steps.push(Action::Backup(action), why.to_owned(), gates, Undo::NothingToUndo, duration);
+    }
+    // etcd adds no member while a voter is down, so all of those leave first.
+    for change in changes.all.iter().filter(|change| !change.is_up()) {
+        builder.leave(change);
+    }
+    for change in &changes.all {
+        if change.is_up() {
+            builder.leave(change);
+        }
+        if let Some(joiner) = joiners.remove(change.name()) {
+            builder.join(change.name(), joiner);
+        }
+    }
+    builder.compare();
+    builder.steps.list
+}
+
+impl Builder<'_> {
+    fn gate(&self) -> Gate {
+        let mut peer_urls = self.voters.clone();
+        peer_urls.sort();
+        Gate::Voters { members: self.serving.clone(), peer_urls, within: self.input.cluster.rollout.gate_timeout }
+    }
+
+    fn has(&self, feature: Feature) -> bool {
+        self.input.knowledge.features(&self.changes.version).has(feature)
+    }
+
+    /// Adds a step without gates.
+    fn push(&mut self, action: Action, why: &str, undo: Undo, duration: Span) {
+        self.steps.push(action, why.to_owned(), (Vec::new(), Vec::new()), undo, duration);
+    }
+
+    /// Adds the steps that may still find a problem while nothing has changed.
+    fn prepare(
+        &mut self,
+        joiners: &BTreeMap<MemberName, Joiner>,
+        backup: Option<&BackupAction>,
+        pins: &BTreeMap<String, &ReleasePin>,
+    ) {
+        let version = self.changes.version.clone();
+        let created: Vec<MemberName> =
+            joiners.values().filter_map(|it| Some(it.create.as_ref()?.member.clone())).collect();
+        let for_v2_backup = backup.filter(|backup| backup.v2.is_some()).map(|backup| backup.member.clone());
+        let members: Vec<MemberName> = created.iter().cloned().chain(for_v2_backup).collect();
+        if !members.is_empty() {
+            let (folder, programs) = (self.input.cluster.runtime.store(), create::programs(pins.values().copied()));
+            let duration = estimate::transfer(pins.values().map(|pin| release_size(pin)).max().unwrap_or_default());
+            let stage = Action::Stage { version: version.clone(), members, folder, programs };
+            self.push(stage, "members change at the version that the cluster runs", Undo::NothingToUndo, duration);
+        }
+        if !created.is_empty() {
+            let why = "finds any option that etcd rejects before the member list changes";
+            self.push(Action::Preflight { version, members: created }, why, Undo::NothingToUndo, estimate::SHORT);
+        }
+        for (name, joiner) in joiners {
+            let peers = self.changes.kept.iter().map(|member| member.view.name.clone()).collect();
+            let check = MembershipChange::CheckPeers { peer_urls: joiner.peer_urls.clone(), peers };
+            let why = "finds a wrong address or a firewall before the member list changes";
+            self.push(action(name, check), why, Undo::NothingToUndo, estimate::SHORT);
+        }
+    }
+
+    fn leave(&mut self, change: &Change<'_>) {
+        let name = change.name();
+        if let Some(entry) = change.entry {
+            let can_transfer = change.is_voting() && self.has(Feature::MoveLeader);
+            let transferee = self.serving.first().filter(|_| can_transfer).cloned();
+            self.serving.retain(|other| other != name);
+            let before = vec![self.gate()];
+            self.voters.retain(|url| !entry.peer_urls.contains(url));
+            let why = match (change.joins, entry.is_learner) {
+                (false, _) => "the spec declares it absent",
+                (true, false) => "it is replaced, and an empty member must never start under an ID that has voted",
+                (true, true) => "it never finished joining, so it is added again from scratch",
+            };
+            let remove = action(name, MembershipChange::Remove { id: entry.id, transferee });
+            let gates = (before, vec![self.gate()]);
+            self.steps.push(remove, why.to_owned(), gates, Undo::AddAgain, estimate::SHORT);
+        }
+        if change.retires {
+            let runtime = &self.input.cluster.runtime;
+            let data = change.member.facts().map(|facts| &facts.data_dir);
+            let retirement = Retirement {
+                data_dir: data.map_or_else(|| runtime.default_data_dir(name), |data| data.path.clone()),
+                wal_dir: data.and_then(|data| data.wal_dir.clone()),
+                keeps_service: !runtime.is_managed(),
+            };
+            let why = "it is not in the member list, so the cluster can no longer use its data";
+            self.push(action(name, MembershipChange::Retire(retirement)), why, Undo::MoveBack, estimate::SHORT);
+        }
+    }
+
+    fn join(&mut self, name: &MemberName, Joiner { peer_urls, create, first_start, on_failure }: Joiner) {
+        if let Some(create) = create {
+            let why = "it is created before it is added, so that it can start at once";
+            self.push(Action::CreateMember(Box::new(create)), why, Undo::RemoveCreated, estimate::SHORT);
+        }
+        let before = vec![self.gate()];
+        self.voters.extend(peer_urls.iter().cloned());
+        self.serving.push(name.clone());
+        let mut after = vec![self.gate()];
+        let soak = self.input.cluster.rollout.soak;
+        // The soak watches only the members of this gate, because others may have left.
+        after.extend((!soak.is_zero()).then_some(Gate::Soak { span: soak }));
+        let as_learner = self.has(Feature::Learners);
+        let why = if as_learner {
+            "a learner does not count toward quorum, so the cluster does not depend on it until it has caught up"
+        } else {
+            "the other members keep quorum even if it never starts"
+        };
+        let copying = estimate::transfer(self.db_size).duration();
+        let duration = Span::from(copying + estimate::START.duration() + soak.duration().max(CONNECTED_FOR.duration()));
+        let join = action(name, MembershipChange::Join(Joining { peer_urls, as_learner, first_start, on_failure }));
+        self.steps.push(join, why.to_owned(), (before, after), Undo::RemoveAgain, duration);
+    }
+
+    fn compare(&mut self) {
+        let is_wanted = self.input.cluster.rollout.compare_hashes == Toggle::On && self.has(Feature::HashKv);
+        if is_wanted && self.changes.joining().next().is_some() {
+            let (compare, duration) = (Action::CompareData { moment: Moment::AtTheEnd }, estimate::read(self.db_size));
+            self.push(compare, "new members must hold the same data as the others", Undo::NothingToUndo, duration);
+        }
+    }
+}
+
+fn action(member: &MemberName, change: MembershipChange) -> Action {
+    Action::Membership(MembershipAction { member: member.clone(), change })
+}

@@ -1,0 +1,108 @@
+//! The steps of a membership change, each for one member.
+
+use serde::{Deserialize, Serialize};
+
+use crate::units::{MemberId, MemberName};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct MembershipAction {
+    pub member: MemberName,
+    pub change: MembershipChange,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(tag = "type", rename_all = "kebab-case")]
+pub enum MembershipChange {
+    /// Check that a new member's host and these members can reach each other's peer URLs.
+    CheckPeers { peer_urls: Vec<String>, peers: Vec<MemberName> },
+    /// Remove the member from the member list.
+    Remove {
+        id: MemberId,
+        /// The member that takes over if this one is the leader. `None` if leadership cannot be transferred.
+        transferee: Option<MemberName>,
+    },
+    /// Stop and disable a member that is not in the member list, and move its data aside.
+    Retire(Retirement),
+    /// Add the member to the member list, start it, and promote it once it has caught up.
+    Join(Joining),
+}
+
+/// What is moved aside when a member leaves its host. Each path gets the suffix `.quorate-removed-RUN`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Retirement {
+    pub data_dir: String,
+    pub wal_dir: Option<String>,
+    /// The unit, binary and configuration stay, because quorate did not create them.
+    pub keeps_service: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Joining {
+    pub peer_urls: Vec<String>,
+    /// False if the version has no learners, so that the member votes as soon as it is added.
+    pub as_learner: bool,
+    /// The extra arguments of the first start, for a member whose own configuration does not make it join. It is then
+    /// restarted without them.
+    pub first_start: Vec<String>,
+    /// How the member is retired again if it fails to join.
+    pub on_failure: Retirement,
+}
+
+/// One journaled effect of a [`MembershipChange`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum MembershipOperation {
+    CheckPeers,
+    TransferLeadership,
+    Remove,
+    Retire,
+    Add,
+    Start,
+    Promote,
+}
+
+impl MembershipChange {
+    /// Returns the effects, in order.
+    pub(crate) fn operations(&self) -> &'static [MembershipOperation] {
+        use MembershipOperation::{Add, CheckPeers, Promote, Remove, Retire, Start, TransferLeadership};
+        match self {
+            Self::CheckPeers { .. } => &[CheckPeers],
+            Self::Remove { transferee: Some(_), .. } => &[TransferLeadership, Remove],
+            Self::Remove { transferee: None, .. } => &[Remove],
+            Self::Retire(_) => &[Retire],
+            Self::Join(Joining { as_learner: true, .. }) => &[Add, Start, Promote],
+            Self::Join(Joining { as_learner: false, .. }) => &[Add, Start],
+        }
+    }
+}
+
+impl super::Plan {
+    /// Returns whether the plan removes the member from the member list or from its host.
+    pub(crate) fn removes(&self, name: &MemberName) -> bool {
+        self.has_membership_change(name, |change| {
+            matches!(change, MembershipChange::Remove { .. } | MembershipChange::Retire(_))
+        })
+    }
+
+    /// Returns whether the plan adds the member to the member list.
+    pub(crate) fn adds(&self, name: &MemberName) -> bool {
+        self.has_membership_change(name, |change| matches!(change, MembershipChange::Join(_)))
+    }
+
+    /// Returns a `-replace` option for each member that the plan removes and adds again.
+    pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
+        let names = self.declared.members.iter().map(|member| &member.name);
+        names.filter(|name| self.removes(name)).map(|name| format!("-replace={name}"))
+    }
+
+    fn has_membership_change(&self, name: &MemberName, is_wanted: impl Fn(&MembershipChange) -> bool) -> bool {
+        self.steps().any(|step| {
+            matches!(&step.action, super::Action::Membership(action) if action.member == *name && is_wanted(&action.change))
+        })
+    }
+}

@@ -1,0 +1,37 @@
+# Helpers for the scripts that retire a stopped member. They need $id, and only ever rename.
+
+# Moves a file or directory to PATH.quorate-removed-ID, if it exists, and sets $aside to that path.
+move_aside() { # PATH
+    [ -e "$1" ] || return 0
+    aside=$1.quorate-removed-$id number=1
+    while [ -e "$aside" ]; do
+        number=$((number + 1))
+        aside=$1.quorate-removed-$id.$number
+    done
+    output=$(mv -- "$1" "$aside" 2>&1) || refuse_failed "moving $1 aside" "$output"
+    flush "${1%/*}/"
+    emit aside "$aside"
+}
+
+# Moves the contents of a directory aside, and leaves an empty directory with the same owner and mode.
+empty_directory() { # PATH
+    [ -d "$1" ] && [ -n "$(ls -A -- "$1")" ] || return 0
+    move_aside "$1"
+    output=$({ mkdir -- "$1" && chown --reference="$aside" -- "$1" && chmod --reference="$aside" -- "$1"; } 2>&1) ||
+        refuse_failed "creating $1" "$output"
+    # With SELinux, etcd may need the label of its data. Most hosts have no labels.
+    chcon --reference="$aside" -- "$1" 2>/dev/null
+}
+
+# The WAL goes first, so that an interrupted retirement still shows a member with data, and is repeated.
+move_data_aside() { # DATA WAL
+    [ -e "$1" ] || return 0
+    data_dir "$1"
+    refuse_if_busy "$real" "$2"
+    if [ -e "$2" ]; then
+        unit_of_wal "$2"
+        [ -z "$unit" ] || empty_directory "$unit"
+    fi
+    unit_of_data
+    if [ -n "$inner" ]; then move_aside "$unit"; else empty_directory "$unit"; fi
+}

@@ -1,0 +1,15 @@
+# Disables a stopped unit and moves its data aside. Arguments: UNIT DATA WAL ID [FILE...].
+#
+# The FILEs are moved aside too, in order. The unit is disabled first, so that a reboot never starts it without data.
+main() {
+    service=$1 data=$2 wal=$3 id=$4
+    shift 4
+    output=$(systemctl disable -- "$service" 2>&1) || refuse failed "disabling $service: $output"
+    systemctl reset-failed -- "$service" >/dev/null 2>&1
+    rm -f -- "$(joining_drop_in "$service")"
+    move_data_aside "$data" "$wal"
+    for file in "$@"; do move_aside "$file"; done
+    output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
+    finish ok
+}
+main "$@" </dev/null
