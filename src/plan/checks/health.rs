@@ -51,7 +51,9 @@ fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
                     must: "every host of the cluster must be reachable, because a gate cannot pass for a host that \
                          cannot be observed"
                         .to_owned(),
-                    fix: "make the host reachable over `ssh` with the spec's connection settings, then plan again"
+                    fix: "make the host reachable over `ssh` with the spec's connection settings, then plan again. If it \
+                          is lost, set state = \"absent\" in its block, or change its address and run `quorate apply \
+                          -replace=NAME`"
                         .to_owned(),
                 }
                 .with_hints(&member.view.failure.hints),
@@ -130,10 +132,12 @@ fn check_responding(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findi
                     seen: format!("the member is configured, but has no data in {}", facts.data_dir.path),
                     must: "a member must have its data to be upgraded; without it, it could not rejoin its cluster"
                         .to_owned(),
-                    fix: "find its data before starting anything: check data-dir, and check that its disk is mounted. \
-                         If the member has never run because a creation failed, revert any spec changes made since \
-                         and apply again, or remove by hand what that creation left on the hosts"
-                        .to_owned(),
+                    fix: format!(
+                        "check data-dir, and check that its disk is mounted. If the data is lost, replace the member: \
+                         `quorate apply -replace={}`. If it has never run because a creation failed, revert any spec \
+                         changes made since and apply again",
+                        member.view.name
+                    ),
                 },
                 None,
             ),
@@ -215,7 +219,7 @@ fn missing_member_hint(cluster: &Cluster, host: &HostFacts) -> String {
         );
     }
     "check the member's address and the `runtime` block (unit name, directory). If members run under different \
-     units, set `unit` in each `member` block. A version change does not add members"
+     units, set `unit` in each `member` block. If the member is lost, run `quorate apply -replace=NAME`"
         .to_owned()
 }
 
@@ -239,8 +243,8 @@ fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str
 }
 
 /// The hint for a member that has another cluster's data.
-const FOREIGN_DATA_HINT: &str = "find and restore the member's own data directory, or correct `data-dir`. If its data is lost, remove the member \
-     from the cluster and add it again with an empty data directory";
+const FOREIGN_DATA_HINT: &str = "find and restore the member's own data directory, or correct `data-dir`. If its data is lost, replace the member \
+     with `quorate apply -replace=NAME`";
 
 /// Describes members that run separate clusters under the same member ID.
 pub fn describe_separate_clusters(names: &[&str], etcd: &EtcdFacts) -> String {
@@ -324,10 +328,7 @@ fn check_own_data(survey: &Survey<'_>, findings: &mut Findings) {
                 seen: format!("{name} is down, and its data belongs to {other} (member {id})"),
                 must: "a member must start on its own data, because two members with the same ID lock each other out"
                     .to_owned(),
-                fix: format!(
-                    "restore the data of {name}. If it is lost, remove {name} from the cluster and add it again with \
-                     an empty data directory"
-                ),
+                fix: format!("restore the data of {name}. If it is lost, run `quorate apply -replace={name}`"),
             },
             None,
         );
@@ -479,7 +480,9 @@ pub(crate) const NO_SPACE: &str = "NOSPACE";
 pub(crate) fn alarm_hint(kind: &str) -> &'static str {
     match kind {
         NO_SPACE => "run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply that alone",
-        "CORRUPT" => "find the member whose data differs (HashKV), replace it, then run `etcdctl alarm disarm`",
+        "CORRUPT" => {
+            "stop the member whose data differs (HashKV), run `etcdctl alarm disarm`, then `quorate apply -replace=NAME`"
+        }
         _ => "fix the cause, then run `etcdctl alarm disarm`",
     }
 }
@@ -553,8 +556,8 @@ fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
         RefusalText {
             seen: format!("HashKV at revision {} differs: {}", first.revision, per_member.join(", ")),
             must: "all members must hold the same data".to_owned(),
-            fix: "before changing the version, find the inconsistent member and replace it (remove it, then add it \
-                 with an empty data directory)"
+            fix: "before changing the version, find the inconsistent member and replace it with `quorate apply \
+                  -replace=NAME`"
                 .to_owned(),
         },
         None,

@@ -108,7 +108,7 @@ fn check_listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Sur
                     .to_owned(),
                 fix: if survey.has_quorum() {
                     format!(
-                        "add a member block for {}, or remove it from the cluster if it should no longer be a member",
+                        "add a member block for {}. To remove it from the cluster, set state = \"absent\" in that block",
                         listed.name
                     )
                 } else {
@@ -205,9 +205,8 @@ fn check_all_listed(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMem
                 RefusalText {
                     seen: format!("{} is not in the cluster's member list", declared.name),
                     must: "every declared member must be in the cluster's member list".to_owned(),
-                    fix: "if it was removed on purpose, remove it from the spec too; the cluster can no longer use \
-                         its data directory"
-                        .to_owned(),
+                    fix: format!("if it was removed on purpose, set state = \"absent\" in its block. To add it again without its old \
+                         data, run `quorate apply -replace={}`", declared.name),
                 },
                 None,
             );

@@ -29,7 +29,7 @@ pub enum MembershipChange {
     Join(Joining),
 }
 
-/// What is moved aside when a member leaves its host. Each path gets the suffix `.quorate-removed-RUN`.
+/// What is moved aside when a member leaves its host. Each path gets the suffix `.quorate-replaced-RUN`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Retirement {

@@ -14,7 +14,7 @@ pub(super) const DATA_EQUAL: Rule = check(
     "data-equal",
     "All members must hold the same data, compared by HashKV at one revision.",
     "This finds an inconsistent member before the upgrade, which would otherwise get the blame.",
-    "Find out which member has the correct data, then remove the other and add it again.",
+    "Find out which member has the correct data, then replace the other: `quorate apply -replace=NAME`.",
 );
 
 pub(super) const DATA_OF_ONE_CLUSTER: Rule = check(
@@ -59,7 +59,7 @@ pub(super) const MEMBER_DECLARED: Rule = check(
     "member-declared",
     "The spec must declare every member of the cluster.",
     "Every member has to be upgraded, and every gate checks all of them.",
-    "Declare the member, or remove it from the cluster.",
+    "Declare the member. To remove it from the cluster, set state = \"absent\" in its block.",
 );
 
 pub(super) const MEMBER_FOUND: Rule = check(
@@ -74,15 +74,14 @@ pub(super) const MEMBER_HAS_DATA: Rule = check(
     "A member must have its data to be upgraded.",
     "Without its data, the member could not rejoin its cluster.",
     "Check whether the data is in a directory other than data_dir, or on an unmounted disk. Only if it is \
-     permanently lost, remove the member and add it again.",
+     permanently lost, run `quorate apply -replace=NAME`.",
 );
 
 pub(super) const MEMBER_LISTED: Rule = check(
     "member-listed",
     "Every declared member must be in the cluster's member list.",
     "A process that belongs to no cluster, or to another cluster, must not be upgraded with this one.",
-    "Remove the member from the spec. To bring it back, run `etcdctl member add`, start it on an empty data \
-     directory with --initial-cluster-state=existing, and declare it again.",
+    "Set state = \"absent\" in its block. To bring it back, run `quorate apply -replace=NAME`.",
 );
 
 pub(super) const MEMBER_LIST_AGREED: Rule = check(

@@ -13,6 +13,7 @@ mod hosts;
 mod large;
 mod maintenance;
 mod membership;
+mod membership_changes;
 mod multi_version;
 mod obsolete;
 mod options;

@@ -1,12 +1,12 @@
 # Helpers for the scripts that retire a stopped member. They need $id, and only ever rename.
 
-# Moves a file or directory to PATH.quorate-removed-ID, if it exists, and sets $aside to that path.
+# Moves a file or directory to PATH.quorate-replaced-ID, if it exists, and sets $aside to that path.
 move_aside() { # PATH
     [ -e "$1" ] || return 0
-    aside=$1.quorate-removed-$id number=1
+    aside=$1.quorate-replaced-$id number=1
     while [ -e "$aside" ]; do
         number=$((number + 1))
-        aside=$1.quorate-removed-$id.$number
+        aside=$1.quorate-replaced-$id.$number
     done
     output=$(mv -- "$1" "$aside" 2>&1) || refuse_failed "moving $1 aside" "$output"
     flush "${1%/*}/"

@@ -36,8 +36,8 @@ remove() {
     gone=$1
     if [ "$kind" = beside ] && [ -d "$1" ]; then
         case $1 in
-            "$data".*) gone=$data.part.quorate-removed-$$ ;;
-            *) gone=$wal.part.quorate-removed-$$ ;;
+            "$data".*) gone=$data.part.quorate-replaced-$$ ;;
+            *) gone=$wal.part.quorate-replaced-$$ ;;
         esac
         output=$(mv -- "$1" "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
     fi

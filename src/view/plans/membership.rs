@@ -72,7 +72,7 @@ pub(super) fn details(action: &MembershipAction) -> Vec<(&'static str, String)> 
     match &action.change {
         MembershipChange::Retire(Retirement { keeps_service, .. }) => {
             let what = if *keeps_service { "its data" } else { "its data, binary and service definition" };
-            rows.push(("moves", format!("{what}, each to PATH.quorate-removed-RUN")));
+            rows.push(("moves", format!("{what}, each to PATH.quorate-replaced-RUN")));
         }
         MembershipChange::Join(Joining { first_start, .. }) if !first_start.is_empty() => {
             rows.push(("start", format!("once with {}, then with its own configuration", first_start.join(" "))));

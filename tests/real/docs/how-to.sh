@@ -15,7 +15,7 @@ BACKUP=
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-case "\$*" in restart | defrag* | apply | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+case "\$*" in restart | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
@@ -86,6 +86,14 @@ assert_file "$WORK/quorate.prom"
 (wait_for 60 "the service has run a check" curl -fsS "http://127.0.0.1:$port/healthz" && pkill -TERM -f "$QUORATE drift -every=15m") &
 run_documented drift 0 "quorate drift -every=15m -listen=127.0.0.1:9799"
 run_documented rewrite-settings 0 "quorate explain experimental-initial-corrupt-check"
+
+# real/members/basic.sh adds and removes members with the same commands.
+for page in add-members remove-members; do
+  run_documented "$page" 0 "quorate plan"
+  run_documented "$page" 0 "quorate apply"
+done
+run_documented replace-members 0 "quorate plan -replace=m2"
+run_documented replace-members 0 "quorate apply -replace=m2"
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)

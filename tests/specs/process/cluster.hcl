@@ -85,8 +85,18 @@ variable "settings_policy" {
   default = "keep"
 }
 
+variable "members" {
+  type    = list(string)
+  default = ["m1", "m2", "m3"]
+}
+
+variable "absent" {
+  type    = list(string)
+  default = []
+}
+
 locals {
-  members = toset(["m1", "m2", "m3"])
+  members = toset(var.members)
 }
 
 cluster "test" {
@@ -107,6 +117,7 @@ cluster "test" {
 
   member "all" {
     for_each   = local.members
+    state      = contains(var.absent, each.key) ? "absent" : "present"
     address    = var.address
     client_url = "http://${var.address}:${var.ports["${each.key}_client"]}"
     peer_url   = "http://127.0.0.1:${var.ports["${each.key}_peer"]}"

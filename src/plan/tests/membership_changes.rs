@@ -1,0 +1,186 @@
+//! Adding, removing and replacing members.
+
+use std::path::Path;
+
+use super::builders::*;
+use crate::observe::inventory::Observed;
+use crate::plan::model::{Action, Gate, MembershipChange, Plan, Refusal};
+use crate::plan::{Input, membership};
+use crate::runtime::Templates;
+use crate::view::{Style, plan_text};
+
+impl Situation {
+    /// Takes the member out of the member list, and off its host.
+    fn not_created(self, member: &str) -> Self {
+        let mut situation = self.unlisted(member).host(member, |host| {
+            (host.member, host.unit) = (None, None);
+            host.processes.clear();
+        });
+        situation.view(member).etcd = Observed::Unknown { why: "nothing listens".to_owned() };
+        situation
+    }
+
+    fn unlisted(self, member: &str) -> Self {
+        self.every_etcd(|etcd| etcd.members.retain(|listed| listed.name != member))
+    }
+
+    fn absent(self, member: &str) -> Self {
+        self.declared(|cluster| {
+            let index = cluster.members.iter().position(|declared| declared.name.as_str() == member).unwrap();
+            cluster.absent.push(cluster.members.remove(index));
+        })
+    }
+
+    fn membership(&self, replace: &[&str]) -> Option<Result<Plan, Vec<Refusal>>> {
+        let input = Input {
+            cluster: &self.cluster,
+            state_dir: Path::new("/srv/prod/.quorate"),
+            modules_dir: None,
+            templates: &Templates::default(),
+            inventory: &self.inventory,
+            knowledge: &KNOWLEDGE,
+            releases: &self.releases,
+            missing_releases: &self.missing,
+            held: None,
+            creation: self.creation,
+            cut_off: self.interrupted,
+            until: None,
+        };
+        membership::plan(&input, &replace.iter().map(|member| name(member)).collect::<Vec<_>>())
+    }
+
+    #[track_caller]
+    fn changed(&self, replace: &[&str]) -> Plan {
+        self.membership(replace).expect("a membership change").unwrap()
+    }
+
+    #[track_caller]
+    fn rules_against(&self, replace: &[&str]) -> Vec<String> {
+        self.membership(replace).unwrap().unwrap_err().into_iter().map(|refusal| refusal.rule).collect()
+    }
+}
+
+/// The steps that change something, and the backup.
+fn outline(plan: &Plan) -> String {
+    let steps = plan.steps().filter_map(|step| match &step.action {
+        Action::Backup(backup) => Some(format!("backup {}", backup.member)),
+        Action::CreateMember(create) => Some(format!("create {}", create.member)),
+        Action::Membership(action) => match action.change {
+            MembershipChange::CheckPeers { .. } => None,
+            MembershipChange::Remove { .. } => Some(format!("remove {}", action.member)),
+            MembershipChange::Retire(_) => Some(format!("retire {}", action.member)),
+            MembershipChange::Join(_) => Some(format!("join {}", action.member)),
+        },
+        _ => None,
+    });
+    steps.collect::<Vec<_>>().join(", ")
+}
+
+fn argument_of(plan: &Plan, member: &str, option: &str) -> String {
+    let args = &plan.creation_of(&name(member)).unwrap().args;
+    args.iter().find_map(|arg| arg.strip_prefix(&format!("--{option}="))).unwrap().to_owned()
+}
+
+fn warns(plan: &Plan, rule: &str) -> bool {
+    plan.warnings.iter().any(|warning| warning.rule == rule)
+}
+
+#[test]
+fn an_unchanged_membership_is_left_to_the_regular_planner() {
+    assert!(healthy("3.5.33").down("m3").membership(&[]).is_none());
+    assert!(with_members("3.5.33", 4).not_created("m4").absent("m4").membership(&[]).is_none());
+}
+
+#[test]
+fn each_new_member_lists_only_those_that_joined_before_it() {
+    let plan = with_members("3.5.33", 5).managed().not_created("m4").not_created("m5").changed(&[]);
+    assert_eq!(outline(&plan), "backup m2, create m4, join m4, create m5, join m5");
+    assert_eq!(argument_of(&plan, "m4", "initial-cluster").split(',').count(), 4);
+    assert_eq!(argument_of(&plan, "m5", "initial-cluster").split(',').count(), 5);
+    assert_eq!(argument_of(&plan, "m5", "initial-cluster-state"), "existing");
+    assert!(!warns(&plan, "odd-voters"));
+}
+
+#[test]
+fn a_new_member_of_an_adopted_cluster_is_derived_from_the_others() {
+    let plan = with_members("3.5.33", 4)
+        .option("m1", "listen-metrics-urls", "http://10.0.0.11:2381,http://10.0.0.111:2381")
+        .option("m1", "log-outputs", "/var/log/m1.log")
+        .option("m1", "auth-token", "jwt,pub-key=/etc/m1.pub")
+        .option("m2", "auth-token", "jwt,pub-key=/etc/m1.pub")
+        .not_created("m4")
+        .changed(&[]);
+    assert_eq!(argument_of(&plan, "m4", "listen-metrics-urls"), "http://10.0.0.14:2381,http://10.0.0.111:2381");
+    assert_eq!(argument_of(&plan, "m4", "log-outputs"), "/var/log/m4.log");
+    assert_eq!(argument_of(&plan, "m4", "auth-token"), "jwt,pub-key=/etc/m1.pub");
+    assert!(warns(&plan, "odd-voters"));
+}
+
+#[test]
+fn dead_members_leave_first_and_the_leader_last() {
+    let situation =
+        with_members("3.5.33", 6).not_created("m6").absent("m2").absent("m3").absent("m5").unreachable("m5");
+    let plan = situation.changed(&[]);
+    assert_eq!(outline(&plan), "backup m1, remove m5, create m6, join m6, remove m3, retire m3, remove m2, retire m2");
+    assert!(warns(&plan, "member-retired"));
+    let text = unwrapped(&plan_text(&plan, Style::plain(100)));
+    assert!(text.contains("Plan: 1 member to add, 3 members to remove."), "{text}");
+}
+
+#[test]
+fn a_removal_waits_for_all_other_voters() {
+    let plan = healthy("3.5.33").absent("m3").changed(&[]);
+    let removal = plan.steps().find(|step| matches!(step.action, Action::Membership(_))).unwrap();
+    let [Gate::Voters { members, peer_urls, .. }] = removal.before.as_slice() else { panic!("{removal:?}") };
+    assert_eq!((members.as_slice(), peer_urls.len()), ([name("m1"), name("m2")].as_slice(), 3));
+}
+
+#[test]
+fn a_replacement_is_finished_by_the_same_command() {
+    let plan = healthy("3.5.33").managed().down("m3").changed(&["m3"]);
+    assert_eq!(outline(&plan), "backup m2, remove m3, retire m3, create m3, join m3");
+    assert_eq!(plan.finished_by(), ["apply", "-replace=m3"]);
+}
+
+#[test]
+fn a_half_added_member_is_rebuilt_only_after_an_interrupted_run() {
+    let learner = healthy("3.5.33").managed().every_etcd(|etcd| etcd.members[2].is_learner = true);
+    assert!(learner.membership(&[]).is_none());
+    assert_eq!(outline(&learner.interrupted().changed(&[])), "backup m2, remove m3, retire m3, create m3, join m3");
+    let removed = healthy("3.5.33").managed().down("m3").unlisted("m3");
+    assert!(removed.membership(&[]).is_none());
+    assert_eq!(outline(&removed.interrupted().changed(&[])), "backup m2, retire m3, create m3, join m3");
+}
+
+#[test]
+fn a_host_that_now_serves_another_cluster_is_left_alone() {
+    let situation = with_members("3.5.33", 4).in_other_cluster("m4");
+    assert!(situation.rules_against(&["m4"]).contains(&"one-cluster".to_owned()));
+    assert_eq!(outline(&situation.absent("m4").changed(&[])), "backup m2, remove m4");
+}
+
+#[test]
+fn members_change_before_the_version() {
+    let situation = with_members("3.4.45", 4).not_created("m4").absent("m1").to("3.5.33");
+    let plan = Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.changed(&[]);
+    assert_eq!(plan.creation_of(&name("m4")).unwrap().version, version("3.4.45"));
+    let upgraded = plan.later[0].rung.steps.iter().filter_map(|step| match &step.action {
+        Action::Member(action) => Some(action.member.as_str()),
+        _ => None,
+    });
+    assert_eq!(upgraded.collect::<Vec<_>>(), ["m3", "m4", "m2"]);
+    assert_eq!(*plan.goal(), version("3.5.33"));
+}
+
+#[test]
+fn unsafe_changes_are_refused() {
+    let managed = |release| healthy(release).managed();
+    assert_eq!(managed("3.5.33").down("m1").down("m3").rules_against(&["m3"]), ["membership-quorum"]);
+    assert_eq!(managed("3.5.33").rules_against(&["m1", "m2", "m3"]), ["membership-quorum"]);
+    assert_eq!(managed("3.5.33").down("m1").absent("m3").rules_against(&[]), ["members-healthy"]);
+    assert_eq!(managed("3.5.33").unreachable("m2").absent("m2").rules_against(&[]), ["one-leader"]);
+    assert_eq!(managed("3.5.33").unreachable("m3").rules_against(&["m3"]), ["host-reachable"]);
+    assert_eq!(managed("3.5.33").rules_against(&["m9"]), ["member-declared"]);
+    assert_eq!(managed("2.3.8").absent("m3").rules_against(&[]), ["membership-supported"]);
+    assert_eq!(managed("3.2.32").not_created("m1").not_created("m3").rules_against(&[]), ["membership-supported"]);
+}
