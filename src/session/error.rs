@@ -197,7 +197,7 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
             "check the member's log for why the new binary failed, and fix it; then run `quorate apply` to finish \
              the upgrade"
         }
-        ExecuteError::StillListed { .. } | ExecuteError::NotListed { .. } => {
+        ExecuteError::StillListed { .. } | ExecuteError::NotListed { .. } | ExecuteError::ListUnchanged { .. } => {
             "check that the other members agree on a leader, then run `quorate apply` to recheck the member list and \
              continue"
         }

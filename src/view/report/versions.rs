@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, Line};
-use crate::plan::model::{Action, Plan};
+use crate::plan::model::{Action, MembershipAction, MembershipChange, Plan};
 use crate::units::MemberName;
 
 #[derive(Debug, Default, Clone)]
@@ -60,6 +60,9 @@ fn follow<'a>(plan: &'a Plan, entry: &'a Entry, after: &mut BTreeMap<&'a MemberN
                 *after.entry(member).or_default() = After { version: old.map(ToString::to_string), binary: None };
             }
             (Effect::StopAll, _) => after.values_mut().for_each(|member| member.version = None),
+            (Effect::Membership { member, .. }, Detail::LeftCluster { .. }) => {
+                after.entry(member).or_default().version = None;
+            }
             _ => {}
         },
         Entry::Outcome { effect: Effect::PutBack { member }, result: EffectResult::Failed { .. }, .. } => {
@@ -90,6 +93,9 @@ fn follow<'a>(plan: &'a Plan, entry: &'a Entry, after: &mut BTreeMap<&'a MemberN
             };
             match &step.action {
                 Action::Member(action) => serves(&action.member, action.to.to_string()),
+                Action::Membership(MembershipAction { member, change: MembershipChange::Join(_) }) => {
+                    serves(member, plan.summary.to.to_string());
+                }
                 Action::StartTogether { members } => {
                     members.iter().for_each(|member| serves(member, plan.summary.to.to_string()));
                 }
