@@ -205,8 +205,11 @@ fn check_all_listed(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMem
                 RefusalText {
                     seen: format!("{} is not in the cluster's member list", declared.name),
                     must: "every declared member must be in the cluster's member list".to_owned(),
-                    fix: format!("if it was removed on purpose, set state = \"absent\" in its block. To add it again without its old \
-                         data, run `quorate apply -replace={}`", declared.name),
+                    fix: format!(
+                        "if it was removed on purpose, set state = \"absent\" in its block. To add it again without \
+                         its old data, run `quorate apply -replace={}`",
+                        declared.name
+                    ),
                 },
                 None,
             );

@@ -21,8 +21,8 @@ pub(super) const DATA_OF_ONE_CLUSTER: Rule = check(
     "data-of-one-cluster",
     "The data of a stopped member must belong to the declared cluster, according to the cluster ID in its WAL.",
     "With another cluster's data, the member would serve wrong or stale keys to clients, or fail to start.",
-    "Restore the member's own data directory, or correct its data-dir. If its data is lost, remove it from the \
-     cluster and add it again with an empty data directory.",
+    "Restore the member's own data directory, or correct its data-dir. If its data is lost, run `quorate apply \
+     -replace=NAME`.",
 );
 
 pub(super) const CREATED_ONCE: Rule = check(
