@@ -243,8 +243,8 @@ fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str
 }
 
 /// The hint for a member that has another cluster's data.
-const FOREIGN_DATA_HINT: &str = "find and restore the member's own data directory, or correct `data-dir`. If its data is lost, replace the member \
-     with `quorate apply -replace=NAME`";
+const FOREIGN_DATA_HINT: &str = "find and restore the member's own data directory, or correct `data-dir`. If its \
+     data is lost, replace the member with `quorate apply -replace=NAME`";
 
 /// Describes members that run separate clusters under the same member ID.
 pub fn describe_separate_clusters(names: &[&str], etcd: &EtcdFacts) -> String {
