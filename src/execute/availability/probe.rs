@@ -88,7 +88,8 @@ fn is_rolling(plan: &Plan) -> bool {
     let stops_all = |action: &Action| {
         matches!(action, Action::StopAll { .. } | Action::MarkReplacement(_) | Action::ReplaceData(_))
     };
-    plan.steps().any(|step| step.action.disrupts().is_some()) && !plan.steps().any(|step| stops_all(&step.action))
+    let affects_clients = |action: &Action| action.disrupts().is_some() || matches!(action, Action::Membership(_));
+    plan.steps().any(|step| affects_clients(&step.action)) && !plan.steps().any(|step| stops_all(&step.action))
 }
 
 impl Watcher {

@@ -134,6 +134,8 @@ impl Action {
         match self {
             Self::Defragment(action) => Some(&action.member),
             Self::Member(action) => Some(&action.member),
+            // Its steps must not be reordered, and it checks its gates again before each request.
+            Self::Membership(_) => None,
             Self::Compact { .. }
             | Self::DisarmNoSpace { .. }
             | Self::Stage { .. }
