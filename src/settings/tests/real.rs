@@ -85,8 +85,9 @@ fn each_version_rejects_exactly_the_known_empty_keys() {
         let tops = KNOWLEDGE.flags().iter().filter_map(|flag| flag.key().split('.').next());
         let others: BTreeSet<&str> =
             tops.filter(|key| !fatal.contains(key) && !["data-dir", "election-timeout"].contains(key)).collect();
-        // etcd rejects old and new names together, with or without a value.
-        let (old, new): (Vec<&str>, Vec<&str>) = others.into_iter().partition(|key| key.starts_with("experimental-"));
+        // etcd rejects old and new names together, even when both are empty.
+        let (old, new): (Vec<&str>, Vec<&str>) =
+            others.into_iter().partition(|key| key.starts_with("experimental-") || *key == "log-output");
         assert!([old, new].iter().all(|keys| accepts_empty_keys(&etcd, keys)), "{text}");
     }
 }
