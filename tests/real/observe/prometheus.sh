@@ -80,7 +80,7 @@ metrics() {
   well_formed "$WORK/drift.prom"
   # Take the metrics of a cluster with certificates from the first of the two pages in a snapshot.
   sed -n '/^# HELP quorate_/,/^$/p; /^quorate_certificate/q' \
-    "$REPO/src/view/tests/snapshots/quorate__view__tests__drift__drift_for_other_readers.snap" >"$WORK/snapshot.prom"
+    "$REPO/src/view/tests/snapshots/quorate__view__tests__drift__drift_as_markdown_junit_and_metrics.snap" >"$WORK/snapshot.prom"
   grep -q '^quorate_certificate' "$WORK/snapshot.prom" || fail "no certificate: $(cat "$WORK/snapshot.prom")"
   well_formed "$WORK/snapshot.prom"
   # Check that promtool does reject invalid metrics.
