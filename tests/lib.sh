@@ -125,8 +125,8 @@ start_sshd() {
   use_fast_cipher "$WORK/$1/ssh_config"
 }
 
-# start_lab N [--tls]: boots the hosts h1..hN in $LAB_DIR (see tests/lab/up), and shuts them down at exit. Sets IN_NET
-# to a command prefix that enters their network.
+# start_lab N [OPTION...]: boots the hosts h1..hN in $LAB_DIR (see tests/lab/up), and shuts them down at exit. Sets
+# IN_NET to a command prefix that enters their network.
 start_lab() {
   need_root
   export LAB_DIR=$WORK/lab
@@ -145,8 +145,14 @@ on_host() { "$TESTS/lab/exec" "$@"; }
 
 # lab_etcd VERSION [OPTION...]: installs etcd without quorate (see tests/lab/install-etcd). Sets ENDPOINTS, UNIT,
 # BINARY, DATA, CURL_TLS and WRITER_TLS.
-lab_etcd() {
-  "$TESTS/lab/install-etcd" "$@"
+lab_etcd() { lab_install etcd "$@"; }
+# lab_install etcd|static-pods|containers|kubernetes VERSION [ARG...]: runs tests/lab/install-KIND, and sets the
+# variables that it writes. All but `etcd` need `start_lab N --containers`.
+lab_install() {
+  [[ $1 == etcd || $1 == containers && $3 != *compose* ]] || command -v micromamba >/dev/null ||
+    skip "needs micromamba, to install Kubernetes or Compose from conda-forge"
+  "$TESTS/lab/install-$1" "${@:2}"
+  shift
   # shellcheck source=/dev/null
   . "$LAB_DIR/etcd.env"
   # A new cluster starts at cluster version 3.0, and reaches its real version within seconds.
