@@ -79,6 +79,45 @@ lab_load_images() {
   done
 }
 
+# lab_start_engine HOST containerd|docker IMAGE...: enables and starts an engine with the IMAGEs. Loading one takes
+# seconds, so a new host gets a cached copy of an engine's store that has them.
+lab_start_engine() {
+  local host=$1 engine=$2 store=$lab_dir/hosts.d/$1/$2 image files=() cacheable=yes
+  for image in "${@:3}"; do
+    files+=("$(lab_image_file "$image")")
+    [[ ${files[-1]} == "$fixtures_cache"/* ]] || cacheable=
+  done
+  if [[ -n $cacheable && -z $(ls -A "$store") ]]; then
+    local cached
+    cached=$lab_cache/stores/$engine-$(echo "${files[*]}" | cat - "$lab_dir/hosts.d/base/var/lib/dpkg/status" | sha256sum | cut -c1-12)
+    fixtures_once "$cached" lab_save_store "$host" "$engine" "${files[*]}"
+    [[ -n $(ls -A "$store") ]] || lab_link_tree "$cached" "$store"
+    files=()
+  fi
+  lab_ssh "$host" systemctl --quiet enable --now "$engine"
+  lab_load_images "$host" "$engine" "${files[@]}"
+}
+
+# lab_save_store HOST ENGINE "FILE..." DIR: loads the images, and saves the parts of the store that hold them.
+lab_save_store() {
+  lab_ssh "$1" systemctl start "$2"
+  # shellcheck disable=SC2086 # a list, split on purpose
+  lab_load_images "$1" "$2" $3
+  lab_ssh "$1" systemctl --quiet stop docker.socket docker containerd
+  lab_link_tree "$lab_dir/hosts.d/$1/$2" "$4"
+  rm -rf "$4/network"
+}
+
+# lab_link_tree FROM TO: copies a tree, but hard-links the large files, which are layers and programs that never change.
+lab_link_tree() {
+  local large=(-type f -size +8M) file
+  mkdir -p "$2"
+  (cd "$1" && find . ! \( "${large[@]}" \) -print0 | tar --null --no-recursion -T - -cf -) | tar -C "$2" --numeric-owner -xpf -
+  find "$1" "${large[@]}" -printf '%P\n' | while read -r file; do
+    ln "$1/$file" "$2/$file" 2>/dev/null || cp -p "$1/$file" "$2/$file"
+  done
+}
+
 # lab_install_kubelet HOST CGROUP_DRIVER IMAGE...: starts containerd with the IMAGEs, and installs kubeadm and kubelet.
 # kubelet is enabled, but not started.
 lab_install_kubelet() {
@@ -87,7 +126,7 @@ lab_install_kubelet() {
   lab_ssh "$host" 'cat >/usr/local/sbin/before-kubelet' <"$fixtures_here/../lab/host/before-kubelet"
   lab_ssh "$host" sh -s -- "$(lab_fixture_path "$bin")" "$fixtures_registry/pause:$fixtures_pause" "$driver" \
     <"$fixtures_here/../lab/host/install-kubelet"
-  lab_load_images "$host" containerd pause "${@:3}"
+  lab_start_engine "$host" containerd pause "${@:3}"
 }
 
 # Prints the start of a KubeletConfiguration. The disk is the machine's, so its usage must neither evict pods nor remove

@@ -124,6 +124,17 @@ dependents_file() { # UNIT
     printf '/run/quorate-stopped-with-%s' "$1"
 }
 
+# Starts the dependent units that were stopped with this one. Otherwise they would stay down.
+start_dependents() { # UNIT
+    dependents=$(cat "$(dependents_file "$1")" 2>/dev/null)
+    [ -n "$dependents" ] || return 0
+    IFS=$nl
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    systemctl start --no-block -- $dependents >/dev/null 2>&1
+    rm -f -- "$(dependents_file "$1")"
+    unset IFS
+}
+
 report_unit() {
     emit active "$prop_active"
     emit sub "$prop_sub"
