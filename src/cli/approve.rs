@@ -1,4 +1,4 @@
-//! Asks for approval before changing a cluster. Only 'yes' is accepted.
+//! Asks for approval before changing a cluster. Only 'yes' is accepted, or the cluster's name to destroy it.
 
 use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use super::again;
 use super::context::{Context, Format, Screen};
 use super::failure::Failure;
-use crate::plan::model::Plan;
+use crate::plan::model::{Kind, Plan};
 use crate::session::{CommandRule, Live, Session};
 use crate::view::{Output, TerminalKind};
 
@@ -100,9 +100,15 @@ pub async fn ask(
     request: &Request,
 ) -> Result<(), Failure> {
     let command = request.command;
-    let what = format!("Quorate will perform the actions described above on cluster \"{}\".", plan.cluster);
     let _interrupt_guard = exit_on_interrupt(command, &context.screen);
-    let asked = confirm("Do you want to perform these actions?", &what, command, &context.screen);
+    let (cluster, screen) = (plan.cluster.to_string(), &context.screen);
+    let asked = if plan.kind == Kind::Destroy {
+        let what = "Quorate will stop all of its members for good, and move their data aside.";
+        confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, &cluster, command, screen)
+    } else {
+        let what = format!("Quorate will perform the actions described above on cluster \"{cluster}\".");
+        confirm("Do you want to perform these actions?", &what, command, screen)
+    };
     asked.map_err(|failure| match failure {
         Failure::Ruled { rule, message, todo } if todo.is_empty() => {
             Failure::Ruled { rule, message, todo: request.non_interactive_hints(context, session) }
@@ -148,8 +154,12 @@ impl Drop for InterruptGuard {
 
 /// Asks a question, and accepts only 'yes'.
 pub fn confirm(question: &str, what: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
+    confirm_with(question, what, "yes", command, screen)
+}
+
+fn confirm_with(question: &str, what: &str, expected: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
     let out = prompt_output(screen).unwrap_or(&screen.err);
-    out.write(&crate::view::question_text(question, what, screen.style()));
+    out.write(&crate::view::question_text_for(question, what, expected, screen.style()));
     if !is_answered_in_time() {
         out.write("\n");
         return Err(Failure::Ruled {
@@ -165,7 +175,7 @@ pub fn confirm(question: &str, what: &str, command: &str, screen: &Screen) -> Re
     // Input that is not valid UTF-8 is not 'yes'.
     let read = std::io::stdin().lock().take(MAX_ANSWER_BYTES).read_line(&mut answer);
     out.write("\n");
-    if read.is_ok() && is_yes(&answer) {
+    if read.is_ok() && is_exactly(&answer, expected) {
         return Ok(());
     }
     Err(Failure::Ruled {
@@ -191,8 +201,8 @@ fn is_answered_in_time() -> bool {
     }
 }
 
-fn is_yes(answer: &str) -> bool {
-    answer.strip_suffix('\n').unwrap_or(answer).trim_end_matches('\r') == "yes"
+fn is_exactly(answer: &str, expected: &str) -> bool {
+    answer.strip_suffix('\n').unwrap_or(answer).trim_end_matches('\r') == expected
 }
 
 #[cfg(test)]
@@ -201,6 +211,7 @@ mod tests {
 
     #[test]
     fn only_yes_is_yes() {
+        let is_yes = |answer| is_exactly(answer, "yes");
         assert!(is_yes("yes\n") && is_yes("yes\r\n") && is_yes("yes"));
         for no in ["", "\n", "y\n", "Yes\n", "YES\n", "yes please\n", "yes yes\n", "no\n", " yes\n", "yes \n"] {
             assert!(!is_yes(no), "{no:?}");

@@ -69,6 +69,8 @@ pub enum Command {
     Restart(MaintenanceArgs),
     /// Defragment all members, one at a time, and disarm NOSPACE once there is room.
     Defrag(DefragArgs),
+    /// Back up a cluster that quorate created, stop it, and move its members aside.
+    Destroy(super::destroy::DestroyArgs),
     /// Show a saved plan.
     Show(ShowArgs),
     /// Generate a graph of a plan's steps, rollbacks and point of no return.
@@ -598,6 +600,7 @@ impl Parsed {
     pub fn wants_verbose(&self) -> bool {
         match &self.command {
             Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.verbose,
+            Command::Destroy(args) => args.run.verbose,
             Command::Plan(PlanArgs { verbose, .. })
             | Command::Apply(ApplyArgs { verbose, .. })
             | Command::Show(ShowArgs { verbose, .. })
@@ -611,6 +614,7 @@ impl Parsed {
     pub fn wants_json(&self) -> bool {
         match &self.command {
             Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.json.json,
+            Command::Destroy(args) => args.run.json.json,
             Command::Plan(args) => args.json.json,
             Command::Apply(args) => args.json.json,
             Command::Rollback(args) => args.json.json,

@@ -91,6 +91,16 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ],
     ),
     (
+        "destroy",
+        &[
+            example("quorate destroy", "Show the plan, and ask for the cluster's name."),
+            example(
+                "quorate destroy -cluster=staging -auto-approve",
+                "Do not ask, but only destroy the cluster staging.",
+            ),
+        ],
+    ),
+    (
         "show",
         &[
             example("quorate show prod.plan", "Show a saved plan."),

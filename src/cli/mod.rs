@@ -13,6 +13,7 @@ mod backup;
 mod clean;
 mod completion;
 mod context;
+mod destroy;
 mod drift;
 mod examples;
 mod exit;
@@ -80,6 +81,7 @@ fn run(argv: Vec<OsString>) -> Exit {
         parsed.command,
         Command::Restart(_)
             | Command::Defrag(_)
+            | Command::Destroy(_)
             | Command::Apply(_)
             | Command::Backup(_)
             | Command::Rollback(_)
@@ -126,6 +128,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
             let job = Job::Defrag { compact: *compact };
             run_on_spec(with_values(&run.declared)?, |context| maintenance::run(job, run, context))
         }
+        Command::Destroy(args) => run_on_spec(with_values(&args.run.declared)?, |context| destroy::run(args, context)),
         Command::Plan(args) => run_on_spec(with_values(&args.declared)?, |context| plan::run(args, context)),
         // A saved plan contains its variable values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),

@@ -381,7 +381,7 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<Option<AbortReport>>>) -> Result<Sto
     Ok(receiver)
 }
 
-fn session_failure(error: SessionError, session: &Session) -> Failure {
+pub(super) fn session_failure(error: SessionError, session: &Session) -> Failure {
     match error {
         SessionError::Refused(refusals) => Failure::Refused { cluster: session.cluster.name.to_string(), refusals },
         error => failure_of(error),

@@ -27,23 +27,17 @@ const FOREIGN_OPTIONS: [(&str, &str); 10] = [
     ("lock-timeout", "a run does not wait for a lock; it fails and reports the holder"),
     ("refresh", "every plan observes the live cluster"),
     ("refresh-only", "run `quorate drift` to check the cluster without changing it"),
-    ("destroy", "quorate does not destroy clusters; run `quorate clean` to remove its leftover files from the hosts"),
+    ("destroy", "run `quorate destroy`, which shows its plan before it asks"),
 ];
 
 /// Commands that users know from other tools, each with a hint about quorate's equivalent.
-const FOREIGN_COMMANDS: [(&str, &str); 10] = [
+const FOREIGN_COMMANDS: [(&str, &str); 8] = [
     ("start", "run `quorate apply` to start members that are down"),
-    (
-        "restart",
-        "run `quorate apply` to start members that are down; restart a running member with its service manager, such \
-         as `systemctl restart`",
-    ),
     (
         "init",
         "no initialization is needed: write a spec (or generate one from a running cluster with `quorate import`), \
          then run `quorate plan`",
     ),
-    ("destroy", "quorate does not destroy clusters; stop the members and remove their data manually"),
     ("upgrade", "set the new version in the spec, then run `quorate apply`"),
     (
         "downgrade",

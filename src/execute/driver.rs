@@ -106,7 +106,7 @@ impl<'a> Driver<'a> {
         self.performer.finish_flush().await;
         self.performer.clean_up().await;
         self.performer.report_unexpected_log_lines().await;
-        if ending == Ending::Succeeded {
+        if ending == Ending::Succeeded && self.performer.plan.kind != Kind::Destroy {
             self.report_late_problems().await?;
         }
         Ok(ending)

@@ -3,8 +3,6 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
 use crate::etcd::{EtcdError, MemberRequest};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
@@ -15,10 +13,9 @@ use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, describe_death};
 use crate::execute::observer::Observer;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::inventory::ListedMember;
-use crate::plan::host_of;
 use crate::plan::model::{Action, Gate, Joining, MembershipChange, MembershipOperation, Retirement, Step};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::runtime::{DataPaths, Digest, MemberNow, PortState, Room, StartOutcome, StopOutcome};
+use crate::runtime::{DataPaths, Digest, MemberNow, Room, StartOutcome, StopOutcome};
 use crate::units::{Hinted, MemberId, MemberName};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -40,7 +37,9 @@ pub(super) async fn perform(
     let Action::Membership(action) = &step.action else { return Err(ExecuteError::WrongStep { step: step.id }) };
     let task = Task { performer, step, name: &action.member };
     match (operation, &action.change) {
-        (Op::CheckPeers, MembershipChange::CheckPeers { peer_urls, peers }) => task.check_peers(peer_urls, peers).await,
+        (Op::CheckPeers, MembershipChange::CheckPeers { peer_urls, peers }) => {
+            super::peer_ports::check(performer, &action.member, peer_urls, peers).await
+        }
         (Op::TransferLeadership, MembershipChange::Remove { transferee: Some(to), .. }) => {
             task.transfer_leadership(to, observer).await
         }
@@ -81,42 +80,6 @@ impl<'w> Task<'_, 'w> {
     /// Returns the member's entry in the list of any peer.
     fn entry<'o>(&self, joining: &Joining, observation: &'o GateObservation) -> Option<&'o ListedMember> {
         self.peers().iter().find_map(|peer| find(&observation.members.get(peer)?.known()?.members, joining))
-    }
-
-    async fn check_peers(&self, own_urls: &[String], peers: &[MemberName]) -> Result<EffectResult, ExecuteError> {
-        // Nothing listens on the new member's port yet, so a refused connection shows that its host is reachable.
-        let mut probes = Vec::new();
-        for peer in peers {
-            let listed = self.performer.plan.basis.member_list.iter().filter(|listed| listed.name == peer.as_str());
-            probes.extend(listed.flat_map(|listed| &listed.peer_urls).map(|url| (self.name, url, true)));
-            probes.extend(own_urls.iter().map(|url| (peer, url, false)));
-        }
-        let each = probes.into_iter().map(async |(from, url, listens)| {
-            let state = match (host_of(url), url.rsplit_once(':')) {
-                (Some(address), Some((_, port))) => {
-                    self.performer.world.member(from)?.host.probe_port(address, port).await?
-                }
-                _ => PortState::Unknown,
-            };
-            Ok::<_, ExecuteError>((from, url, listens, state))
-        });
-        let (mut problems, mut is_complete) = (Vec::new(), true);
-        for probe in join_all(each).await {
-            match probe? {
-                (from, url, _, PortState::Unreachable) | (from, url, true, PortState::Closed) => {
-                    problems.push(format!("the host of {from} cannot reach {url}"));
-                }
-                (.., state) => is_complete &= state != PortState::Unknown,
-            }
-        }
-        Ok(if !problems.is_empty() {
-            let todo = vec!["check the peer URLs, routes and firewalls; the member list was not changed".to_owned()];
-            EffectResult::Refused { reason: problems.join("; "), todo }
-        } else if is_complete {
-            done(Detail::Nothing)
-        } else {
-            skipped("some connections were not tried, because that needs bash and a TCP peer URL")
-        })
     }
 
     async fn transfer_leadership(

@@ -26,6 +26,7 @@ mod manual_recovery;
 pub mod member;
 mod membership;
 mod observer;
+mod peer_ports;
 mod pending;
 mod raft_snapshots;
 mod readd;

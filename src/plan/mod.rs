@@ -8,6 +8,7 @@
 pub mod basis;
 pub(crate) mod checks;
 mod create;
+pub(crate) mod destroy;
 pub mod file;
 pub mod grounds;
 pub mod layout;

@@ -226,6 +226,7 @@ impl Plan {
         let command = match self.kind {
             Kind::Restart => "restart",
             Kind::Defrag => "defrag",
+            Kind::Destroy => "destroy",
             Kind::NothingToDo | Kind::Create | Kind::Upgrade | Kind::Downgrade => "apply",
             Kind::Backup => "backup",
             Kind::Rollback => "rollback",
@@ -239,7 +240,9 @@ impl Plan {
         });
         let bump = self.restored_from().and_then(|backup| backup.bump_revision);
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
+        let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
         std::iter::once(command.to_owned())
+            .chain(skips_backup.then(|| "-skip-backup".to_owned()))
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)
@@ -305,6 +308,8 @@ pub enum Kind {
     Rollback,
     /// A restore of the whole cluster from a backup.
     Restore,
+    /// All members are stopped and moved aside.
+    Destroy,
     /// Members are added, removed or replaced.
     Membership,
 }
@@ -312,7 +317,7 @@ pub enum Kind {
 impl Kind {
     /// Returns whether the plan may stop all members at once, which the user must have requested explicitly.
     pub fn may_stop_all(self) -> bool {
-        matches!(self, Self::Rollback | Self::Restore)
+        matches!(self, Self::Destroy | Self::Rollback | Self::Restore)
     }
 }
 

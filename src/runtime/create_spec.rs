@@ -51,6 +51,26 @@ pub struct CreateSpec {
     /// The member joins an existing cluster, and so never bootstraps one, even if it loses its data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joins: bool,
+    /// The files of an existing member, adapted. They are written instead of the template's unit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copied: Option<CopiedService>,
+}
+
+/// A unit and its files, copied from another member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CopiedService {
+    pub from: MemberName,
+    pub unit: String,
+    /// Drop-ins, environment files and the config file.
+    pub files: Vec<CopiedFile>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CopiedFile {
+    pub path: String,
+    pub text: String,
 }
 
 /// A template's text and origin.

@@ -6,8 +6,8 @@ use futures_util::future::BoxFuture;
 use tonic::async_trait;
 
 use super::{
-    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, PortState, RaftSnapshot, Replaced, RestoreRequest,
-    RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
+    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, PortState, RaftSnapshot, Replaced,
+    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
 };
 use crate::host::Host;
 use crate::observe::inventory::V2Entries;
@@ -63,6 +63,13 @@ pub(crate) trait MemberHost: Send + Sync {
 
     /// Tries a TCP connection from this host.
     async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError>;
+    /// Listens on a port for a short time, with the program `etcd`. Returns `None` if that is not possible.
+    async fn listen(&self, _etcd: &str, _address: &str, _port: &str) -> Result<Option<Listener>, RuntimeError> {
+        Ok(None)
+    }
+    async fn stop_listening(&self, _listener: Listener) -> Result<(), RuntimeError> {
+        Ok(())
+    }
 }
 
 #[async_trait]
@@ -169,5 +176,13 @@ impl MemberHost for Host {
 
     async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError> {
         super::peer_port::probe_port(self, address, port).await
+    }
+
+    async fn listen(&self, etcd: &str, address: &str, port: &str) -> Result<Option<Listener>, RuntimeError> {
+        super::peer_port::listen(self, etcd, address, port).await
+    }
+
+    async fn stop_listening(&self, listener: Listener) -> Result<(), RuntimeError> {
+        super::peer_port::stop_listening(self, listener).await
     }
 }

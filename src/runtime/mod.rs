@@ -45,7 +45,7 @@ pub use binary::{
 };
 pub use copy_progress::CopyProgress;
 pub use create::{create, remove_created};
-pub use create_spec::{CreateSpec, UnitTemplate, member_args};
+pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate, member_args};
 pub(crate) use database_file::database_is_missing;
 pub use error::{Refusal, RuntimeError};
 pub(crate) use installer::Installer;
@@ -56,7 +56,7 @@ pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
 pub(crate) use member_host::MemberHost;
 pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, layout, member_runtime};
 pub(crate) use package::owning_package;
-pub(crate) use peer_port::PortState;
+pub(crate) use peer_port::{Listener, PortState};
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
 pub use readd::{DataState, end_joining, inspect_data, set_data_aside, start_joining};
 pub use replace::{

@@ -26,3 +26,27 @@ pub(super) async fn probe_port(host: &Host, address: &str, port: &str) -> Result
         _ => PortState::Unknown,
     })
 }
+
+/// A listener ends by itself after this many seconds, in case the controller dies.
+const LISTEN_SECONDS: &str = "20";
+
+/// A process that accepts connections on a port, and does nothing with them.
+pub(crate) struct Listener {
+    pid: String,
+}
+
+/// Starts a listener with the program `etcd`. Returns `None` if it cannot listen there.
+pub(super) async fn listen(
+    host: &Host,
+    etcd: &str,
+    address: &str,
+    port: &str,
+) -> Result<Option<Listener>, RuntimeError> {
+    let response =
+        run_script(host, scripts::LISTEN_PORT, &["start", etcd, address, port, LISTEN_SECONDS], MARGIN).await?;
+    Ok(response.get("pid").map(|pid| Listener { pid: pid.to_owned() }))
+}
+
+pub(super) async fn stop_listening(host: &Host, listener: Listener) -> Result<(), RuntimeError> {
+    run_script(host, scripts::LISTEN_PORT, &["stop", &listener.pid], MARGIN).await.map(drop)
+}

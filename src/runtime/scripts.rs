@@ -62,6 +62,7 @@ scripts! {
     REMOVE_LEFTOVERS = "remove leftovers", ["lib-common.sh", "lib-leftovers.sh", "remove-leftovers.sh"];
     REMOVE_PROCESS = "remove the member", ["lib-common.sh", "lib-process.sh", "remove-process.sh"];
     PROBE_PORT = "check a peer port", ["lib-common.sh", "probe-port.sh"];
+    LISTEN_PORT = "listen on a peer port", ["lib-common.sh", "listen-port.sh"];
     RETIRE_PROCESS = "retire the member", ["lib-common.sh", "lib-replace.sh", "lib-retire.sh", "retire-process.sh"];
     RETIRE_SYSTEMD = "retire the member", ["lib-common.sh", "lib-systemd.sh", "lib-replace.sh", "lib-retire.sh", "retire-systemd.sh"];
     ENABLE_SYSTEMD = "enable the unit", ["lib-common.sh", "enable-systemd.sh"];

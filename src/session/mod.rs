@@ -9,6 +9,7 @@ mod baseline;
 mod choose;
 mod clean;
 mod connect;
+mod destroy;
 mod drift;
 mod error;
 mod history;

@@ -335,6 +335,7 @@ impl Session {
         tracing::debug!("observed all hosts and members");
         self.remember_files(&seen_files, &observation);
         self.record_if_serving(&observation.inventory);
+        self.ignore_destroyed_data(&mut observation.inventory);
         self.remember_new_members(&observation.inventory);
         Ok(Live { hosts, observation, found: FetchedReleases::default(), restore: None, locks, scope })
     }

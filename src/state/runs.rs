@@ -134,12 +134,22 @@ impl State {
         self.served_mark(cluster).try_exists().unwrap_or(true)
     }
 
-    /// Records that the cluster has served. The marker lasts until the runs directory is removed.
+    /// Records that the cluster has served. The marker lasts until the cluster is destroyed, or the runs directory is
+    /// removed.
     pub fn mark_served(&self, cluster: &ClusterName) -> Result<(), StateError> {
         let path = self.served_mark(cluster);
         self.private("runs")?;
         let made = fs::OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&path);
         made.and_then(|file| file.sync_all()).map_err(StateError::io(&path, "cannot be written"))
+    }
+
+    /// Removes the marker of [`Self::mark_served`], if there is one.
+    pub(crate) fn unmark_served(&self, cluster: &ClusterName) -> Result<(), StateError> {
+        let path = self.served_mark(cluster);
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+            removed => removed.map_err(StateError::io(&path, "cannot be removed")),
+        }
     }
 
     fn served_mark(&self, cluster: &ClusterName) -> PathBuf {

@@ -40,6 +40,7 @@ pub(crate) use health::status::verbose_status_text;
 pub use health::status::{status_json, status_text};
 pub use import::{import_json, import_text};
 pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
+pub(crate) use notes::question_text_for;
 pub use notes::{
     applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,
     report_text, saved_text, variable_text, version_json, version_text,

@@ -76,11 +76,15 @@ pub fn report_failed_text(why: &str, style: Style) -> String {
 /// The approval prompt. It does not end with a newline, so the answer is typed on the same line.
 #[must_use]
 pub fn question_text(question: &str, what: &str, style: Style) -> String {
+    question_text_for(question, what, "yes", style)
+}
+
+pub(crate) fn question_text_for(question: &str, what: &str, expected: &str, style: Style) -> String {
     let mut page = Page::new(style);
     page.blank();
     page.text(0, Tone::Strong, question);
     page.text(2, Tone::Plain, what);
-    page.text(2, Tone::Plain, "Only 'yes' will be accepted to approve.");
+    page.text(2, Tone::Plain, &format!("Only '{expected}' will be accepted to approve."));
     page.blank();
     page.finish() + "  " + &paint(style.color, Tone::Strong, "Enter a value:") + " "
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::member::{create_spec, token_prefix};
+use super::member::{create_spec, is_token_of, token_prefix};
 use crate::observe::inventory::{HostFacts, MemberView};
 use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::rules::PlanRule;
@@ -135,14 +135,11 @@ pub fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
 
 /// Returns the members of this cluster that the spec does not declare, identified by the token that quorate gave them.
 fn renamed(cluster: &Cluster, survey: &Survey<'_>) -> Vec<MemberName> {
-    let prefix = format!("{}-", token_prefix(cluster));
-    // The cluster name is followed by the creation time. A further dash means another cluster with a longer name.
-    let is_ours = |token: &str| token.strip_prefix(&prefix).is_some_and(|timestamp| !timestamp.contains('-'));
     let hosts = survey.members.iter().filter_map(|member| match member.standing {
         MemberState::Absent { host } => Some(host),
         _ => None,
     });
-    let beside = hosts.flat_map(|host| &host.beside).filter(|(_, token)| is_ours(token));
+    let beside = hosts.flat_map(|host| &host.beside).filter(|(_, token)| is_token_of(cluster, token));
     let names: BTreeSet<MemberName> = beside.filter_map(|(name, _)| name.parse().ok()).collect();
     names.into_iter().filter(|name| cluster.members.iter().all(|declared| declared.name != *name)).collect()
 }

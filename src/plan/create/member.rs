@@ -128,7 +128,14 @@ pub fn token_prefix(cluster: &Cluster) -> String {
     format!("quorate-{}", cluster.name)
 }
 
-/// Returns the data and WAL paths that a declared member is created with.
+/// Returns whether quorate gave this token to a cluster of this name.
+pub fn is_token_of(cluster: &Cluster, token: &str) -> bool {
+    // The name is followed by the creation time. A further dash means another cluster with a longer name.
+    let timestamp = token.strip_prefix(&format!("{}-", token_prefix(cluster)));
+    timestamp.is_some_and(|timestamp| !timestamp.contains('-'))
+}
+
+/// Returns the paths that a declared member is created with.
 pub fn site(cluster: &Cluster, name: &MemberName) -> Option<Site> {
     let declared = cluster.members.iter().find(|member| member.name == *name)?;
     create_spec(cluster, declared, BTreeMap::new()).site().ok()
@@ -164,6 +171,7 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
         tells_ready: true,
         unit_template: None,
         joins: false,
+        copied: None,
     }
 }
 

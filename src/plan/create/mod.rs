@@ -27,7 +27,7 @@ pub use existing::{
     add_start_over_hint, conflicts, created_from_older_spec, hosts_are_empty, leftovers, mark_never_served_as_stopped,
     only_needs_start, refuse_recreation,
 };
-pub use member::{actions, actions_with, scheme_and_port, site};
+pub use member::{actions, actions_with, is_token_of, scheme_and_port, site};
 
 /// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, MemberFacts};
+use crate::observe::inventory::{EtcdFacts, EtcdProcess, Inventory, MemberFacts};
 use crate::plan::checks::options::host_of;
 use crate::plan::survey::{MemberState, Survey};
 use crate::spec::model::{Cluster, Member, Ownership, Runtime};
@@ -24,6 +24,37 @@ const NOT_COPIED: [&str; 11] = [
     "initial-cluster-token",
 ];
 
+/// The existing member that a new one is derived from.
+#[derive(Clone, Copy)]
+pub struct Model<'a> {
+    pub declared: &'a Member,
+    pub facts: &'a MemberFacts,
+    pub etcd: &'a EtcdFacts,
+    process: &'a EtcdProcess,
+    /// A second member, which shows what differs between members.
+    pub other: Option<&'a MemberFacts>,
+}
+
+impl<'a> Model<'a> {
+    /// Returns the first serving member.
+    pub fn find(cluster: &'a Cluster, survey: &Survey<'a>) -> Option<Self> {
+        let mut serving = cluster.members.iter().filter_map(|declared| match survey.member(&declared.name)?.standing {
+            MemberState::Serving { facts, etcd, running } if !survey.is_in_other_cluster(etcd) => {
+                Some(Self { declared, facts, etcd, process: running?, other: None })
+            }
+            _ => None,
+        });
+        let first = serving.next()?;
+        Some(Self { other: serving.next().map(|other| other.facts), ..first })
+    }
+
+    /// Replaces this member's address and name with those of `new`.
+    pub fn substitute(&self, text: &str, new: &Member) -> String {
+        let text = replace_word(text, &self.declared.address, &new.address);
+        replace_word(&text, self.declared.name.as_str(), new.name.as_str())
+    }
+}
+
 /// Returns a spec under which quorate would create `new` like the existing members: with their account, paths, ports
 /// and options. Returns `None` unless the cluster is adopted and serving, and the member's host does not have it.
 pub(crate) fn derived_cluster(
@@ -37,18 +68,12 @@ pub(crate) fn derived_cluster(
     if cluster.runtime.is_managed() || !matches!(survey.member(&new.name)?.standing, MemberState::Absent { .. }) {
         return None;
     }
-    let mut serving = cluster.members.iter().filter_map(|declared| match survey.member(&declared.name)?.standing {
-        MemberState::Serving { facts, etcd, running } if !survey.is_in_other_cluster(etcd) => {
-            Some((declared, facts, etcd, running?))
-        }
-        _ => None,
-    });
-    let (model, facts, etcd, process) = serving.next()?;
-    let other = serving.next().map(|(_, facts, ..)| facts);
+    let model = Model::find(cluster, &survey)?;
+    let Model { facts, etcd, process, other, .. } = model;
     // A value that all members share is copied as it is, even if it happens to contain a member's name.
     let adapt = |value: &str, others: Option<&str>| match others {
         Some(others) if others == value => value.to_owned(),
-        _ => replace_word(&replace_word(value, &model.address, &new.address), model.name.as_str(), new.name.as_str()),
+        _ => model.substitute(value, new),
     };
     let mut settings = BTreeMap::new();
     for (name, value) in flags(facts, &etcd.server_version, knowledge) {
@@ -56,6 +81,11 @@ pub(crate) fn derived_cluster(
             let others = other.map(|other| other.option(name).map_or("", |option| option.value.as_str()));
             settings.insert(name.to_owned(), adapt(value, others));
         }
+    }
+    for (name, own_url) in [("listen-client-urls", &new.client_url), ("listen-peer-urls", &new.peer_url)] {
+        let urls = facts.option(name).map(|urls| replace_word(&urls.value, &model.declared.address, &new.address));
+        let urls = urls.filter(|urls| own_url.is_none() && urls.split(',').all(|url| can_listen(url, new)));
+        settings.extend(urls.map(|urls| (name.to_owned(), urls)));
     }
     settings.extend(cluster.settings.clone());
 
@@ -82,6 +112,13 @@ pub fn flags<'f>(facts: &'f MemberFacts, version: &Version, knowledge: &Knowledg
     known.map(|option| (option.name.as_str(), option.value.as_str())).collect()
 }
 
+/// Returns whether the new member's host can bind to the URL, which is not so if it has another of the model's addresses.
+fn can_listen(url: &str, new: &Member) -> bool {
+    let Some(host) = host_of(url) else { return false };
+    let is_local = |ip: std::net::IpAddr| ip.is_loopback() || ip.is_unspecified() || host == new.address;
+    host == "localhost" || host.parse().is_ok_and(is_local)
+}
+
 fn with_host(url: &str, address: &str) -> Option<String> {
     host_of(url)?;
     let (scheme, port) = crate::plan::create::scheme_and_port(url)?;
@@ -90,7 +127,7 @@ fn with_host(url: &str, address: &str) -> Option<String> {
 }
 
 /// Replaces `old` where it is not part of a longer word or number.
-fn replace_word(text: &str, old: &str, new: &str) -> String {
+pub fn replace_word(text: &str, old: &str, new: &str) -> String {
     let (mut replaced, mut from) = (String::new(), 0);
     for (start, _) in text.match_indices(old) {
         let end = start + old.len();

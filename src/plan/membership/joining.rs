@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::changes::{Change, Changes};
-use super::derive::{derived_cluster, flags};
+use super::copy::{copy_service, dependencies};
+use super::derive::{Model, derived_cluster, flags};
 use super::only;
 use crate::observe::inventory::{HostFacts, MemberFacts};
 use crate::plan::checks::findings::{Findings, RefusalText};
@@ -15,7 +16,8 @@ use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::release_size;
 use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
-use crate::spec::model::Cluster;
+use crate::runtime::render_unit;
+use crate::spec::model::{Cluster, Member};
 use crate::units::{HIDDEN, MemberName};
 
 /// A member that joins.
@@ -93,7 +95,7 @@ fn created(
     let is_for_later =
         |option: &str| !input.knowledge.has_flag(option, &changes.version) && changes.version != input.cluster.version;
     cluster.settings.retain(|option, _| !is_for_later(option));
-    let inventory = only(input.inventory, |name| name == change.name());
+    let (whole, inventory) = (input, only(input.inventory, |name| name == change.name()));
     let (input, survey) =
         (&Input { cluster: &cluster, inventory: &inventory, ..*input }, Survey::from_inventory(&inventory));
 
@@ -104,7 +106,7 @@ fn created(
     disk_space::check_store(input, &survey, size, findings);
 
     let token = changes.kept.iter().find_map(|member| member.facts()?.option("initial-cluster-token"));
-    let action = create::actions_with(input, &survey, findings, |spec| {
+    let mut action = create::actions_with(input, &survey, findings, |spec| {
         let own = spec.advertise_peer_urls.iter().map(|url| (spec.name.clone(), url.clone()));
         spec.initial_cluster = peers.iter().cloned().chain(own).collect();
         spec.joins = true;
@@ -114,6 +116,9 @@ fn created(
     })
     .pop()?;
     check_no_secret(change, &action.args, findings);
+    if !whole.cluster.runtime.is_managed() {
+        copy_files(whole, change.declared, &mut action, findings);
+    }
     let wal_dir = action.spec.site().ok().and_then(|site| site.wal_dir);
     let peer_urls = match cluster.settings.get("initial-advertise-peer-urls") {
         Some(urls) => urls.split(',').map(str::to_owned).collect(),
@@ -125,6 +130,36 @@ fn created(
         on_failure: Retirement { data_dir: action.data_dir.clone(), wal_dir, keeps_service: false },
         create: Some(action),
     })
+}
+
+/// Gives a new member of an adopted cluster the files of an existing one, or warns that it keeps the template's unit.
+fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findings: &mut Findings) {
+    let survey = Survey::from_inventory(input.inventory);
+    let Some(model) = Model::find(input.cluster, &survey) else { return };
+    let (name, from) = (&new.name, &model.declared.name);
+    let unit_of = |member: &MemberName| {
+        let service = survey.member(member).and_then(|member| member.host()?.service()?.unit_name());
+        service.unwrap_or_default()
+    };
+    match copy_service(&model, (new, &action.spec), (unit_of(from), unit_of(name)), input.knowledge) {
+        Ok(copied) => {
+            findings.pass(PlanRule::MemberFiles, format!("{name} gets the unit and configuration files of {from}"));
+            let needs = dependencies(&copied);
+            if !needs.is_empty() {
+                let text = format!("the host of {name} must have what its copied unit refers to: {}", needs.join("; "));
+                findings.warn(PlanRule::MemberFiles, Some(name), text, None);
+            }
+            action.spec.copied = Some(copied);
+            action.unit_file = render_unit(&action.spec).ok();
+        }
+        Err(obstacle) => {
+            let text = format!(
+                "{name} gets quorate's own unit with the options of {from} as flags. The files of {from} cannot be \
+                 copied, because {obstacle}"
+            );
+            findings.warn(PlanRule::MemberFiles, Some(name), text, None);
+        }
+    }
 }
 
 /// Checks that the host has no other etcd, and that the old member's client URL also reaches the new one.

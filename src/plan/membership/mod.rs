@@ -8,6 +8,7 @@
 
 mod changes;
 mod checks;
+mod copy;
 mod derive;
 mod joining;
 mod projection;

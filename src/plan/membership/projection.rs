@@ -1,13 +1,14 @@
 //! Describes the cluster without the changing members, and as it will be afterwards, so that the regular checks and the
 //! regular planner can be used on it.
 
-use super::changes::Changes;
+use super::changes::{Change, Changes};
+use super::derive::{derived_cluster, replace_word};
 use super::only;
-use crate::observe::inventory::{Inventory, ListedMember, MemberView, Observed};
-use crate::plan::Input;
+use crate::observe::inventory::{HostFacts, Inventory, ListedMember, MemberView, Observed};
 use crate::plan::checks::findings::Findings;
 use crate::plan::model::{Foreseen, Refusal};
 use crate::plan::rules::PlanRule;
+use crate::plan::{Input, create};
 use crate::spec::model::{Cluster, Member};
 use crate::units::MemberId;
 
@@ -27,7 +28,8 @@ pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
     (cluster, inventory)
 }
 
-/// Returns the cluster after the changes. Each new member is assumed to look like the first member that is kept.
+/// Returns the cluster after the changes. Each new member is assumed to look like the first member that is kept,
+/// apart from its paths.
 pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
     let (mut cluster, mut inventory) = kept(input, changes);
     cluster.version = input.cluster.version.clone();
@@ -45,8 +47,9 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Invento
             added.extend(entry.map(|entry| ListedMember { id, name: name.to_string(), ..entry.clone() }));
             etcd.member_id = id;
         }
+        relocate(input, change, &declared, &mut view);
         inventory.members.push(view);
-        cluster.members.push(Member { name, ..declared.clone() });
+        cluster.members.push(Member { name, data_dir: change.declared.data_dir.clone(), ..declared.clone() });
     }
     for view in &mut inventory.members {
         if let Observed::Known(etcd) = &mut view.etcd {
@@ -55,6 +58,28 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Invento
         }
     }
     (cluster, inventory)
+}
+
+/// Gives the copy of `model` the paths that the joining member will have.
+fn relocate(input: &Input<'_>, change: &Change<'_>, model: &Member, view: &mut MemberView) {
+    let Observed::Known(HostFacts { member: Some(facts), .. }) = &mut view.host else { return };
+    let derived = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge);
+    let (binary, data_dir, wal_dir) = match change.member.facts().filter(|_| !input.cluster.runtime.is_managed()) {
+        Some(own) => (own.binary.path.clone(), own.data_dir.path.clone(), own.data_dir.wal_dir.clone()),
+        None => {
+            let Some(site) = create::site(derived.as_ref().unwrap_or(input.cluster), change.name()) else { return };
+            (site.binary, site.data_dir, site.wal_dir)
+        }
+    };
+    (facts.binary.path, facts.data_dir.path, facts.data_dir.wal_dir) = (binary, data_dir, wal_dir);
+    // A path that another member has too does not depend on the member's name.
+    let others = input.inventory.members.iter().filter(|other| other.name != model.name);
+    let others: Vec<_> = others.filter_map(|other| other.host.known()?.member.as_ref()).collect();
+    for file in &mut facts.files {
+        if others.iter().flat_map(|other| &other.files).all(|other| other.path != file.path) {
+            file.path = replace_word(&file.path, model.name.as_str(), change.name().as_str());
+        }
+    }
 }
 
 /// Returns the rungs that follow the membership change.

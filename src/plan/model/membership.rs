@@ -97,7 +97,7 @@ impl super::Plan {
     /// Returns a `-replace` option for each member that the plan removes and adds again.
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);
-        names.filter(|name| self.removes(name)).map(|name| format!("-replace={name}"))
+        names.filter(|name| self.removes(name) && self.adds(name)).map(|name| format!("-replace={name}"))
     }
 
     fn has_membership_change(&self, name: &MemberName, is_wanted: impl Fn(&MembershipChange) -> bool) -> bool {

@@ -17,6 +17,13 @@ pub(super) const MEMBER_CAN_JOIN: Rule = check(
     "Correct the member's block or its configuration, as the refusal describes.",
 );
 
+pub(super) const MEMBER_FILES: Rule = check(
+    "member-files",
+    "A new member of an adopted cluster gets copies of an existing member's unit and configuration files.",
+    "All members are then maintained the same way. If the files cannot be copied, it gets quorate's own unit.",
+    "Review the files with `quorate plan -verbose`, and install whatever else the unit needs on the new host.",
+);
+
 pub(super) const MEMBER_RETIRED: Rule = check(
     "member-retired",
     "A removed member is stopped and disabled, and its data is moved aside, if its host can be reached.",

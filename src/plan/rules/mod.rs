@@ -1,6 +1,7 @@
 //! Descriptions of quorate's built-in checks and gates, each under a stable rule name. Facts about etcd itself are in
 //! `modules/etcd`.
 
+mod destroy;
 mod gates;
 mod hosts;
 mod maintenance;
@@ -86,6 +87,8 @@ plan_rules! {
     DowngradeUnderWay => versions::DOWNGRADE_UNDER_WAY,
     EtcdctlStays => hosts::ETCDCTL_STAYS,
     HostReachable => hosts::HOST_REACHABLE,
+    CreatedByQuorate => destroy::CREATED_BY_QUORATE,
+    FinalBackup => destroy::FINAL_BACKUP,
     CreatedOnce => members::CREATED_ONCE,
     HostsEmpty => hosts::HOSTS_EMPTY,
     DataDiskMounted => hosts::DATA_DISK_MOUNTED,
@@ -172,6 +175,7 @@ plan_rules! {
     WritesLost => recovery::WRITES_LOST,
     InitialCluster => membership::INITIAL_CLUSTER,
     MemberCanJoin => membership::MEMBER_CAN_JOIN,
+    MemberFiles => membership::MEMBER_FILES,
     MemberRetired => membership::MEMBER_RETIRED,
     MembershipFirst => membership::MEMBERSHIP_FIRST,
     MembershipQuorum => membership::MEMBERSHIP_QUORUM,

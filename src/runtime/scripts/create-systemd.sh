@@ -1,6 +1,8 @@
-# Creates a systemd member. Arguments: UNIT UNIT-FILE UNIT-TEXT USER DATA BIN-DIR (NAME SOURCE)...
+# Creates a systemd member. Arguments: UNIT UNIT-FILE UNIT-TEXT USER DATA BIN-DIR (/PATH TEXT)... (NAME SOURCE)...
 #
-# An existing file is never changed, unless an earlier attempt left it: it matches what would be written, or has the
+# Each PATH is a drop-in or configuration file. One that exists with other content is moved aside.
+#
+# An existing unit or binary is never changed, unless an earlier attempt left it: it matches what would be written, or has the
 # same cluster token.
 main() {
     unit=$1 file=$2 text=$3 user=$4 data=$5 bin=$6
@@ -12,7 +14,10 @@ main() {
     errors=$({ mkdir -p -- "$data" && chown -- "$user:" "$data" && chmod 0700 -- "$data"; } 2>&1) ||
         refuse_failed "creating $data" "$errors"
     while [ $# -ge 2 ]; do
-        install_program "$1" "$2"
+        case $1 in
+            /*) write_file "$1" "$2" ;;
+            *) install_program "$1" "$2" ;;
+        esac
         shift 2
     done
     errors=$({ printf '%s\n' "$text" >"$file.quorate-part" && chmod 0644 "$file.quorate-part" && flush "$file.quorate-part" &&
@@ -29,9 +34,9 @@ main() {
     finish ok
 }
 
-# Every new ext4 file system has lost+found, which etcd ignores.
+# Every new ext4 file system has lost+found, which etcd ignores. On a mount point, earlier data is moved aside within it.
 list_data_dir() {
-    find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3
+    find "$data/." ! -name . -prune ! -name lost+found ! -name 'member.quorate-*' 2>/dev/null | sed 's|.*/||' | head -n 3
 }
 
 refuse_existing() {
@@ -68,6 +73,7 @@ refuse_existing() {
         [ -z "$contents" ] || refuse exists "$data is not empty: $contents"
     fi
     while [ $# -ge 2 ]; do
+        case $1 in /*) shift 2 && continue ;; esac
         digest "$2"
         wanted=$digest
         [ -n "$wanted" ] || refuse missing "$2 does not exist"
@@ -96,6 +102,16 @@ make_user() {
         refuse missing "cannot create the user $user: neither useradd nor adduser is installed"
     fi || refuse_failed "creating the user $user" "$errors"
     emit user made
+}
+
+write_file() { # PATH TEXT
+    [ "$(cat -- "$1" 2>/dev/null)" != "$2" ] || [ ! -f "$1" ] || return 0
+    errors=$({ umask 022 && mkdir -p -- "${1%/*}/" && printf '%s\n' "$2" >"$1.quorate-part" && flush "$1.quorate-part" &&
+        { [ ! -e "$1" ] || mv -- "$1" "$1.quorate-replaced-$(date -u +%Y%m%dT%H%M%SZ)"; } && mv -- "$1.quorate-part" "$1"; } 2>&1) || {
+        rm -f -- "$1.quorate-part"
+        refuse_failed "writing $1" "$errors"
+    }
+    ! command -v restorecon >/dev/null 2>&1 || restorecon -- "$1" >/dev/null 2>&1
 }
 
 install_program() { # NAME SOURCE

@@ -8,8 +8,18 @@ main() {
     systemctl reset-failed -- "$service" >/dev/null 2>&1
     rm -f -- "$(joining_drop_in "$service")"
     move_data_aside "$data" "$wal"
+    [ $# = 0 ] || move_commands_aside
     for file in "$@"; do move_aside "$file"; done
     output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
     finish ok
+}
+
+# A drop-in with a command would override the unit of the next member on this host. Others, such as limits, stay.
+move_commands_aside() {
+    set +f
+    for file in "/etc/systemd/system/$service".d/*.conf; do
+        ! grep -qs '^[[:space:]]*ExecStart[[:space:]]*=' -- "$file" || move_aside "$file"
+    done
+    set -f
 }
 main "$@" </dev/null

@@ -133,6 +133,10 @@ impl MemberRuntime for SystemdMember<'_> {
         let file = format!("{UNIT_DIR}/{unit}");
         let bin_dir = check_path("binary directory", &systemd.bin_dir)?;
         let mut args = vec![unit, &file, text.trim_end(), check_user(systemd)?, &data_dir, &bin_dir];
+        for file in spec.copied.iter().flat_map(|copied| &copied.files) {
+            check_path("copied file", &file.path)?;
+            args.extend([file.path.as_str(), file.text.trim_end()]);
+        }
         for (program, source) in PROGRAMS.iter().zip(&staged) {
             args.extend([*program, source.as_str()]);
         }

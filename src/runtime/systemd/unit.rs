@@ -63,6 +63,9 @@ impl Templates {
             return Err(invalid("member", spec.name.as_str(), "is a plain process and has no unit"));
         };
         check_unit(&systemd.unit)?;
+        if let Some(copied) = &spec.copied {
+            return Ok(format!("{}\n", copied.unit.trim_end()));
+        }
         let site = spec.site()?;
         let failed = |error: minijinja::Error| RuntimeError::Template {
             name: template.to_owned(),
@@ -178,6 +181,7 @@ mod tests {
             tells_ready: true,
             unit_template: None,
             joins: false,
+            copied: None,
         }
     }
 

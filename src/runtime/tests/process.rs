@@ -251,6 +251,7 @@ fn spec(fixture: &Fixture) -> CreateSpec {
         tells_ready: true,
         unit_template: None,
         joins: false,
+        copied: None,
     }
 }
 

@@ -68,6 +68,7 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
         tells_ready: true,
         unit_template: None,
         joins: false,
+        copied: None,
     };
     let site = create(&fixture.host, &spec, &Templates::default()).await.unwrap();
     let staged = staged_path(&store, new_version, "etcd");

@@ -142,6 +142,7 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
         tells_ready: true,
         unit_template: None,
         joins: false,
+        copied: None,
     };
     let templates = Templates::default();
     let site = create(host, &spec, &templates).await.unwrap();

@@ -1,5 +1,6 @@
 //! Whether the cluster has ever served, or its creation was interrupted.
 
+use super::destruction::ends_cluster;
 use crate::journal::{Effect, Ending, Entry, FailureCause, Line};
 use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::Creation;
@@ -21,6 +22,9 @@ impl Session {
                 known = Creation::NotReadable;
                 continue;
             };
+            if ends_cluster(&run) {
+                break;
+            }
             let lines = &run.journal.lines;
             match (&run.plan, lines.last().map(|line| &line.entry)) {
                 (_, Some(Entry::RunEnded { ending: Ending::Succeeded })) => return Creation::Done,

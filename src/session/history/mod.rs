@@ -1,6 +1,7 @@
 //! Facts that the planner needs from stored runs.
 
 mod creation;
+mod destruction;
 mod last_run;
 #[cfg(test)]
 mod tests;

@@ -37,6 +37,14 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
 /// The one-line summary of a plan. It ends the plan, and `apply` of a saved plan begins with it.
 #[must_use]
 pub fn last_line(plan: &Plan) -> String {
+    if plan.kind == Kind::Destroy {
+        return match plan.members_changed() {
+            0 => format!("No changes. No member of cluster {} is on its hosts.", plan.cluster),
+            all => {
+                format!("Plan: {} to destroy. About {}.", count(all, "member", "members"), span(plan.summary.estimate))
+            }
+        };
+    }
     if plan.is_empty() && plan.summary.to.minor() != plan.declared.version.minor() {
         let direction = if plan.summary.to < plan.declared.version { "up" } else { "down" };
         return format!(
@@ -130,6 +138,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
     match (&plan.kind, &summary.from) {
         (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
         (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
+        (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
         (Kind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {
             format!("Cluster {}: cancel the rollback and stay at {from}", plan.cluster)

@@ -455,7 +455,8 @@ fn created(create: &CreateAction) -> Vec<(&'static str, String)> {
 /// Writes the arguments, one on each line, and the unit file.
 fn write_created_files(page: &mut Page, create: &CreateAction) {
     let indent = INDENT + NUMBER;
-    if !create.args.is_empty() {
+    let copied = create.spec.copied.as_ref();
+    if !create.args.is_empty() && copied.is_none() {
         page.text(indent, Tone::Faint, "arguments");
         for arg in &create.args {
             // Not wrapped, so that it can be copied.
@@ -463,7 +464,12 @@ fn write_created_files(page: &mut Page, create: &CreateAction) {
         }
     }
     if let Some(unit) = &create.unit_file {
-        page.text(indent, Tone::Faint, "unit file");
+        let origin = copied.map(|copied| format!(", copied from {}", copied.from)).unwrap_or_default();
+        page.text(indent, Tone::Faint, &format!("unit file{origin}"));
         page.verbatim(indent + FILE, Tone::Plain, unit);
+    }
+    for file in copied.iter().flat_map(|copied| &copied.files) {
+        page.text(indent, Tone::Faint, &file.path);
+        page.verbatim(indent + FILE, Tone::Plain, &file.text);
     }
 }

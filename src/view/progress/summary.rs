@@ -330,6 +330,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
             let what = match summary.kind {
                 Kind::Restart => "is restarted".to_owned(),
                 Kind::Defrag => "is defragmented".to_owned(),
+                Kind::Destroy => "is destroyed".to_owned(),
                 Kind::Create => format!("is created at {to}"),
                 Kind::Upgrade if summary.only_starts => "is started".to_owned(),
                 Kind::Upgrade | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
@@ -362,6 +363,10 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
         (Kind::Membership, _) => {
             "declare the previous members and apply: a removed member joins again as a new one".to_owned()
+        }
+        (Kind::Destroy, _) => {
+            "while no member has been moved aside, apply starts them again; after that, restore the final backup"
+                .to_owned()
         }
         (Kind::Downgrade, Some(from)) => {
             format!(
@@ -426,6 +431,15 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
             logs::write_causes(page, &summary.unexpected);
             for (index, what) in todo.iter().enumerate() {
                 row(page, if index == 0 { "fix" } else { "" }, &format!("{}. {what}", index + 1));
+            }
+        }
+        Some(Ending::Succeeded) if summary.kind == Kind::Destroy => {
+            let run = summary.run.as_deref().unwrap_or("RUN");
+            row(page, "kept", &format!("each member's files on its host, as PATH.quorate-replaced-{run}"));
+            for backup in &summary.backups {
+                let mut restore = summary.again.as_command("restore");
+                restore.words.push(backup.id.clone());
+                row(page, "undo", &format!("run {} with version = \"{}\"", restore.inline(), summary.to));
             }
         }
         Some(Ending::Succeeded) => {

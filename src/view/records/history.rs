@@ -73,6 +73,7 @@ impl RunRecord {
             how.push_str(match self.kind {
                 Some(Kind::Restart) => "; run `quorate restart` to continue",
                 Some(Kind::Defrag) => "; run `quorate defrag` to continue",
+                Some(Kind::Destroy) => "; run `quorate destroy` to continue",
                 Some(Kind::Rollback) => "; run `quorate rollback` to continue",
                 Some(Kind::Restore) => "; run `quorate restore` to continue",
                 _ => "; run `quorate plan` to see the remaining work",
@@ -133,6 +134,10 @@ impl RunRecord {
     /// Returns whether this run completed what an earlier run of the same cluster left unfinished.
     fn finished(&self, earlier: &Self) -> bool {
         let same_target = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
+        if self.kind == Some(Kind::Destroy) || earlier.kind == Some(Kind::Destroy) {
+            let is_same = self.cluster == earlier.cluster && self.kind == earlier.kind;
+            return is_same && self.has_succeeded() && !earlier.has_succeeded();
+        }
         let changes =
             |run: &Self| run.kind.is_some_and(|kind| !matches!(kind, Kind::Backup | Kind::Restart | Kind::Defrag));
         let is_repeat = self.kind == earlier.kind && matches!(self.kind, Some(Kind::Restart | Kind::Defrag));
@@ -152,6 +157,7 @@ impl RunRecord {
                 format!("{from} to {to}{}", goal.unwrap_or_default())
             }
             (Some(kind @ (Kind::Restart | Kind::Defrag)), _) => format!("{} at {to}", kind_word(kind)),
+            (Some(Kind::Destroy), _) => "destruction".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Membership), _) => format!("membership change at {to}"),
             (Some(Kind::Create), _) => format!("creation at {to}"),

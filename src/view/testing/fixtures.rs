@@ -644,5 +644,6 @@ fn create_spec(n: u32, to: &str) -> CreateSpec {
         tells_ready: true,
         unit_template: None,
         joins: false,
+        copied: None,
     }
 }

@@ -1,0 +1,70 @@
+//! How far `destroy` got. The runs before a destruction belong to a cluster that no longer exists.
+
+use crate::journal::{Detail, Effect, EffectResult, Entry};
+use crate::observe::inventory::{Inventory, Observed};
+use crate::plan::destroy::Begun;
+use crate::plan::model::Kind;
+use crate::session::Session;
+use crate::session::records::{changing_runs, has_succeeded};
+use crate::state::StoredRun;
+
+/// Part of the name of everything that quorate moves aside or copies on a host.
+const ASIDE: &str = ".quorate-";
+
+impl Session {
+    fn readable_runs(&self) -> impl Iterator<Item = StoredRun> {
+        changing_runs(&self.state, &self.cluster.name).into_iter().flatten().map_while(|(_, run)| run.ok())
+    }
+
+    /// Returns what the latest runs have done, if they are unfinished destructions that went past their backup.
+    pub(in crate::session) fn begun_destruction(&self) -> Option<Begun> {
+        let mut begun = None;
+        for run in self.readable_runs().take_while(|run| is_destruction(run) && !has_succeeded(run)) {
+            for line in run.journal.lines.iter().rev() {
+                match &line.entry {
+                    Entry::Intent { effect: Effect::StopAll | Effect::Membership { .. }, .. } => {
+                        begun = Some(Begun { backup: None });
+                    }
+                    Entry::Outcome { result: EffectResult::Done { detail: Detail::Backup { id, .. } }, .. }
+                        if begun.is_some() =>
+                    {
+                        return Some(Begun { backup: Some(id.clone()) });
+                    }
+                    _ => {}
+                }
+            }
+        }
+        begun
+    }
+
+    pub(in crate::session) fn was_destroyed_last(&self) -> bool {
+        self.readable_runs().next().is_some_and(|run| ends_cluster(&run))
+    }
+
+    /// Drops what a destroyed cluster left aside from the signs of an existing cluster, until a new one has served.
+    pub(in crate::session) fn ignore_destroyed_data(&self, inventory: &mut Inventory) {
+        if self.state.has_served(&self.cluster.name) || !self.readable_runs().any(|run| ends_cluster(&run)) {
+            return;
+        }
+        for view in &mut inventory.members {
+            let Observed::Known(host) = &mut view.host else { continue };
+            host.elsewhere.data.retain(|path| !path.contains(ASIDE));
+            host.beside.retain(|(name, _)| !name.contains(ASIDE));
+            if let Some(member) = host.member.as_mut().filter(|member| !member.data_dir.has_member) {
+                member.data_dir.rollback_points.clear();
+            }
+        }
+    }
+}
+
+fn is_destruction(run: &StoredRun) -> bool {
+    run.plan.as_ref().is_ok_and(|plan| plan.kind == Kind::Destroy)
+}
+
+/// Returns whether the run began to retire the last member. A crash may hide the outcome of that, so the cluster counts
+/// as existing until `destroy` has also seen the hosts empty and removed the marker that it has served.
+pub(super) fn ends_cluster(run: &StoredRun) -> bool {
+    let last = run.plan.as_ref().ok().and_then(|plan| plan.steps().last()).map(|step| step.id);
+    let is_last = |entry: &Entry| matches!(entry, Entry::Intent { step, .. } if Some(*step) == last);
+    is_destruction(run) && run.journal.lines.iter().any(|line| is_last(&line.entry))
+}
