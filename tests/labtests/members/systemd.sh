@@ -5,25 +5,11 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/lab-members.sh
+. "$TESTS/specs/lab-members.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
 start_lab 4 --tls
-
-# change [OPTION...]: applies, and checks that nothing is left to do.
-change() {
-  run_expect 0 quorate apply -auto-approve "$@"
-  note_done
-  run_expect 0 quorate plan -detailed-exitcode
-}
-assert_unit() { assert_eq "$(on_host "$1" 'systemctl is-active etcd; systemctl is-enabled etcd; true' 2>/dev/null | xargs)" "$2" "the unit on $1"; }
-clear_hosts() {
-  local host
-  for host in h1 h2 h3 h4; do
-    on_host "$host" 'systemctl --quiet disable --now etcd.service 2>/dev/null
-      rm -rf /etc/systemd/system/etcd.service* /var/lib/etcd* /usr/local/bin/etcd* /etc/etcd /etc/default/etcd
-      systemctl daemon-reload; systemctl reset-failed'
-  done
-}
 
 log "a created cluster"
 use_lab_spec created create 'release = "3.5.33"'
@@ -66,7 +52,8 @@ run_expect 1 quorate apply -auto-approve
 assert_contains "$OUT$ERR" "the host of h4 cannot reach https://10.77.0.12:2380"
 on_host h4 ip route del unreachable 10.77.0.12
 change
-assert_contains "$(on_host h4 systemctl cat etcd)" --snapshot-count=6000
+assert_contains "$(on_host h4 systemctl cat etcd)" --config-file=/etc/etcd/etcd.yml
+assert_contains "$(on_host h4 cat /etc/etcd/etcd.yml)" "snapshot-count: 6000"
 change -replace=h2
 sed -i 's/member "h1" .*/member "h1" {\n    address = "10.77.0.11"\n    state   = "absent"\n  }/' "$SPEC"/*.hcl
 change

@@ -15,7 +15,7 @@ BACKUP=
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-case "\$*" in restart | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+case "\$*" in destroy | restart | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
@@ -94,6 +94,11 @@ for page in add-members remove-members; do
 done
 run_documented replace-members 0 "quorate plan -replace=m2"
 run_documented replace-members 0 "quorate apply -replace=m2"
+
+run_documented destroy 0 "quorate destroy"
+BACKUP=$(basename "$(dirname "$(journal)")")
+run_documented destroy 0 "quorate destroy -cluster=test -auto-approve"
+run_documented destroy 0 "quorate restore ID"
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)
