@@ -4,7 +4,9 @@ use std::path::Path;
 
 use super::builders::*;
 use crate::observe::inventory::Observed;
-use crate::plan::model::{Action, Gate, MembershipChange, Plan, Refusal};
+use crate::observe::options::Sources;
+use crate::observe::settings::{SettingsFile, SettingsKind};
+use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusal};
 use crate::plan::{Input, membership};
 use crate::runtime::Templates;
 use crate::view::{Style, plan_text};
@@ -183,4 +185,82 @@ fn unsafe_changes_are_refused() {
     assert_eq!(managed("3.5.33").rules_against(&["m9"]), ["member-declared"]);
     assert_eq!(managed("2.3.8").absent("m3").rules_against(&[]), ["membership-supported"]);
     assert_eq!(managed("3.2.32").not_created("m1").not_created("m3").rules_against(&[]), ["membership-supported"]);
+}
+
+const PACKAGED_UNIT: &str = "[Service]\nEnvironment=ETCD_NAME=%H\nEnvironmentFile=-/etc/default/%H\n\
+                             ExecStartPre=/usr/lib/etcd/check\nExecStart=/usr/bin/etcd $DAEMON_ARGS\n";
+
+/// Three members with a packaged unit and an environment file each, and an empty host for m4.
+fn packaged() -> Situation {
+    (1..=3).fold(with_members("3.5.33", 4).not_created("m4"), |situation, number| {
+        let (member, ip) = (format!("m{number}"), address(number));
+        let variables = format!(
+            "# {member} at {ip}\n# set up like m1\nETCD_DATA_DIR=/var/lib/etcd\nETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380\n\
+             ETCD_ADVERTISE_CLIENT_URLS=http://{ip}:2379\nETCD_INITIAL_CLUSTER_STATE=new\n"
+        );
+        let assigned = variables.lines().filter_map(|line| line.split_once('=')).chain([("ETCD_NAME", member.as_str())]);
+        let environment = assigned.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let file = |path: &str, kind, text: &str| SettingsFile { path: path.to_owned(), kind, text: text.to_owned() };
+        situation.facts(&member, |facts| {
+            facts.args.clear();
+            facts.options = Sources { args: Vec::new(), environment }.options(None, &KNOWLEDGE);
+            facts.files = vec![
+                file("/usr/lib/systemd/system/etcd.service", SettingsKind::Unit, PACKAGED_UNIT),
+                file("/usr/lib/systemd/system/service.d/all.conf", SettingsKind::Unit, "[Service]\nNice=1\n"),
+                file(&format!("/etc/default/{member}"), SettingsKind::Environment, &variables),
+            ];
+        })
+    })
+}
+
+#[test]
+fn a_new_member_gets_the_files_of_a_packaged_one() {
+    let plan = packaged().changed(&[]);
+    let create = plan.creation_of(&name("m4")).unwrap();
+    assert_eq!(create.unit_file.as_deref(), Some(PACKAGED_UNIT), "{:?}", plan.warnings);
+    let files = &create.spec.copied.as_ref().unwrap().files;
+    assert!(files.iter().all(|file| !file.path.ends_with("all.conf")), "{files:?}");
+    let variables = &files.iter().find(|file| file.path == "/etc/default/m4").unwrap().text;
+    for line in [
+        "# m4 at 10.0.0.14",
+        "# set up like m1",
+        "ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380",
+        "ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.14:2379",
+        "ETCD_INITIAL_CLUSTER_STATE=existing",
+    ] {
+        assert!(variables.lines().any(|own| own == line), "{line} in {variables}");
+    }
+    let text = unwrapped(&render_plan(&plan));
+    assert!(text.contains("/etc/default/m4 # m4 at"), "{text}");
+    assert!(text.contains("copied unit refers to: ExecStartPre=/usr/lib/etcd/check"), "{text}");
+}
+
+#[test]
+fn files_that_cannot_be_copied_fall_back_to_the_template() {
+    for (situation, why) in [
+        (packaged().facts("m1", |facts| facts.files.truncate(2)), "does not read it"),
+        (packaged().facts("m1", |facts| facts.files[2].text.push_str("# http://u:p@proxy\n")), "a secret"),
+        (packaged().facts("m1", |facts| facts.started_by_other = true), "through a script"),
+        (packaged().option("m1", "discovery-srv", "example.com"), "sets discovery-srv"),
+    ] {
+        let plan = situation.changed(&[]);
+        assert_eq!(plan.creation_of(&name("m4")).unwrap().spec.copied, None);
+        let is_explained = plan.warnings.iter().any(|note| note.rule == "member-files" && note.text.contains(why));
+        assert!(is_explained, "{why}: {:?}", plan.warnings);
+    }
+}
+
+#[test]
+fn the_forecast_has_the_paths_of_a_new_member() {
+    let situation = with_members("3.4.45", 4).managed().not_created("m4").to("3.5.33");
+    let situation = situation.declared(|cluster| cluster.members[3].data_dir = Some("/srv/new".to_owned()));
+    let plan = Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.changed(&[]);
+    let upgrade = plan.later[0].rung.steps.iter().find_map(|step| match &step.action {
+        Action::Member(action) if action.member == name("m4") => Some(action),
+        _ => None,
+    });
+    let upgrade = upgrade.unwrap();
+    assert_eq!(upgrade.binary.path, plan.creation_of(&name("m4")).unwrap().binary_path);
+    let copies_own_data = |operation: &Operation| matches!(operation, Operation::CopyDataDir { from, .. } if from == "/srv/new");
+    assert!(upgrade.operations.iter().any(copies_own_data), "{upgrade:?}");
 }
