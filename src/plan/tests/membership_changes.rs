@@ -261,6 +261,7 @@ fn the_forecast_has_the_paths_of_a_new_member() {
     });
     let upgrade = upgrade.unwrap();
     assert_eq!(upgrade.binary.path, plan.creation_of(&name("m4")).unwrap().binary_path);
-    let copies_own_data = |operation: &Operation| matches!(operation, Operation::CopyDataDir { from, .. } if from == "/srv/new");
+    let copies_own_data =
+        |operation: &Operation| matches!(operation, Operation::CopyDataDir { from, .. } if from == "/srv/new");
     assert!(upgrade.operations.iter().any(copies_own_data), "{upgrade:?}");
 }

@@ -75,7 +75,7 @@ assert_key first
 
 log "after a crash among the retirements, only destroy continues"
 m1_etcdctl put kept second >/dev/null
-kill_at intent membership destroy
+kill_at outcome membership destroy
 backup=$(newest_backup)
 run_expect 1 quorate apply -auto-approve
 echo "$OUT$ERR"
