@@ -158,6 +158,10 @@ pub struct Report {
 }
 
 impl Report {
+    fn identity(&self) -> (Option<Site>, &str, &str) {
+        (self.site, &self.summary, &self.detail)
+    }
+
     fn hide(&mut self, sensitive: &str) {
         self.summary = sensitive::without_fragments(&self.summary, sensitive);
         self.detail = sensitive::without_fragments(&self.detail, sensitive);
@@ -276,8 +280,14 @@ impl Reports {
     /// Adds the reports for the elements of a `for_each`. A report common to all elements appears once, and the others
     /// are prefixed with the element's key.
     pub fn add_per_element(&mut self, per_element: Vec<(&str, Vec<Report>)>) {
+        let mut counts: BTreeMap<(Option<Site>, &str, &str), usize> = BTreeMap::new();
+        for (_, reports) in &per_element {
+            for identity in reports.iter().map(Report::identity).collect::<BTreeSet<_>>() {
+                *counts.entry(identity).or_default() += 1;
+            }
+        }
         let is_common =
-            |report: &Report| per_element.len() > 1 && per_element.iter().all(|(_, others)| others.contains(report));
+            |report: &Report| per_element.len() > 1 && counts.get(&report.identity()) == Some(&per_element.len());
         let with_key = |key: &str, report: &Report| {
             let detail = if is_common(report) {
                 report.detail.clone()
@@ -290,6 +300,11 @@ impl Reports {
         self.reports.extend(all.collect::<Vec<_>>());
     }
 
+    /// Puts `prefix` before the details of the reports after `count`.
+    pub fn prefix_after(&mut self, count: usize, prefix: &str) {
+        self.reports[count..].iter_mut().for_each(|report| report.detail.insert_str(0, prefix));
+    }
+
     pub fn has_errors(&self) -> bool {
         self.reports.iter().any(|report| report.severity == Severity::Error)
     }
@@ -297,7 +312,9 @@ impl Reports {
     /// Returns all diagnostics in file order, with secrets redacted.
     pub fn finish(mut self, sources: &Sources, secrets: &[String]) -> Vec<Diagnostic> {
         self.reports.sort_by_key(|report| (report.severity, report.site));
-        self.reports.dedup_by(|a, b| a.site == b.site && a.summary == b.summary && a.detail == b.detail);
+        let mut seen = BTreeSet::new();
+        self.reports.retain(|report| seen.insert((report.site, report.summary.clone(), report.detail.clone())));
+        let first_dropped = self.reports.get(MAX_SHOWN).map(|report| report.severity);
         let dropped = self.reports.len().saturating_sub(MAX_SHOWN);
         self.reports.truncate(MAX_SHOWN);
         let hidden = self.hide_sensitive_defaults(sources);
@@ -324,9 +341,9 @@ impl Reports {
                 }),
             })
             .collect();
-        if dropped > 0 {
+        if let Some(severity) = first_dropped {
             shown.push(Diagnostic {
-                severity: Severity::Error,
+                severity,
                 rule: SpecRule::Limits,
                 summary: format!("{dropped} more not shown"),
                 detail: format!("Only the first {MAX_SHOWN} are shown. Fix them, then run the command again."),

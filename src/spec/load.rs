@@ -3,24 +3,26 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::{Block, Body, Structure};
+use hcl_edit::structure::{Block, Structure};
 
-use super::blocks;
+use super::blocks::{self, output::OutputValue};
 use super::diagnostic::{Diagnostic, Diagnostics, Reports, Severity};
 use super::eval::{Cx, site_of};
-use super::locals;
+use super::instance::Evaluation;
 use super::model::Spec;
+use super::module_files::{self, Directory};
 use super::parse;
 use super::rule::SpecRule;
 use super::source::{self, FileId, Shown, Sources};
 use super::takes::OptionName;
 use super::text;
+use super::value::Value;
 use super::variables::{self, Unset};
 use crate::units::{Minor, Version, has_extension};
 
 /// The maximum number of spec files in one directory.
-const MAX_FILES: usize = 256;
-const TOP_LEVEL: [&str; 4] = ["quorate", "variable", "locals", "cluster"];
+pub const MAX_FILES: usize = 256;
+const TOP_LEVEL: [&str; 6] = ["quorate", "variable", "locals", "cluster", "module", "output"];
 
 /// The sources of variable values other than the files in the spec directory.
 #[derive(Debug, Clone, Default)]
@@ -91,41 +93,57 @@ pub fn load(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
 /// Validates a spec as far as possible without the values of unset variables. Returns the warnings.
 pub fn check(dir: &Path, inputs: &Inputs) -> Result<Vec<Diagnostic>, Diagnostics> {
     let check = || {
-        let (_, read) = read(dir, inputs, |blocks, files, found, cx| {
+        let ((), read) = read(dir, inputs, |blocks, files, found, cx| {
             cx.unset_is_unknown = true;
-            evaluate(blocks, files, inputs, found, cx)
+            evaluate(blocks, files, inputs, found, cx);
         })?;
         if read.failed { Err(Diagnostics(read.diagnostics)) } else { Ok(read.diagnostics) }
     };
     parse::with_stack(check).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
 }
 
-/// Returns the sorted names of the clusters in the files that parse, without evaluating anything.
+/// Returns the sorted names of the clusters that are known without any variable values, even if the spec has errors.
 #[must_use]
 pub fn cluster_names(dir: &Path) -> Vec<String> {
-    let read = || {
-        let (mut sources, mut reports) = (Sources::default(), Reports::default());
-        let found = find_files(dir, &mut reports).map(|found| found.spec).unwrap_or_default();
-        let mut names = Vec::new();
-        for path in &found {
-            let Some(file) = source::read(path, Shown::No, &mut sources, &mut reports) else { continue };
-            let body = parse::parse(file, &sources, &mut reports);
-            let clusters = body.blocks().filter(|block| block.ident.as_str() == "cluster");
-            names.extend(clusters.filter_map(|block| Some(block.labels.first()?.as_str().to_owned())));
+    declared_clusters(dir, &Inputs::default()).names
+}
+
+/// The names of a spec's clusters.
+#[derive(Default)]
+pub(crate) struct DeclaredClusters {
+    pub names: Vec<String>,
+    /// Whether there may be more, whose names depend on an unset variable or an invalid expression.
+    pub is_partial: bool,
+}
+
+/// Returns the names of the clusters, as far as errors and unset variables allow.
+pub(crate) fn declared_clusters(dir: &Path, inputs: &Inputs) -> DeclaredClusters {
+    let find =
+        || read(dir, inputs, |blocks, files, found, cx| evaluate(blocks, files, inputs, found, cx).declared).ok();
+    parse::with_stack(find).ok().flatten().map(|(declared, _)| declared).unwrap_or_default()
+}
+
+/// Evaluates the spec's `output` blocks.
+pub(crate) fn outputs(dir: &Path, inputs: &Inputs) -> Result<BTreeMap<String, OutputValue>, Diagnostics> {
+    let find = || {
+        let (outputs, read) =
+            read(dir, inputs, |blocks, files, found, cx| evaluate(blocks, files, inputs, found, cx).outputs)?;
+        match outputs {
+            Some(outputs) if !read.failed => {
+                Ok(outputs.iter().map(|(name, value)| (name.clone(), value.into())).collect())
+            }
+            _ => Err(Diagnostics(ensure_error(read.diagnostics))),
         }
-        names.sort();
-        names.dedup();
-        names
     };
-    parse::with_stack(read).unwrap_or_default()
+    parse::with_stack(find).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
 }
 
 /// Returns the variables that have no value, in declaration order. Returns none if the spec or a variable file has
 /// errors, because those must be fixed first.
 #[must_use]
 pub fn unset_variables(dir: &Path, inputs: &Inputs) -> Vec<Unset> {
-    let find = |blocks: &Blocks, files: &variables::Files, _: &SpecFiles, cx: &mut Cx| {
-        let declared = variables::declarations(blocks.of_type("variable"), cx);
+    let find = |blocks: &[Blocks], files: &variables::Files, _: &SpecFiles, cx: &mut Cx| {
+        let declared = variables::declarations(blocks[0].of_type("variable"), cx);
         variables::unset(&declared, files, &inputs.env, cx)
     };
     match parse::with_stack(|| read(dir, inputs, find)) {
@@ -135,7 +153,7 @@ pub fn unset_variables(dir: &Path, inputs: &Inputs) -> Vec<Unset> {
 }
 
 fn load_on_current_stack(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
-    let (spec, read) = read(dir, inputs, |blocks, files, found, cx| evaluate(blocks, files, inputs, found, cx))?;
+    let (spec, read) = read(dir, inputs, |blocks, files, found, cx| evaluate(blocks, files, inputs, found, cx).spec)?;
     match spec {
         Some(spec) if !read.failed => {
             Ok(Loaded { spec, warnings: read.diagnostics, secrets: read.secrets, sensitive: read.sensitive })
@@ -156,23 +174,19 @@ struct ReadOutcome {
 fn read<T>(
     dir: &Path,
     inputs: &Inputs,
-    then: impl FnOnce(&Blocks, &variables::Files, &SpecFiles, &mut Cx) -> T,
+    then: impl FnOnce(&[Blocks], &variables::Files, &SpecFiles, &mut Cx) -> T,
 ) -> Result<(T, ReadOutcome), Diagnostics> {
     let mut sources = Sources::default();
     let mut reports = Reports::default();
     let Some(found) = find_files(dir, &mut reports) else {
         return Err(Diagnostics(reports.finish(&sources, &[])));
     };
-    let mut bodies = Vec::new();
-    for path in &found.spec {
-        match source::read(path, Shown::Yes, &mut sources, &mut reports) {
-            Some(file) => bodies.push((file, parse::parse(file, &sources, &mut reports))),
-            None => reports.mark_incomplete(),
-        }
-    }
-    let blocks = Blocks::group(&bodies, &sources, &mut reports);
+    let directories = module_files::read(dir, &found.spec, &mut sources, &mut reports);
+    let group = |(index, directory)| Blocks::group(directory, index == 0, &sources, &mut reports);
+    let blocks: Vec<Blocks> = directories.iter().enumerate().map(group).collect();
+    let declarations = blocks.iter().flat_map(|blocks| blocks.of_type("variable"));
     // A file that does not parse could declare a sensitive variable, so values are hidden in that case too.
-    let shown = match variables::declares_secrets(blocks.of_type("variable").iter().map(|(_, block)| *block)) {
+    let shown = match variables::declares_secrets(declarations.map(|(_, block)| *block)) {
         false if !reports.has_errors() => Shown::Yes,
         _ => Shown::No,
     };
@@ -211,10 +225,26 @@ struct SpecFiles {
     auto: Vec<PathBuf>,
 }
 
+fn visible_paths(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut paths: Vec<PathBuf> = std::fs::read_dir(dir)?.filter_map(Result::ok).map(|entry| entry.path()).collect();
+    paths.sort();
+    paths.retain(|path| !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')));
+    Ok(paths)
+}
+
+fn is_spec_file(path: &Path) -> bool {
+    has_extension(path, "hcl") && !path.is_dir()
+}
+
+/// Returns the .hcl files of a module.
+pub fn spec_files(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    Ok(visible_paths(dir)?.into_iter().filter(|path| is_spec_file(path)).collect())
+}
+
 fn find_files(dir: &Path, reports: &mut Reports) -> Option<SpecFiles> {
     let shown = dir.display().to_string();
-    let entries = match std::fs::read_dir(dir) {
-        Ok(entries) => entries,
+    let paths = match visible_paths(dir) {
+        Ok(paths) => paths,
         Err(error) => {
             let reason = match error.kind() {
                 std::io::ErrorKind::NotFound => "The directory does not exist.".to_owned(),
@@ -227,12 +257,7 @@ fn find_files(dir: &Path, reports: &mut Reports) -> Option<SpecFiles> {
             return None;
         }
     };
-    let mut paths: Vec<PathBuf> = entries.filter_map(Result::ok).map(|entry| entry.path()).collect();
-    paths.sort();
-    let is_hidden = |path: &PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
-    paths.retain(|path| !is_hidden(path));
-    let is_spec = |path: &&PathBuf| has_extension(path, "hcl") && !path.is_dir();
-    let spec: Vec<PathBuf> = paths.iter().filter(is_spec).cloned().collect();
+    let spec: Vec<PathBuf> = paths.iter().filter(|path| is_spec_file(path)).cloned().collect();
     let auto = paths.iter().filter(|path| variables::is_auto_file(path)).cloned().collect();
     if spec.is_empty() {
         let detail = "A spec consists of one or more .hcl files. Select its directory with -chdir, write a new spec, or run \
@@ -248,22 +273,27 @@ fn find_files(dir: &Path, reports: &mut Reports) -> Option<SpecFiles> {
     Some(SpecFiles { spec, auto })
 }
 
-/// The blocks of all files, grouped by type, in file and line order.
-#[derive(Default)]
-struct Blocks<'a> {
+/// The blocks of one directory, grouped by type, in file and line order.
+pub struct Blocks<'a> {
+    pub directory: &'a Directory,
     by_kind: BTreeMap<&'a str, Vec<(FileId, &'a Block)>>,
 }
 
 impl<'a> Blocks<'a> {
-    fn of_type(&self, kind: &str) -> &[(FileId, &'a Block)] {
+    pub fn of_type(&self, kind: &str) -> &[(FileId, &'a Block)] {
         self.by_kind.get(kind).map_or(&[], Vec::as_slice)
     }
 
     /// Groups blocks by type and reports anything that is not allowed at the top level.
-    fn group(bodies: &'a [(FileId, Body)], sources: &Sources, reports: &mut Reports) -> Self {
-        let mut blocks = Self::default();
+    fn group(directory: &'a Directory, is_root: bool, sources: &Sources, reports: &mut Reports) -> Self {
+        let (mut blocks, bodies) = (Self { directory, by_kind: BTreeMap::new() }, &directory.bodies);
         for (file, structure) in bodies.iter().flat_map(|(file, body)| body.iter().map(|item| (*file, item))) {
             match structure {
+                Structure::Block(block) if !is_root && block.has_ident("quorate") => {
+                    let site = site_of(file, &block.ident, sources.whole(file));
+                    let detail = "A module cannot have a quorate block. Move it to the spec that uses the module.";
+                    reports.error(SpecRule::UnknownSetting, site, "Unsupported block type", detail);
+                }
                 Structure::Block(block) if TOP_LEVEL.contains(&block.ident.as_str()) => {
                     blocks.by_kind.entry(block.ident.as_str()).or_default().push((file, block));
                 }
@@ -298,9 +328,6 @@ impl<'a> Blocks<'a> {
 }
 
 fn describe_unknown(name: &str) -> String {
-    if name == "module" {
-        return "Modules are not supported yet. Move the module's blocks into this directory.".to_owned();
-    }
     let shown = text::quoted(name);
     if blocks::IN_CLUSTER.blocks.contains(&name) {
         return format!("A {shown} block must be inside a cluster block: cluster \"NAME\" {{ {name} … }}.");
@@ -314,36 +341,37 @@ fn describe_unknown(name: &str) -> String {
     }
 }
 
-fn evaluate(
-    blocks: &Blocks,
-    files: &variables::Files,
-    inputs: &Inputs,
-    found: &SpecFiles,
-    cx: &mut Cx,
-) -> Option<Spec> {
+/// What a spec declares. The parts that an error or an unset variable affects are missing.
+struct Evaluated {
+    spec: Option<Spec>,
+    declared: DeclaredClusters,
+    outputs: Option<BTreeMap<String, Value>>,
+}
+
+/// `blocks` starts with the spec's own directory.
+fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found: &SpecFiles, cx: &mut Cx) -> Evaluated {
     cx.scope.module_path = cx.dir.display().to_string();
-    let declared = variables::declarations(blocks.of_type("variable"), cx);
+    let declared = variables::declarations(blocks[0].of_type("variable"), cx);
     variables::resolve(&declared, files, &inputs.env, cx);
-    locals::resolve(blocks.of_type("locals"), cx);
-    variables::validate(&declared, cx);
-    let settings = blocks::read_tool_settings(blocks.of_type("quorate"), cx);
-    cx.names.clone_from(&inputs.names);
-    // Custom modules may define options that the built-in ones do not know.
-    if settings.modules_dir.is_some() {
-        (cx.names.options, cx.names.unfit) = (Vec::new(), None);
-    }
+    let mut evaluation = Evaluation::new(blocks, &inputs.names, cx);
+    let outputs = evaluation.directory(0, &declared, cx);
+    let Evaluation { settings, clusters: decoded, is_partial, .. } = evaluation;
+    let is_empty = decoded.is_empty() && !is_partial;
     let (mut clusters, mut drift) = (Vec::new(), BTreeMap::new());
     let (mut names, mut taken) = (BTreeMap::new(), Vec::new());
-    for (file, block) in blocks.of_type("cluster") {
-        let read = blocks::read_cluster(*file, block, &settings.state_dir, cx);
+    for read in decoded {
         if let Some(name) = &read.name
             && let Some(first) = names.insert(name.clone(), read.site)
         {
-            let line = cx.sources.describe_line(*file, first);
-            let detail = format!(
-                "A cluster named \"{name}\" was already declared on {line}. Cluster names must be unique within a \
-                 spec."
-            );
+            let detail = if first == read.site {
+                format!("This block declares \"{name}\" more than once. Give each cluster its own name: name = …")
+            } else {
+                let line = cx.sources.describe_line(read.site.file, first);
+                format!(
+                    "A cluster named \"{name}\" was already declared on {line}. Cluster names must be unique within a \
+                     spec."
+                )
+            };
             cx.reports.error(SpecRule::Duplicate, read.site, "Duplicate cluster", detail);
         }
         taken.extend(read.name.map(|name| (name, read.taken)));
@@ -351,15 +379,28 @@ fn evaluate(
         clusters.extend(read.cluster);
     }
     blocks::compare_clusters(&taken, cx);
-    if blocks.of_type("cluster").is_empty() {
+    // A caller may have discarded the error, and whatever was evaluated after it is missing.
+    if cx.budget.is_exhausted() && !cx.reports.has_errors() {
+        let detail = "Look for a list or string that grows exponentially.";
+        cx.reports.error_outside(SpecRule::Limits, "Evaluation limit exceeded", detail);
+    }
+    if is_empty {
         let files: Vec<String> = found.spec.iter().map(|path| source::shown_path(path)).collect();
         let detail = format!(
             "No cluster is declared in {}. Add a block such as cluster \"prod\" {{ … }}.",
             text::listed(files.iter().map(String::as_str).take(5))
         );
+        let is_repeated = blocks.iter().any(|blocks| !blocks.of_type("cluster").is_empty());
+        let detail = if is_repeated {
+            "for_each is empty, but a spec requires at least one cluster.".to_owned()
+        } else {
+            detail
+        };
         if !cx.reports.has_errors() {
             cx.reports.error_outside(SpecRule::Missing, "Missing cluster block", detail);
         }
     }
-    (!clusters.is_empty()).then(|| Spec { dir: cx.dir.to_owned(), settings, clusters, drift })
+    let spec = (!clusters.is_empty()).then(|| Spec { dir: cx.dir.to_owned(), settings, clusters, drift });
+    let declared = DeclaredClusters { names: names.keys().map(ToString::to_string).collect(), is_partial };
+    Evaluated { spec, declared, outputs }
 }

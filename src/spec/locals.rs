@@ -1,4 +1,5 @@
-//! `locals`: named expressions that can refer to each other in any order, as long as there is no cycle.
+//! Orders `locals`, `module` blocks and the `quorate` block. They can refer to each other in any order, as long as
+//! there is no cycle.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,42 +16,71 @@ use super::text;
 /// The maximum number of locals to start a cycle search from. Each search can visit all locals.
 const MAX_CYCLE_SEARCHES: usize = 200;
 
+/// The key of the `quorate` block. The others are `local.NAME` and `module.NAME`.
+const TOOL: &str = "quorate";
+
+/// Something to evaluate.
+pub enum Node<'a> {
+    Local {
+        name: String,
+        file: FileId,
+        expression: &'a Expression,
+    },
+    Module {
+        name: String,
+        file: FileId,
+        block: &'a Block,
+    },
+    /// The `quorate` block. Modules wait for it, because their clusters need its settings.
+    Tool,
+}
+
 struct Local<'a> {
-    file: FileId,
-    expression: &'a Expression,
-    site: Site,
+    node: Node<'a>,
+    site: Option<Site>,
     needs: BTreeSet<String>,
 }
 
-/// Collects the dependencies of an expression: every `local.name` in it.
+/// Collects the dependencies of an expression: every `local.name` and `module.name` in it.
 #[derive(Default)]
 struct Dependencies(BTreeSet<String>);
 
 impl Visit for Dependencies {
     fn visit_traversal(&mut self, node: &Traversal) {
         if let (Expression::Variable(root), Some(first)) = (&node.expr, node.operators.first())
-            && root.as_str() == "local"
+            && matches!(root.as_str(), "local" | "module")
             && let TraversalOperator::GetAttr(name) = first.value()
         {
-            self.0.insert(name.as_str().to_owned());
+            self.0.insert(format!("{}.{}", root.as_str(), name.as_str()));
         }
         visit_traversal(self, node);
     }
 }
 
-/// Evaluates all locals in dependency order, and reports each cycle with its path.
-pub fn resolve(blocks: &[(FileId, &Block)], cx: &mut Cx) {
-    let locals = collect(blocks, cx);
-    let order = sort(&locals);
-    // Declare all names before evaluating, so that a reference into a cycle fails without a second error.
-    cx.scope.locals = locals.keys().map(|name| (name.clone(), None)).collect();
-    report_cycles(&locals, &order, cx);
-    for name in order {
-        if let Some(local) = locals.get(&name) {
-            let value = cx.eval(local.file, local.expression).ok();
-            cx.scope.locals.insert(name, value);
-        }
+/// Declares the locals and modules, and returns them in dependency order. Reports each cycle with its path.
+pub fn order<'a>(
+    blocks: &[(FileId, &'a Block)],
+    tool: &[(FileId, &Block)],
+    modules: &BTreeMap<String, (FileId, &'a Block)>,
+    cx: &mut Cx,
+) -> Vec<Node<'a>> {
+    let mut nodes = collect(blocks, cx);
+    let mut needs = Dependencies::default();
+    tool.iter().for_each(|(_, block)| needs.visit_block(block));
+    nodes.insert(TOOL.to_owned(), Local { node: Node::Tool, site: None, needs: needs.0 });
+    for (name, &(file, block)) in modules {
+        let mut needs = Dependencies([TOOL.to_owned()].into());
+        needs.visit_block(block);
+        let site = Some(site_of(file, &block.ident, cx.sources.whole(file)));
+        let node = Node::Module { name: name.clone(), file, block };
+        nodes.insert(format!("module.{name}"), Local { node, site, needs: needs.0 });
+        cx.scope.modules.insert(name.clone(), None);
     }
+    let mut order = sort(&nodes);
+    report_cycles(&nodes, &order, cx);
+    // The block may have other errors even if it depends on a cycle.
+    order.push(TOOL.to_owned());
+    order.iter().filter_map(|key| nodes.remove(key)).map(|local| local.node).collect()
 }
 
 fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, Local<'a>> {
@@ -80,15 +110,19 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
             };
             let name = attribute.key.as_str().to_owned();
             let site = site_of(*file, &attribute.key, outer);
-            if let Some(first) = locals.get(&name) {
-                let line = cx.sources.describe_line(*file, first.site);
+            let key = format!("local.{name}");
+            if let Some(first) = locals.get(&key).and_then(|first| first.site) {
+                let line = cx.sources.describe_line(*file, first);
                 let detail = format!("A local value named {} was already defined on {line}.", text::quoted(&name));
                 cx.reports.error(SpecRule::Duplicate, site, "Duplicate local value definition", detail);
                 continue;
             }
             let mut needs = Dependencies::default();
             needs.visit_expr(&attribute.value);
-            locals.insert(name, Local { file: *file, expression: &attribute.value, site, needs: needs.0 });
+            // Declare all names before evaluating, so that a reference into a cycle fails without a second error.
+            cx.scope.locals.insert(name.clone(), None);
+            let node = Node::Local { name, file: *file, expression: &attribute.value };
+            locals.insert(key, Local { node, site: Some(site), needs: needs.0 });
         }
     }
     locals
@@ -125,9 +159,7 @@ fn report_cycles(locals: &BTreeMap<String, Local>, order: &[String], cx: &mut Cx
     let done: BTreeSet<&String> = order.iter().collect();
     let mut reported: BTreeSet<&str> = BTreeSet::new();
     for (name, local) in locals.iter().filter(|(name, _)| !done.contains(name)).take(MAX_CYCLE_SEARCHES) {
-        if reported.contains(name.as_str()) {
-            continue;
-        }
+        let Some(site) = local.site.filter(|_| !reported.contains(name.as_str())) else { continue };
         let cycle = find_cycle(name, locals, &done);
         // A local that only depends on a cycle is not itself an error.
         if cycle.first() != cycle.last() || cycle.first() != Some(&name.as_str()) {
@@ -137,15 +169,20 @@ fn report_cycles(locals: &BTreeMap<String, Local>, order: &[String], cx: &mut Cx
             continue;
         }
         reported.extend(&cycle);
-        let _: Failed = report_cycle(local.site, &cycle, cx);
+        let _: Failed = report_cycle(site, &cycle, cx);
     }
 }
 
 fn report_cycle(site: Site, cycle: &[&str], cx: &mut Cx) -> Failed {
     const MAX_SHOWN: usize = 10;
-    let mut path: Vec<String> = cycle.iter().take(MAX_SHOWN).map(|name| format!("local.{name}")).collect();
+    let mut path: Vec<String> = cycle.iter().take(MAX_SHOWN).map(|name| (*name).to_owned()).collect();
     if cycle.len() > MAX_SHOWN {
         path.push(format!("… ({} in total)", cycle.len() - 1));
+    }
+    if !cycle.iter().all(|key| key.starts_with("local.")) {
+        let hint = if cycle.contains(&TOOL) { " The quorate block cannot use the outputs of a module." } else { "" };
+        let detail = format!("These depend on each other: {}.{hint}", path.join(" -> "));
+        return cx.reports.error(SpecRule::Expression, site, "Cycle in module references", detail);
     }
     let detail = format!("These local values depend on each other: {}.", path.join(" -> "));
     cx.reports.error(SpecRule::Expression, site, "Cycle in local values", detail)

@@ -5,7 +5,8 @@
 //! and makes no planning decisions.
 //!
 //! `source` reads a file, `scan` tokenizes it and rejects input that the parser cannot handle safely, and `parse`
-//! builds a syntax tree. `variables` and `locals` resolve names, and `eval` and `functions` evaluate expressions as
+//! builds a syntax tree. `module_files` reads the modules, and `instance` evaluates each use of one.
+//! `variables` and `locals` resolve names, and `eval` and `functions` evaluate expressions as
 //! OpenTofu does. `blocks` decodes and validates each block through `section`, with one file per block type. `format`
 //! formats source text.
 
@@ -17,11 +18,13 @@ mod diagnostic;
 mod eval;
 mod format;
 mod functions;
+mod instance;
 mod json;
 mod load;
 mod locals;
 mod mismatch;
 pub mod model;
+mod module_files;
 mod names;
 mod number;
 mod parse;
@@ -30,6 +33,7 @@ mod scan;
 pub mod schemes;
 mod section;
 mod sensitive;
+mod shared;
 mod source;
 mod takes;
 mod text;
@@ -37,16 +41,20 @@ mod types;
 mod unify;
 mod value;
 mod variables;
+pub(crate) mod yaml;
 
 #[cfg(test)]
 mod tests;
 
+pub(crate) use blocks::output::OutputValue;
 pub use blocks::{default_backup_dir, default_state_dir, is_reserved_option};
 pub use diagnostic::{Diagnostic, Diagnostics, Place, Severity};
 pub use format::{format, text_of};
 pub use load::{Inputs, Loaded, Names, UnfitSetting, VarArgument, check, cluster_names, load, unset_variables};
+pub(crate) use load::{declared_clusters, outputs};
 pub use rule::{RULES, SpecRule};
 pub use sensitive::without_values;
+pub(crate) use source::read_data;
 pub use source::read_pipe;
 pub use takes::{OptionName, Takes};
 pub use text::{did_you_mean, listed, quoted};

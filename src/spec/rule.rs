@@ -24,7 +24,7 @@ rules! {
         "Delete the character named in the message. For a line break in a value, write \\n.";
     Limits: "spec-limits",
         "A spec must stay within the limits on nesting depth, expression length, value size, evaluation cost, and \
-         members per block.",
+         the number of members, clusters and modules.",
         "Real specs are far below these limits. Without them, a one-line mistake could exhaust memory.",
         "Reduce the part named in the message. Look for a list or string that grows exponentially.";
     UnknownSetting: "spec-unknown-setting",
@@ -37,7 +37,7 @@ rules! {
         "Names and kinds have no defaults.",
         "Write the block as shown in the message.";
     UnknownName: "spec-unknown-name",
-        "Every reference in an expression must resolve: var.NAME, local.NAME, each.key, path.module, a function, a \
+        "Every reference in an expression must resolve: var.NAME, local.NAME, module.NAME, each.key, path.module, a function, a \
          map key or a list index.",
         "An undeclared name has no value, and quorate does not assume one.",
         "Correct the name or declare it. If it is meant as a string, quote it.";
@@ -48,7 +48,7 @@ rules! {
         "Add the missing block or argument as shown in the message.";
     Duplicate: "spec-duplicate",
         "An argument or single block may appear only once in its block, and a key only once in its map. Cluster, \
-         member, variable and local names must be unique.",
+         member, module, output, variable and local names must be unique.",
         "Otherwise one of two conflicting definitions would be silently ignored.",
         "Remove or rename one of the two.";
     Type: "spec-type",

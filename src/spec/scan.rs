@@ -399,10 +399,19 @@ impl Scanner<'_> {
         let missing = closing(byte) as char;
         let after = &self.text[at..];
         // Nested blocks are almost always indented, so an unindented block is the next top-level one.
-        let next = ["\ncluster ", "\nvariable ", "\nlocals ", "\nlocals{", "\nquorate ", "\nquorate{"]
-            .iter()
-            .filter_map(|start| after.find(start))
-            .min();
+        let next = [
+            "\ncluster ",
+            "\nvariable ",
+            "\nlocals ",
+            "\nlocals{",
+            "\nquorate ",
+            "\nquorate{",
+            "\nmodule ",
+            "\noutput ",
+        ]
+        .iter()
+        .filter_map(|start| after.find(start))
+        .min();
         match next {
             Some(offset) => {
                 let line = self.text[..at + offset + 1].matches('\n').count() + 1;

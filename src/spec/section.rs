@@ -133,6 +133,35 @@ impl<'a> Section<'a> {
         block.labels.last().map(hcl_edit::structure::BlockLabel::as_str)
     }
 
+    /// Returns the label of a block that expressions refer to by name, unless it is invalid or already in `taken`.
+    pub fn unique_name(
+        &self,
+        block: &'a Block,
+        kind: &str,
+        taken: &mut BTreeMap<&'a str, Site>,
+        cx: &mut Cx,
+    ) -> Option<&'a str> {
+        let what = sentence(kind);
+        let name = self.name_label(block, what.trim_end_matches('.'), &format!("{kind} \"name\" {{ … }}"), cx)?;
+        let shown = text::quoted(name);
+        if hcl_edit::Ident::try_new(name).is_err() || name.contains(text::is_unsafe_char) {
+            let detail = format!(
+                "{shown} is not a valid name. A name must start with a letter and may contain only letters, digits, _ \
+                 and -."
+            );
+            cx.reports.error(SpecRule::Name, self.site, format!("Invalid {kind} name"), detail);
+            return None;
+        }
+        if let Some(first) = taken.get(name) {
+            let detail =
+                format!("The {kind} {shown} was already declared on {}.", cx.sources.describe_line(self.file, *first));
+            cx.reports.error(SpecRule::Duplicate, self.site, format!("Duplicate {kind}"), detail);
+            return None;
+        }
+        taken.insert(name, self.site);
+        Some(name)
+    }
+
     pub fn blocks(&self, name: &str) -> Vec<&'a Block> {
         let has_name = |block: &&Block| {
             block.has_ident(name) || intended_name(block.ident.as_str(), self.known.blocks) == Some(name)

@@ -14,6 +14,8 @@ use super::text;
 
 /// The maximum size of a spec file or variable file.
 pub const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
+/// The maximum size of a file that a function reads, such as an inventory.
+const MAX_DATA_BYTES: u64 = 16 * 1024 * 1024;
 /// The timeout for reading variables from a pipe. It is long because a decryption tool may have to ask the user or a
 /// service for the key.
 const PIPE_TIMEOUT: Duration = Duration::from_secs(120);
@@ -59,6 +61,11 @@ impl Sources {
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<String>, shown: Shown) -> FileId {
         self.files.push(Source { name: name.into(), text: text.into(), shown });
         FileId(self.files.len() - 1)
+    }
+
+    /// Returns the file that was added first.
+    pub fn first(&self) -> FileId {
+        FileId(0)
     }
 
     pub fn texts(&self) -> impl Iterator<Item = &str> {
@@ -223,13 +230,41 @@ pub fn not_utf8(file: FileId, bytes: &[u8], error: Utf8Error, reports: &mut Repo
 }
 
 /// Reads a regular file of at most [`MAX_FILE_BYTES`].
-pub fn read_bounded(path: &Path) -> Result<Vec<u8>, String> {
+fn read_bounded(path: &Path) -> Result<Vec<u8>, String> {
+    read_regular(path, MAX_FILE_BYTES)
+}
+
+/// Reads a data file as text: UTF-8, or UTF-16 with a byte order mark, which PowerShell's `>` writes.
+pub(crate) fn read_data(path: &Path) -> Result<String, String> {
+    let bytes = read_regular(path, MAX_DATA_BYTES)?;
+    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
+        let (pairs, odd) = rest.as_chunks();
+        let text = String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok();
+        text.filter(|_| odd.is_empty()).ok_or_else(|| "The file is not valid UTF-16. Save it as UTF-8.".to_owned())
+    };
+    match bytes.as_slice() {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [b'P', b'K', 3, 4, ..] => Err("The file is a workbook or an archive. Export it as CSV.".to_owned()),
+        bytes => std::str::from_utf8(bytes).map(str::to_owned).map_err(|error| {
+            let line = memchr::memchr_iter(b'\n', &bytes[..error.valid_up_to()]).count() + 1;
+            format!("Line {line} is not valid UTF-8. Save the file as UTF-8 (in Excel: \"CSV UTF-8\").")
+        }),
+    }
+}
+
+/// Opens a regular file.
+pub fn open_regular(path: &Path) -> Result<std::fs::File, String> {
     // Check the file type first, because opening a named pipe blocks until it has a writer.
     let metadata = std::fs::metadata(path).map_err(describe_io_error)?;
     if !metadata.is_file() {
         return Err("The path is not a regular file.".to_owned());
     }
-    read_whole(path)
+    std::fs::File::open(path).map_err(describe_io_error)
+}
+
+fn read_regular(path: &Path, max_bytes: u64) -> Result<Vec<u8>, String> {
+    read_whole(open_regular(path)?, max_bytes)
 }
 
 /// Reads a pipe, such as the one from `-var-file=<(sops -d secrets.hclvars)`. Returns `None` if `path` is not a pipe. A
@@ -241,17 +276,19 @@ pub fn read_pipe(path: &Path) -> Option<Result<Vec<u8>, String>> {
     let (sender, receiver) = mpsc::channel();
     let from = path.to_owned();
     // Use a thread, because even opening the pipe blocks until it has a writer.
-    std::thread::spawn(move || sender.send(read_whole(&from)));
+    std::thread::spawn(move || {
+        let file = std::fs::File::open(from).map_err(describe_io_error);
+        sender.send(file.and_then(|file| read_whole(file, MAX_FILE_BYTES)))
+    });
     let timed_out = || format!("The pipe was not closed by its writer within {} s.", PIPE_TIMEOUT.as_secs());
     Some(receiver.recv_timeout(PIPE_TIMEOUT).unwrap_or_else(|_| Err(timed_out())))
 }
 
-fn read_whole(path: &Path) -> Result<Vec<u8>, String> {
-    let file = std::fs::File::open(path).map_err(describe_io_error)?;
+fn read_whole(file: std::fs::File, max_bytes: u64) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
-    file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(describe_io_error)?;
-    if bytes.len() as u64 > MAX_FILE_BYTES {
-        let limit = MAX_FILE_BYTES / 1024 / 1024;
+    file.take(max_bytes + 1).read_to_end(&mut bytes).map_err(describe_io_error)?;
+    if bytes.len() as u64 > max_bytes {
+        let limit = max_bytes / 1024 / 1024;
         return Err(format!("The file is larger than the limit of {limit} MB."));
     }
     Ok(bytes)

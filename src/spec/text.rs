@@ -139,8 +139,13 @@ fn literals_of<'t>(name: &'t str, line: &'t str) -> impl Iterator<Item = &'t str
 /// Returns whether `text` looks like an unquoted version, address or path: it contains a dot or a slash, and no
 /// expression syntax.
 pub fn is_unquoted(text: &str) -> bool {
-    let is_name = ["var.", "local.", "each.", "path."].iter().any(|root| text.starts_with(root));
+    let is_name = ["var.", "local.", "each.", "path.", "module."].iter().any(|root| text.starts_with(root));
     !is_name && text.contains(['.', '/']) && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:".contains(c))
+}
+
+/// Removes the byte order mark that Windows programs put at the start of a file.
+pub fn without_bom(text: &str) -> &str {
+    text.strip_prefix('\u{feff}').unwrap_or(text)
 }
 
 /// Joins names as `a, b and c`.

@@ -193,7 +193,7 @@ impl Type {
             (Self::Tuple(types), Value::List(items, _)) if types.len() == items.len() => {
                 Ok(Value::tuple(convert_items(types.iter().zip(items))?))
             }
-            (Self::Object(fields), Value::Map(items, _)) => convert_object(fields, items),
+            (Self::Object(fields), Value::Map(items, _)) => convert_object(fields, items.into_inner()),
             (_, value) => Err(mismatch(&value)),
         }
     }

@@ -5,10 +5,13 @@ use std::collections::BTreeMap;
 
 use super::diagnostic::REDACTED;
 use super::number::Number;
+use super::shared::{Entries, HEAD, Items, Summary};
 use super::text;
 
 /// The maximum nesting depth of lists and maps in a value.
 pub const MAX_DEPTH: usize = 64;
+/// The weight from which it pays to avoid going through a value again.
+pub const LARGE: u64 = 4096;
 
 #[derive(Debug, Clone)]
 pub enum Value {
@@ -16,10 +19,10 @@ pub enum Value {
     Bool(bool),
     Number(Number),
     String(String),
-    List(Vec<Value>, Typing),
+    List(Items, Typing),
     /// Sorted, without duplicates.
-    Set(Vec<Value>),
-    Map(BTreeMap<String, Value>, Typing),
+    Set(Items),
+    Map(Entries, Typing),
     /// A sensitive value. It never directly wraps another `Secret`.
     Secret(Box<Value>),
 }
@@ -74,21 +77,21 @@ impl Value {
 
     /// Creates a list. All items must have the same type.
     pub fn list(items: Vec<Self>) -> Self {
-        Self::List(items, Typing::Uniform)
+        Self::List(items.into(), Typing::Uniform)
     }
 
     pub fn tuple(items: Vec<Self>) -> Self {
-        Self::List(items, Typing::Mixed)
+        Self::List(items.into(), Typing::Mixed)
     }
 
     pub fn object(items: BTreeMap<String, Self>) -> Self {
-        Self::Map(items, Typing::Mixed)
+        Self::Map(items.into(), Typing::Mixed)
     }
 
     /// Returns the elements of a list or set.
     pub fn items(&self) -> Option<&[Self]> {
         match self {
-            Self::List(items, _) | Self::Set(items) => Some(items),
+            Self::List(items, _) | Self::Set(items) => Some(items.as_slice()),
             _ => None,
         }
     }
@@ -116,12 +119,21 @@ impl Value {
         if secret { (self.without_marks(), true) } else { (self, false) }
     }
 
+    /// Removes the mark of the value itself, and returns whether it had one. Its elements keep theirs.
+    pub fn unmark_outer(self) -> (Self, bool) {
+        match self {
+            Self::Secret(inner) => (*inner, true),
+            other => (other, false),
+        }
+    }
+
     pub fn marked(self, secret: bool) -> Self {
         if secret { self.into_secret() } else { self }
     }
 
     fn without_marks(self) -> Self {
         match self {
+            plain if !plain.contains_secret() => plain,
             Self::Secret(inner) => inner.without_marks(),
             Self::List(items, typing) => Self::List(items.into_iter().map(Self::without_marks).collect(), typing),
             Self::Set(items) => Self::Set(items.into_iter().map(Self::without_marks).collect()),
@@ -133,12 +145,12 @@ impl Value {
     }
 
     pub fn contains_secret(&self) -> bool {
-        match self {
-            Self::Secret(_) => true,
-            Self::List(items, _) | Self::Set(items) => items.iter().any(Self::contains_secret),
-            Self::Map(items, _) => items.values().any(Self::contains_secret),
-            _ => false,
-        }
+        self.summary().has_secret
+    }
+
+    /// Returns whether even the keys are sensitive. The elements of a set are also its keys.
+    pub fn has_secret_keys(&self) -> bool {
+        matches!(self, Self::Secret(_) | Self::Set(_)) && self.contains_secret()
     }
 
     /// Returns the type name used in messages.
@@ -201,22 +213,46 @@ impl Value {
         }
     }
 
-    /// Returns the approximate size in bytes and the nesting depth.
-    pub fn measure(&self) -> (u64, usize) {
-        const HEAD: u64 = 32;
-        let measure_items = |items: &mut dyn Iterator<Item = (u64, &Self)>| {
-            items.fold((HEAD, 0), |(weight, depth), (key, item)| {
-                let (own_weight, own_depth) = item.measure();
-                (weight + key + own_weight, depth.max(own_depth + 1))
-            })
-        };
+    pub fn summary(&self) -> Summary {
+        let scalar = |weight: u64| Summary { weight: HEAD + weight, depth: 0, has_secret: false };
         match self {
-            Self::Number(number) => (HEAD + number.weight(), 0),
-            Self::String(value) => (HEAD + value.len() as u64, 0),
-            Self::List(items, _) | Self::Set(items) => measure_items(&mut items.iter().map(|item| (0, item))),
-            Self::Map(items, _) => measure_items(&mut items.iter().map(|(key, item)| (key.len() as u64, item))),
-            Self::Secret(inner) => inner.measure(),
-            _ => (HEAD, 0),
+            Self::Null | Self::Bool(_) => scalar(0),
+            Self::Number(number) => scalar(number.weight()),
+            Self::String(value) => scalar(value.len() as u64),
+            Self::List(items, _) | Self::Set(items) => items.summary(),
+            Self::Map(items, _) => items.summary(),
+            Self::Secret(inner) => Summary { has_secret: true, ..inner.summary() },
+        }
+    }
+
+    /// Returns the approximate bytes that no other value shares.
+    pub fn own_weight(&self) -> u64 {
+        match self {
+            Self::List(items, _) | Self::Set(items) => items.own_weight(),
+            Self::Map(items, _) => items.own_weight(),
+            Self::Secret(inner) => inner.own_weight(),
+            scalar => scalar.summary().weight,
+        }
+    }
+
+    /// Returns whether the values are equal in their typing too. Large collections must be shared to count as such.
+    pub fn are_identical(these: &[Self], those: &[Self]) -> bool {
+        these.len() == those.len() && these.iter().zip(those).all(|(a, b)| a.is_identical(b))
+    }
+
+    fn is_identical(&self, other: &Self) -> bool {
+        let is_small = self.summary().weight < LARGE;
+        match (self, other) {
+            _ if self.typing() != other.typing() => false,
+            (Self::List(a, _), Self::List(b, _)) | (Self::Set(a), Self::Set(b)) => {
+                a.is_same_allocation(b) || (is_small && Self::are_identical(a, b))
+            }
+            (Self::Map(a, _), Self::Map(b, _)) => {
+                a.is_same_allocation(b)
+                    || (is_small && a.keys().eq(b.keys()) && a.values().zip(b.values()).all(|(a, b)| a.is_identical(b)))
+            }
+            (Self::Secret(a), Self::Secret(b)) => a.is_identical(b),
+            _ => self == other,
         }
     }
 
@@ -226,7 +262,7 @@ impl Value {
         items.dedup();
         let is_collection = |item: &Self| matches!(item, Self::List(..) | Self::Set(_) | Self::Map(..));
         items.sort_by_cached_key(|item| (*item == Self::Null, is_collection(item).then(|| item.sort_key())));
-        Self::Set(items)
+        Self::Set(items.into())
     }
 
     fn sort_key(&self) -> String {

@@ -55,6 +55,8 @@ enum Raw {
     /// An expression from a variable file.
     Expression(FileId, Box<Expression>),
     Value(Value),
+    /// An argument of a `module` block.
+    Argument(Value),
 }
 
 struct Assignment {
@@ -224,6 +226,55 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
     cx.scope.variables = resolved;
 }
 
+/// An argument of a `module` block.
+pub struct Argument {
+    /// `None` if it failed to evaluate.
+    pub value: Option<Value>,
+    pub name_site: Site,
+    pub site: Site,
+}
+
+/// Resolves a module's variables from the arguments of the `module` block at `call`.
+pub fn resolve_arguments(declared: &[Declaration], mut arguments: BTreeMap<String, Argument>, call: Site, cx: &mut Cx) {
+    let names = || declared.iter().map(|declaration| declaration.name.as_str());
+    let mut misspelled = BTreeSet::new();
+    for (name, argument) in arguments.iter().filter(|(name, _)| !names().any(|known| known == name.as_str())) {
+        let near = text::did_you_mean(name, names());
+        misspelled.extend(near);
+        let hint = match near {
+            Some(near) => format!("Did you mean {near}?"),
+            None if name == "count" => "To repeat a module, use for_each.".to_owned(),
+            None if declared.is_empty() => "It has no variables.".to_owned(),
+            None => format!("It has {}.", text::listed(names())),
+        };
+        let message = ("Unsupported argument", format!("The module has no variable {}. {hint}", text::quoted(name)));
+        cx.reports.missing(SpecRule::VariableUndeclared, argument.name_site, &[name], message);
+    }
+    // Only the spec's own variables can be set on the command line.
+    let sensitive = cx.sensitive.len();
+    let mut resolved = BTreeMap::new();
+    for declaration in declared {
+        let name = &declaration.name;
+        let value = match arguments.remove(name) {
+            Some(Argument { value, name_site, site }) => value.ok_or(Failed).and_then(|value| {
+                cx.reuse(name_site, vec![value], |cx, mut values| {
+                    let given = Assignment { raw: Raw::Argument(values.remove(0)), origin: Origin::File { site } };
+                    value_of(declaration, Some(given), cx)
+                })
+            }),
+            None if declaration.block.body.has_attribute("default") => value_of(declaration, None, cx),
+            None if misspelled.contains(name.as_str()) => Err(Failed),
+            None => {
+                let detail = format!("The module's variable {name} has no default. Add {name} = … to this block.");
+                Err(cx.reports.error(SpecRule::Missing, call, "Missing required argument", detail))
+            }
+        };
+        resolved.insert(name.clone(), value.ok());
+    }
+    cx.sensitive.truncate(sensitive);
+    cx.scope.variables = resolved;
+}
+
 /// Checks the `validation` blocks of all variables. Conditions may refer to other variables and to locals.
 pub fn validate(declared: &[Declaration], cx: &mut Cx) {
     for declaration in declared {
@@ -273,6 +324,9 @@ fn value_of(declaration: &Declaration, given: Option<Assignment>, cx: &mut Cx) -
     let value = converted.map_err(|error| report_mismatch(&declaration.name, &given, &error, cx))?;
     record_secrets(&value, secret, cx);
     if value == Value::Null && !nullable {
+        if matches!(given.raw, Raw::Argument(_)) && !section.has("default") {
+            return Err(report_invalid_value(&declaration.name, &given.origin, "the value must not be null", cx));
+        }
         return default_of(declaration, &section, None, secret, cx);
     }
     Ok(value)
@@ -352,7 +406,7 @@ fn raw_value(
     cx: &mut Cx,
 ) -> Result<Value, Failed> {
     let text = match &given.raw {
-        Raw::Value(value) => return Ok(value.clone()),
+        Raw::Value(value) | Raw::Argument(value) => return Ok(value.clone()),
         Raw::Expression(file, expression) => {
             let site = site_of(*file, expression.as_ref(), cx.sources.whole(*file));
             return constant::evaluate(expression, site, secret, cx);
@@ -398,6 +452,7 @@ fn report_mismatch(name: &str, given: &Assignment, mismatch: &Mismatch, cx: &mut
     let text = cx.sources.text(site.file);
     let errors = mismatch.located(|error| match &given.raw {
         Raw::Expression(_, expression) => error.site_in(expression, site),
+        Raw::Argument(_) => site,
         Raw::Value(_) | Raw::Text(_) => error.site_in_json(text, site),
     });
     report_parts(name, "Invalid value for variable", site, &errors, cx)

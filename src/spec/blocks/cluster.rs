@@ -3,22 +3,20 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use hcl_edit::structure::Block;
-
 use super::super::eval::Cx;
 use super::super::model::{Cluster, Connection, DriftPolicy, Member, Ownership, PreReleases, ReleaseSource, Runtime};
 use super::super::rule::SpecRule;
 use super::super::schemes::{self, Misfit};
 use super::super::section::{Placed, Schema, Section, sentence, wrong_type};
-use super::super::source::{FileId, Site};
+use super::super::source::Site;
 use super::super::text;
 use super::connection::{self, ConnectionConfig};
 use super::shared::UsedEndpoint;
 use super::{client, drift, member, policies, release, runtime, settings};
-use crate::units::{ClusterName, MemberName, Minor, NameError, Version, VersionError};
+use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["version", "via", "settings"],
+    attributes: &["version", "via", "settings", "name", "for_each"],
     blocks: &["connection", "runtime", "release", "client", "member", "rollout", "backup", "rollback_points", "drift"],
 };
 
@@ -32,25 +30,13 @@ pub struct DecodedCluster {
     pub site: Site,
 }
 
-pub fn read(file: FileId, block: &Block, state_dir: &Path, cx: &mut Cx) -> DecodedCluster {
-    let section = Section::from_block(file, block, "cluster block", cx).checked_against(&SCHEMA, cx);
-    let name = name(&section, block, cx);
+/// Decodes one cluster of a block. `name` is `None` if it is invalid or unknown.
+pub fn read(section: Section, name: Option<ClusterName>, state_dir: &Path, cx: &mut Cx) -> DecodedCluster {
+    let file = section.file;
     let mut taken = Vec::new();
     let cluster = read_body(&section, name.clone(), state_dir, &mut taken, cx);
     let drift = section.block("drift", cx).map(|block| drift::read(file, block, cx)).unwrap_or_default();
     DecodedCluster { cluster, taken, drift, name, site: section.site }
-}
-
-fn name(section: &Section, block: &Block, cx: &mut Cx) -> Option<ClusterName> {
-    let label = section.name_label(block, "Cluster", "cluster \"prod\" { … }", cx)?;
-    match label.parse() {
-        Ok(name) => Some(name),
-        Err(error) => {
-            let detail = format!("{}: {}", text::quoted(label), sentence(&NameError::to_string(&error)));
-            cx.reports.error(SpecRule::Name, section.site, "Invalid cluster name", detail);
-            None
-        }
-    }
 }
 
 fn read_body(

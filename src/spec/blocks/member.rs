@@ -6,12 +6,13 @@ use hcl_edit::structure::Block;
 use super::super::eval::{Cx, Each};
 use super::super::model::Member;
 use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, sentence, wrong_type};
+use super::super::section::{Placed, Schema, Section, sentence};
 use super::super::source::{FileId, Site};
 use super::super::text;
 use super::super::value::Value;
 use super::address::{self, EndpointUrl};
 use super::connection::{self, ConnectionConfig};
+use super::for_each::{self, Repeated};
 use super::{paths, runtime};
 use crate::units::MemberName;
 
@@ -20,7 +21,7 @@ pub const SCHEMA: Schema = Schema {
     blocks: &["connection"],
 };
 /// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
-const MAX_MEMBERS: usize = 100;
+const MEMBERS: Repeated = Repeated { plural: "members", example: "{ name = address }", max: 100 };
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
 
@@ -54,12 +55,17 @@ pub fn read(file: FileId, block: &Block, base: &ConnectionConfig, cx: &mut Cx) -
     let mut names = Vec::new();
     let section = Section::from_block(file, block, "member block", cx).with_schema(&SCHEMA);
     let example = "member \"m1\" { address = \"10.0.0.11\" }";
-    let Some(label) = section.name_label(block, "Member", example, cx) else {
-        // Check the body too, because it may have more errors.
-        cx.scope.each = section.has("for_each").then_some(Each::Unknown);
+    // After an error in the label or in for_each, the body may have more.
+    let check_body = |label: &str, cx: &mut Cx| {
         section.expect(cx);
-        let _ = member(&section, "member", base, &mut Vec::new(), cx);
-        cx.scope.each = None;
+        member(&section, label, base, &mut Vec::new(), cx);
+    };
+    let Some(label) = section.name_label(block, "Member", example, cx) else {
+        if section.has("for_each") {
+            for_each::with(Each::Unknown, cx, |cx| check_body("member", cx));
+        } else {
+            check_body("member", cx);
+        }
         return failed_group(names);
     };
     if !section.has("for_each") {
@@ -69,91 +75,15 @@ pub fn read(file: FileId, block: &Block, base: &ConnectionConfig, cx: &mut Cx) -
             None => failed_group(names),
         };
     }
-    let Some(elements) = elements(&section, cx) else {
-        // Check the rest of the body too, because it may have more errors.
-        cx.scope.each = Some(Each::Unknown);
-        section.expect(cx);
-        let _ = member(&section, label, base, &mut Vec::new(), cx);
-        cx.scope.each = None;
+    let Some(elements) = for_each::elements(&section, &MEMBERS, cx) else {
+        for_each::with(Each::Unknown, cx, |cx| check_body(label, cx));
         return failed_group(names);
     };
-    let wanted = elements.len();
-    let element = |(key, value): &(String, Value)| Some(Each::Element { key: key.clone(), value: value.clone() });
-    cx.scope.each = elements.first().and_then(element);
-    section.expect(cx);
-    let (mut members, mut reports_by_key) = (Vec::new(), Vec::new());
-    for each in &elements {
-        let before = cx.reports.count();
-        cx.scope.each = element(each);
-        members.extend(member(&section, &each.0, base, &mut names, cx));
-        reports_by_key.push((each.0.as_str(), cx.reports.take_after(before)));
-    }
-    cx.scope.each = None;
-    cx.reports.add_per_element(reports_by_key);
-    let has_errors = members.len() < wanted;
-    Group { members, names, is_broken: has_errors }
-}
-
-/// Evaluates `for_each`, which must be a map or a set of strings.
-fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
-    let errors = cx.reports.count();
-    let Some(Placed { value, site }) = section.plain_value("for_each", cx) else {
-        // Evaluation errors were already reported.
-        let is_null = |cx: &mut Cx| {
-            section.expression("for_each").is_some_and(|given| cx.eval(section.file, given) == Ok(Value::Null))
-        };
-        if cx.reports.count() == errors && is_null(cx) {
-            wrong_type(
-                section.site_of_attribute("for_each"),
-                "for_each",
-                "a map or a set of strings",
-                &Value::Null,
-                cx,
-            );
-        }
-        return None;
-    };
-    let elements: Option<Vec<(String, Value)>> = match &value {
-        Value::Map(items, _) => Some(items.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
-        Value::List(items, _) | Value::Set(items) if items.iter().any(|item| matches!(item, Value::Map(..))) => {
-            let detail = format!(
-                "for_each needs keys to name the members. Use {{ for m in {} : m.name => m }}.",
-                reference_text(site, cx)
-            );
-            cx.reports.error(SpecRule::Type, site, "Invalid for_each argument", detail);
-            return None;
-        }
-        Value::Set(items) => {
-            let each = |item: &Value| item.to_text().map(|key| (key, item.clone()));
-            items.iter().map(each).collect()
-        }
-        Value::List(..) => {
-            let detail = "A list has no keys to name the members. Use toset([…]) or a map such as { name = address }.";
-            cx.reports.error(SpecRule::Type, site, "Invalid for_each argument", detail);
-            return None;
-        }
-        _ => None,
-    };
-    match elements {
-        Some(elements) if elements.len() > MAX_MEMBERS => {
-            let detail = format!("for_each has {} elements, but the limit is {MAX_MEMBERS}.", elements.len());
-            cx.reports.error(SpecRule::Limits, site, "Too many members", detail);
-            None
-        }
-        None => {
-            wrong_type(site, "for_each", "a map or a set of strings", &value, cx);
-            None
-        }
-        elements => elements,
-    }
-}
-
-/// Returns the source text at `site` if it is a simple reference, and otherwise "…".
-fn reference_text(site: Site, cx: &Cx) -> String {
-    let written = cx.sources.text_at(site);
-    let inner = written.strip_prefix("toset(").and_then(|rest| rest.strip_suffix(')')).unwrap_or(written);
-    let is_name = !inner.is_empty() && inner.chars().all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c));
-    if is_name { inner.to_owned() } else { "…".to_owned() }
+    let first = elements.first().cloned().map_or(Each::Unknown, |(key, value)| Each::Element { key, value });
+    for_each::with(first, cx, |cx| section.expect(cx));
+    let members = for_each::repeat(&elements, cx, |key, cx| member(&section, key, base, &mut names, cx));
+    let is_broken = members.iter().any(Option::is_none);
+    Group { members: members.into_iter().flatten().collect(), names, is_broken }
 }
 
 /// Decodes one member. Its name is added to `names` even if it has other errors.

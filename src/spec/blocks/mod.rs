@@ -3,9 +3,12 @@
 mod address;
 mod client;
 mod cluster;
+mod cluster_group;
 mod connection;
 mod drift;
+pub mod for_each;
 mod member;
+pub mod output;
 mod paths;
 mod policies;
 mod release;
@@ -42,7 +45,8 @@ pub fn blocks_accepting(attribute: &str) -> impl Iterator<Item = &'static str> {
     CLUSTER_BLOCKS.iter().filter(move |(_, known)| has(known)).map(|(header, _)| *header)
 }
 
-pub use cluster::{SCHEMA as IN_CLUSTER, read as read_cluster};
+pub use cluster::{DecodedCluster, SCHEMA as IN_CLUSTER};
+pub use cluster_group::{MAX_CLUSTERS, read as read_clusters};
 pub use policies::default_backup_dir;
 pub use settings::{is_reserved_option, reserved_option_hint};
 pub use shared::compare as compare_clusters;

@@ -1,6 +1,7 @@
 //! Checks for conflicts between members of different clusters. Conflicts within a cluster are checked in `cluster`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::super::eval::Cx;
 use super::super::model::{Connection, Ownership, Runtime};
@@ -41,28 +42,32 @@ impl UsedEndpoint {
         }
     }
 
-    /// Returns whether both use the same port on the same host. Adopted units with different names may listen on
-    /// different ports that the spec does not set.
-    fn conflicts_with(&self, other: &Self) -> bool {
-        let host = |connection: &Connection| match connection {
+    /// Identifies the address on its host.
+    fn place(&self) -> (&str, Host<'_>) {
+        let host = match &self.connection {
             Connection::Local { .. } => None,
-            Connection::Ssh(ssh) => Some((ssh.destination.clone(), ssh.port, ssh.config_file.clone())),
+            Connection::Ssh(ssh) => Some((ssh.destination.as_str(), ssh.port, ssh.config_file.as_deref())),
         };
-        let same_port = self.unit == other.unit || (self.port_is_known && other.port_is_known);
-        same_port && host(&self.connection) == host(&other.connection)
+        (&self.endpoint, host)
     }
 }
+
+/// The SSH destination, port and configuration file. `None` is this machine.
+type Host<'a> = Option<(&'a str, Option<u16>, Option<&'a Path>)>;
 
 /// Reports endpoints that two clusters share. This happens when a cluster block is copied with its addresses, and the
 /// copy's plan would then change the original.
 pub fn compare(clusters: &[(ClusterName, Vec<UsedEndpoint>)], cx: &mut Cx) {
-    let mut seen: BTreeMap<&str, Vec<(&ClusterName, &UsedEndpoint)>> = BTreeMap::new();
+    // Adopted units with different names may listen on different ports that the spec does not set. So members at one
+    // place conflict if they have the same unit, or if both ports are known.
+    let (mut by_unit, mut with_known_port) = (BTreeMap::new(), BTreeMap::new());
     for (cluster, members) in clusters {
         for endpoint_use in members {
-            let others = seen.entry(&endpoint_use.endpoint).or_default();
-            if let Some((other, first)) =
-                others.iter().find(|(other, first)| *other != cluster && first.conflicts_with(endpoint_use))
-            {
+            let (place, user) = (endpoint_use.place(), (cluster, endpoint_use));
+            let same_unit = *by_unit.entry((place, &endpoint_use.unit)).or_insert(user);
+            let same_port =
+                if endpoint_use.port_is_known { *with_known_port.entry(place).or_insert(user) } else { user };
+            if let Some((other, first)) = [same_unit, same_port].into_iter().find(|(other, _)| *other != cluster) {
                 let detail = format!(
                     "Member {} of cluster {other} ({}) and member {} of cluster {cluster} would both use {}. Each \
                      cluster needs its own addresses.",
@@ -73,7 +78,6 @@ pub fn compare(clusters: &[(ClusterName, Vec<UsedEndpoint>)], cx: &mut Cx) {
                 );
                 cx.reports.error(SpecRule::Hosts, endpoint_use.site, "Address used by another cluster", detail);
             }
-            others.push((cluster, endpoint_use));
         }
     }
 }

@@ -6,6 +6,7 @@ use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, Expression, FuncCall
 
 use super::super::diagnostic::Failed;
 use super::super::rule::SpecRule;
+use super::super::source::Site;
 use super::super::unify::common_type;
 use super::super::value::Value;
 use super::{Evaluator, Outcome};
@@ -19,7 +20,7 @@ impl Evaluator<'_, '_> {
     }
 
     fn discard_errors(&mut self, before: usize) -> Result<(), Failed> {
-        if self.cx.budget == 0 {
+        if self.cx.budget.is_exhausted() {
             return Err(Failed);
         }
         self.cx.reports.forget_after(before);
@@ -39,7 +40,15 @@ impl Evaluator<'_, '_> {
         let value = self.eval(taken)?;
         names?;
         let value = match self.attempt(other)? {
-            Some(other) => self.unify_results(value, &other)?,
+            Some(other) => {
+                // The range is empty to differ from that of a call here.
+                let site = self.site(taken);
+                let (file, outer) = (self.file, self.outer);
+                self.cx.reuse(Site { end: site.start, ..site }, vec![value, other], |cx, mut results| {
+                    let value = results.remove(0);
+                    Evaluator { cx, file, outer, splats: 0 }.unify_results(value, &results[0])
+                })?
+            }
             None => value,
         };
         Ok(value.marked(secret))

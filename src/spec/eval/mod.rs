@@ -3,10 +3,12 @@
 //! environment or the network.
 
 mod branch;
+mod budget;
 mod literals;
 mod operate;
 mod scope;
 mod template;
+mod template_file;
 mod traverse;
 mod unused;
 
@@ -16,6 +18,7 @@ use std::path::Path;
 use hcl_edit::expr::{Array, Expression, ForExpr, FuncCall, Object, ObjectKey};
 use hcl_edit::{Formatted, Span};
 
+pub use budget::Budget;
 pub use scope::{Each, Scope};
 
 use super::diagnostic::{Failed, Reports};
@@ -23,12 +26,11 @@ use super::functions::{self, Arguments};
 use super::load::Names;
 use super::number::Number;
 use super::rule::SpecRule;
+use super::shared::Summary;
 use super::source::{FileId, Site, Sources};
 use super::text;
 use super::value::{MAX_DEPTH, Value};
 
-/// The evaluation budget for a whole spec: roughly the total bytes of all intermediate values.
-const BUDGET: u64 = 64 * 1024 * 1024;
 /// The fixed cost of a reference or function call, in addition to the size of its value.
 const STEP: u64 = 16;
 
@@ -50,7 +52,9 @@ pub struct Cx<'a> {
     pub names: Names,
     /// Whether unset variables are treated as unknown instead of as errors.
     pub unset_is_unknown: bool,
-    budget: u64,
+    pub budget: Budget,
+    /// The number of enclosing calls of `templatefile`.
+    templates: usize,
 }
 
 impl<'a> Cx<'a> {
@@ -65,7 +69,8 @@ impl<'a> Cx<'a> {
             sensitive: Vec::new(),
             names: Names::default(),
             unset_is_unknown: false,
-            budget: BUDGET,
+            budget: Budget::new(sources.texts().map(str::len).sum()),
+            templates: 0,
         }
     }
 
@@ -130,7 +135,7 @@ impl Evaluator<'_, '_> {
 
     /// Charges the cost of a value to the budget, and rejects values that are nested too deeply.
     fn charge(&mut self, site: Site, value: Value) -> Outcome {
-        let (weight, depth) = value.measure();
+        let Summary { weight, depth, .. } = value.summary();
         if depth > MAX_DEPTH {
             return Err(self.error(
                 SpecRule::Limits,
@@ -139,21 +144,12 @@ impl Evaluator<'_, '_> {
                 format!("Lists and maps can be nested at most {MAX_DEPTH} levels deep."),
             ));
         }
-        self.spend(site, weight + STEP)?;
+        self.spend(site, if weight > budget::MAX_WEIGHT { u64::MAX } else { value.own_weight() + STEP })?;
         Ok(value)
     }
 
     fn spend(&mut self, site: Site, cost: u64) -> Result<(), Failed> {
-        if self.cx.budget == 0 {
-            return Err(Failed);
-        }
-        self.cx.budget = self.cx.budget.saturating_sub(cost);
-        if self.cx.budget == 0 {
-            let detail = "Evaluation exceeded the memory limit at this expression. Look for a list or string that grows \
-                 exponentially.";
-            return Err(self.error(SpecRule::Limits, site, "Evaluation limit exceeded", detail));
-        }
-        Ok(())
+        self.cx.spend(site, cost)
     }
 
     /// Parses the literal again, because the parser keeps only 64 bits of it.
@@ -247,6 +243,8 @@ impl Evaluator<'_, '_> {
             match call.name.name.as_str() {
                 "try" => return self.try_each(call),
                 "can" => return self.can(call),
+                "nonsensitive" => return self.nonsensitive(call),
+                "templatefile" => return self.template_file(call),
                 _ => {}
             }
         }
@@ -257,6 +255,14 @@ impl Evaluator<'_, '_> {
         let (site, secret) = (self.site(call), arguments.secret);
         let result = functions::call(function, arguments, site, self.cx)?;
         Ok(result.marked(secret))
+    }
+
+    fn nonsensitive(&mut self, call: &FuncCall) -> Outcome {
+        let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
+            let detail = "nonsensitive() takes exactly one argument.";
+            return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));
+        };
+        Ok(self.eval(argument)?.unmark_outer().0)
     }
 
     fn function(&mut self, call: &FuncCall) -> Result<&'static functions::Function, Failed> {
@@ -288,7 +294,7 @@ impl Evaluator<'_, '_> {
                 failed = true;
                 continue;
             };
-            let (value, secret) = value.unmark();
+            let (value, secret) = self.unmark(site, value)?;
             any_secret |= secret;
             match value {
                 Value::List(items, _) | Value::Set(items) if index == last && call.args.expand_final() => {
@@ -312,37 +318,54 @@ impl Evaluator<'_, '_> {
         if failed { Err(Failed) } else { Ok(Arguments { values, sites, secret: any_secret }) }
     }
 
+    /// Removes all sensitive marks. That copies a collection if the marks are on its elements.
+    fn unmark(&mut self, site: Site, value: Value) -> Result<(Value, bool), Failed> {
+        if matches!(value, Value::Secret(_)) || !value.contains_secret() {
+            return Ok(value.unmark_outer());
+        }
+        // The range is reversed to differ from that of a call or conditional here.
+        let key = Site { start: site.end, end: site.start, ..site };
+        let plain = self.cx.reuse(key, vec![value], |_, mut values| Ok(values.remove(0).unmark().0))?;
+        Ok((plain, true))
+    }
+
     fn for_expr(&mut self, expression: &ForExpr) -> Outcome {
         let intro = &expression.intro;
         let collection_site = self.site(&intro.collection_expr);
         let collection = self.eval(&intro.collection_expr)?;
-        let secret = collection.contains_secret();
+        let secret = collection.has_secret_keys();
         let pairs = self.pairs_of(collection_site, collection)?;
         let key_name = intro.key_var.as_ref().map(|name| name.as_str().to_owned());
         let value_name = intro.value_var.as_str().to_owned();
         if pairs.is_empty() {
             self.check_for_body_names(expression)?;
         }
-        let mut rows = Vec::new();
+        let (mut rows, mut is_filtered_by_secret) = (Vec::new(), false);
         for (key, value) in pairs {
+            self.spend(collection_site, value.own_weight())?;
             let mark = self.cx.scope.mark();
             if let Some(name) = &key_name {
                 self.cx.scope.bind(name.clone(), key.marked(secret));
             }
             self.cx.scope.bind(value_name.clone(), value.marked(secret));
-            let row = self.for_row(expression);
+            let row = self.for_row(expression, &mut is_filtered_by_secret);
             self.cx.scope.unbind_to(mark);
             // Stop at the first failing iteration, because the others would fail the same way.
             rows.extend(row?);
         }
-        let whole_secret = secret && expression.key_expr.is_some();
+        let whole_secret = is_filtered_by_secret || (secret && expression.key_expr.is_some());
         Ok(self.for_result(expression, rows)?.marked(whole_secret))
     }
 
-    fn for_row(&mut self, expression: &ForExpr) -> Result<Option<(Value, Value)>, Failed> {
+    fn for_row(
+        &mut self,
+        expression: &ForExpr,
+        is_filtered_by_secret: &mut bool,
+    ) -> Result<Option<(Value, Value)>, Failed> {
         if let Some(condition) = &expression.cond {
             let site = self.site(&condition.expr);
             let wanted = self.eval(&condition.expr)?;
+            *is_filtered_by_secret |= wanted.contains_secret();
             if !self.expect_bool(site, &wanted, "The if condition")? {
                 return Ok(None);
             }
@@ -385,7 +408,7 @@ impl Evaluator<'_, '_> {
     /// Returns the keys and values that `for` iterates over.
     fn pairs_of(&mut self, site: Site, collection: Value) -> Result<Vec<(Value, Value)>, Failed> {
         let shown = collection.describe();
-        match collection.unmark().0 {
+        match collection.unmark_outer().0 {
             Value::List(items, _) => {
                 Ok(items.into_iter().enumerate().map(|(at, item)| (Value::from_usize(at), item)).collect())
             }

@@ -32,6 +32,7 @@ impl Evaluator<'_, '_> {
         let (left, right) = (self.eval(&operation.lhs_expr), self.eval(&operation.rhs_expr));
         let (left, right) = (left?, right?);
         let secret = left.contains_secret() || right.contains_secret();
+        self.cx.spend_reading(self.outer, left.summary().weight.min(right.summary().weight))?;
         let result = match operator {
             BinaryOperator::Eq => Value::Bool(left.unmark().0 == right.unmark().0),
             BinaryOperator::NotEq => Value::Bool(left.unmark().0 != right.unmark().0),

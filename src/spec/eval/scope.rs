@@ -15,14 +15,18 @@ pub enum Each {
     Unknown,
 }
 
-/// `var`, `local`, `each`, `path`, and the names temporarily bound by `for` or by a block.
+/// `var`, `local`, `module`, `cluster`, `each`, `path`, and the names temporarily bound by `for` or by a block.
 #[derive(Debug, Default)]
 pub struct Scope {
     /// `None` if the variable failed. Its error was already reported, so references to it fail silently.
     pub variables: BTreeMap<String, Option<Value>>,
     pub locals: BTreeMap<String, Option<Value>>,
+    /// The outputs of each `module` block.
+    pub modules: BTreeMap<String, Option<Value>>,
+    /// The attributes of each `cluster` block by its label. Only outputs can refer to them.
+    pub clusters: Option<BTreeMap<String, Option<Value>>>,
     pub each: Option<Each>,
-    /// The spec directory, which is the value of `path.module`.
+    /// The directory of the spec or module, which is the value of `path.module`.
     pub module_path: String,
     bound: Vec<(String, Value)>,
 }

@@ -1,7 +1,7 @@
 //! Templates: `"${…}"`, `%{ if … }` and `%{ for … }`, in quotes or in a heredoc.
 
 use hcl_edit::expr::Expression;
-use hcl_edit::template::{Directive, Element, ForDirective, HeredocTemplate, IfDirective, StringTemplate};
+use hcl_edit::template::{Directive, Element, ForDirective, HeredocTemplate, IfDirective, StringTemplate, Template};
 
 use super::super::diagnostic::Failed;
 use super::super::rule::SpecRule;
@@ -18,12 +18,21 @@ struct Rendered {
 
 impl Evaluator<'_, '_> {
     pub(super) fn string_template(&mut self, template: &StringTemplate) -> Outcome {
-        let elements: Vec<&Element> = template.iter().collect();
+        self.template(template.iter().collect(), Quoting::Quoted)
+    }
+
+    /// Renders the contents of a template file.
+    pub(super) fn bare_template(&mut self, template: &Template) -> Outcome {
+        self.check_template_names(template)?;
+        self.template(template.iter().collect(), Quoting::Heredoc)
+    }
+
+    fn template(&mut self, elements: Vec<&Element>, quoting: Quoting) -> Outcome {
         // As in Terraform, a lone "${x}" evaluates to x itself, whatever its type.
         if let [Element::Interpolation(only)] = elements.as_slice() {
             return self.eval(&only.expr);
         }
-        self.render(&elements, Quoting::Quoted)
+        self.render(&elements, quoting)
     }
 
     pub(super) fn heredoc(&mut self, heredoc: &HeredocTemplate) -> Outcome {
@@ -94,7 +103,7 @@ impl Evaluator<'_, '_> {
         let opening = &directive.for_expr;
         let site = self.site(&opening.collection_expr);
         let collection = self.eval(&opening.collection_expr)?;
-        let secret = collection.contains_secret();
+        let secret = collection.has_secret_keys();
         out.secret |= secret;
         let elements: Vec<&Element> = opening.template.iter().collect();
         let pairs = self.pairs_of(site, collection)?;
@@ -102,7 +111,7 @@ impl Evaluator<'_, '_> {
             return self.check_directive_names(directive);
         }
         for (key, value) in pairs {
-            self.spend(site, super::STEP)?;
+            self.spend(site, value.own_weight())?;
             let mark = self.cx.scope.mark();
             if let Some(name) = &opening.key_var {
                 self.cx.scope.bind(name.as_str(), key.marked(secret));

@@ -11,7 +11,7 @@ use super::super::value::{MAX_DEPTH, Value};
 use super::{Each, Evaluator, Outcome};
 
 /// The root names, which must be followed by `.name`.
-const ROOTS: [&str; 4] = ["var", "local", "each", "path"];
+const ROOTS: [&str; 5] = ["var", "local", "each", "path", "module"];
 /// Common mistakes for the root names.
 const ROOT_ALIASES: [(&str, &str); 5] =
     [("vars", "var"), ("variable", "var"), ("variables", "var"), ("locals", "local"), ("local", "local")];
@@ -24,12 +24,11 @@ const YAML_BOOLS: [(&str, &str); 4] = [("yes", "true"), ("no", "false"), ("on", 
 const RELEASE_NAMES: [&str; 3] = ["version", "os", "arch"];
 
 /// Root names that Terraform users may try, with hints.
-const TERRAFORM_ROOTS: [(&str, &str); 7] = [
+const TERRAFORM_ROOTS: [(&str, &str); 6] = [
     ("count", "To declare several members, use for_each with each.key and each.value."),
     ("self", "To reuse a value, use a local value, or each.value with for_each."),
     ("member", "To reuse a value, use a local value, or each.value with for_each."),
-    ("cluster", "To reuse a value, define it in locals { … }."),
-    ("module", "Modules are not supported. Pass inputs as variables: var.NAME."),
+    ("cluster", "Only an output can refer to a cluster. To reuse a value, define it in locals { … }."),
     ("terraform", "Workspaces are not supported. Use a variable such as var.env instead."),
     ("data", "Data sources are not supported. Pass inputs as variables: var.NAME."),
 ];
@@ -41,11 +40,15 @@ impl Evaluator<'_, '_> {
             return Ok(value.clone());
         }
         let site = self.outer;
-        if ROOTS.contains(&name) {
+        if self.is_root(name) {
             let detail = format!("{name} cannot be used on its own. Write {name}.NAME.");
             return Err(self.error(SpecRule::UnknownName, site, "Invalid reference", detail));
         }
         Err(self.unknown_name(site, name))
+    }
+
+    fn is_root(&self, name: &str) -> bool {
+        self.cx.templates == 0 && (ROOTS.contains(&name) || (name == "cluster" && self.cx.scope.clusters.is_some()))
     }
 
     fn unknown_name(&mut self, site: Site, name: &str) -> Failed {
@@ -53,7 +56,9 @@ impl Evaluator<'_, '_> {
         let mut detail = format!("The name {} is not defined here.", text::quoted(name));
         let whole = self.cx.sources.text_at(self.outer);
         let lower = name.to_ascii_lowercase();
-        if KEYWORDS.contains(&lower.as_str()) {
+        if self.cx.templates > 0 {
+            detail.push_str(" Pass it in the second argument of templatefile().");
+        } else if KEYWORDS.contains(&lower.as_str()) {
             detail.push_str(&format!(" Use {lower}."));
         } else if let Some((_, keyword)) = YAML_BOOLS.iter().find(|(word, _)| *word == lower && whole == name) {
             detail.push_str(&format!(" Use {keyword}."));
@@ -131,10 +136,14 @@ impl Evaluator<'_, '_> {
         root_site: Site,
         operators: &'o [&'o Decorated<TraversalOperator>],
     ) -> Result<(Value, &'o [&'o Decorated<TraversalOperator>]), Failed> {
-        if !ROOTS.contains(&root) {
+        if !self.is_root(root) {
             return Err(self.unknown_name(root_site, root));
         }
         let Some((first, rest)) = operators.split_first() else { return Err(self.unknown_name(root_site, root)) };
+        // The label of a cluster need not be an identifier.
+        if let ("cluster", TraversalOperator::Index(Expression::String(label))) = (root, first.value()) {
+            return Ok((self.root_value(root, label.as_str(), self.outer)?, rest));
+        }
         let TraversalOperator::GetAttr(name) = first.value() else {
             let detail = format!("{root} must be followed by a dot and a name: {root}.NAME.");
             return Err(self.error(SpecRule::UnknownName, root_site, "Invalid reference", detail));
@@ -148,7 +157,9 @@ impl Evaluator<'_, '_> {
     fn root_value(&mut self, root: &str, name: &str, site: Site) -> Outcome {
         match root {
             "each" => self.each_value(name, site),
-            "path" if name == "module" || name == "root" => Ok(Value::String(self.cx.scope.module_path.clone())),
+            "module" | "cluster" => self.block_value(root, name, site),
+            "path" if name == "module" => Ok(Value::String(self.cx.scope.module_path.clone())),
+            "path" if name == "root" => Ok(Value::String(self.cx.dir.display().to_string())),
             "path" => Err(self.error(
                 SpecRule::UnknownName,
                 site,
@@ -157,6 +168,28 @@ impl Evaluator<'_, '_> {
             )),
             _ => self.declared(root, name, site),
         }
+    }
+
+    /// Returns `module.NAME` or `cluster.LABEL`.
+    fn block_value(&mut self, root: &str, name: &str, site: Site) -> Outcome {
+        let scope = &self.cx.scope;
+        let table = scope.clusters.as_ref().filter(|_| root == "cluster").unwrap_or(&scope.modules);
+        if let Some(value) = table.get(name) {
+            return value.clone().ok_or(Failed);
+        }
+        let labels = || table.keys().map(String::as_str);
+        let hint = match text::did_you_mean(name, labels()) {
+            Some(near) => format!(" Did you mean {root}.{near}?"),
+            None if table.is_empty() => String::new(),
+            None => format!(" The labels are {}.", text::listed(labels().take(20))),
+        };
+        let detail = format!("No {root} block in this directory has the label {}.{hint}", text::quoted(name));
+        Err(self.cx.reports.missing(
+            SpecRule::UnknownName,
+            site,
+            &[name],
+            (format!("Reference to undeclared {root}"), detail),
+        ))
     }
 
     fn declared(&mut self, root: &str, name: &str, site: Site) -> Outcome {
@@ -203,7 +236,7 @@ impl Evaluator<'_, '_> {
                 &["for_each"],
                 (
                     "Reference to \"each\" without for_each",
-                    "each is available only in a member block that sets for_each.",
+                    "each is available only in a cluster, member or module block that sets for_each.",
                 ),
             )),
         }
@@ -248,25 +281,26 @@ impl Evaluator<'_, '_> {
             let detail = format!("An expression can chain at most {MAX_DEPTH} splats ([*] or .*).");
             return Err(self.error(SpecRule::Limits, site, "Nesting too deep", detail));
         }
-        let (value, secret) = value.unmark();
+        let (value, secret) = value.unmark_outer();
         let typing = value.typing();
         let items = match value {
-            Value::List(items, _) | Value::Set(items) => items,
+            Value::List(items, _) | Value::Set(items) => items.into_inner(),
             Value::Null => Vec::new(),
             single => vec![single],
         };
+        self.spend(site, items.iter().map(Value::own_weight).sum())?;
         self.splats += 1;
         let items: Result<Vec<Value>, Failed> =
             items.into_iter().map(|item| self.walk(item.marked(secret), rest)).collect();
         self.splats -= 1;
-        Ok(Value::List(items?, typing))
+        Ok(Value::List(items?.into(), typing))
     }
 
     fn attribute(&mut self, site: Site, value: Value, name: &str) -> Outcome {
-        let (value, secret) = value.unmark();
+        let (value, secret) = value.unmark_outer();
         match value {
-            Value::Map(mut items, _) => match items.remove(name) {
-                Some(item) => Ok(item.marked(secret)),
+            Value::Map(items, _) => match items.get(name) {
+                Some(item) => Ok(item.clone().marked(secret)),
                 None => Err(self.no_such_key(site, name, items.keys().map(String::as_str), secret)),
             },
             other => {
@@ -291,13 +325,13 @@ impl Evaluator<'_, '_> {
     }
 
     fn element(&mut self, site: Site, value: Value, key: &Value) -> Outcome {
-        let (value, secret) = value.unmark();
+        let (value, secret) = value.unmark_outer();
         match value {
-            Value::List(mut items, _) => {
+            Value::List(items, _) => {
                 let index = key.to_number().and_then(|number| number.to_integer::<usize>());
                 let found = index.filter(|index| *index < items.len());
                 match found {
-                    Some(index) => Ok(items.swap_remove(index).marked(secret)),
+                    Some(index) => Ok(items[index].clone().marked(secret)),
                     None => {
                         let detail = format!(
                             "The list has length {} and indexes start at 0, so {} is not a valid index.",
@@ -308,10 +342,10 @@ impl Evaluator<'_, '_> {
                     }
                 }
             }
-            Value::Map(mut items, _) => {
+            Value::Map(items, _) => {
                 let name = self.key_text(site, key)?;
-                match items.remove(&name) {
-                    Some(item) => Ok(item.marked(secret)),
+                match items.get(&name) {
+                    Some(item) => Ok(item.clone().marked(secret)),
                     None => Err(self.no_such_key(site, &name, items.keys().map(String::as_str), secret)),
                 }
             }

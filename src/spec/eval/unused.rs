@@ -7,6 +7,7 @@ use hcl_edit::visit::{Visit, visit_expr, visit_for_cond, visit_func_args, visit_
 use hcl_edit::{Decorated, Ident};
 
 use super::super::diagnostic::Failed;
+use super::super::functions::SPECIAL_FORMS;
 use super::super::value::Value;
 use super::{Each, Evaluator, STEP};
 
@@ -44,6 +45,8 @@ impl Evaluator<'_, '_> {
         match root {
             "var" => self.cx.scope.variables.contains_key(name.as_str()),
             "local" => self.cx.scope.locals.contains_key(name.as_str()),
+            "module" => self.cx.scope.modules.contains_key(name.as_str()),
+            "cluster" => self.cx.scope.clusters.as_ref().is_some_and(|all| all.contains_key(name.as_str())),
             "each" => {
                 matches!(name.as_str(), "key" | "value")
                     && matches!(self.cx.scope.each, Some(Each::Element { .. } | Each::Unknown))
@@ -117,7 +120,7 @@ impl Visit for NameChecker<'_, '_, '_> {
     }
 
     fn visit_func_call(&mut self, node: &FuncCall) {
-        if node.name.is_namespaced() || !matches!(node.name.name.as_str(), "try" | "can") {
+        if node.name.is_namespaced() || !SPECIAL_FORMS.contains(&node.name.name.as_str()) {
             let known = self.evaluator.function(node).map(drop);
             self.record(known);
         }

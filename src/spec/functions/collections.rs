@@ -22,7 +22,7 @@ pub const ALL: &[Function] = &[
         let lists = (0..call.count()).map(|index| Ok((call.ordered_list(index)?, call.typing(index))));
         let found = lists.collect::<Result<Vec<_>, CallError>>()?.into_iter().find(|(items, _)| !items.is_empty());
         found
-            .map(|(items, typing)| Value::List(items, typing))
+            .map(|(items, typing)| Value::List(items.into(), typing))
             .ok_or_else(|| argument_error(0, "All arguments are empty lists."))
     }),
     function("compact", 1, Some(1), |call| {
@@ -32,7 +32,7 @@ pub const ALL: &[Function] = &[
     function("concat", 1, None, concat),
     function("contains", 2, Some(2), |call| {
         let wanted = call.take(1);
-        Ok(call.list(0)?.contains(&wanted).into())
+        Ok(call.items(0)?.index_of(&wanted).is_some().into())
     }),
     function("distinct", 1, Some(1), |call| {
         let list = to_collection(call, Type::List)?;
@@ -45,13 +45,13 @@ pub const ALL: &[Function] = &[
     }),
     function("element", 2, Some(2), |call| {
         let index = call.integer(1)?;
-        let mut items = call.ordered_list(0)?;
+        let items = call.ordered_items(0)?;
         if items.is_empty() {
             return Err(argument_error(0, "The list must not be empty."));
         }
         // The index wraps around, as in Terraform. The remainder is always less than the length.
         let index = usize::try_from(index.rem_euclid(items.len() as i128)).unwrap_or(0);
-        Ok(items.swap_remove(index))
+        Ok(items[index].clone())
     }),
     function("flatten", 1, Some(1), |call| {
         let mut flat = Vec::new();
@@ -60,11 +60,11 @@ pub const ALL: &[Function] = &[
     }),
     function("index", 2, Some(2), |call| {
         let wanted = call.take(1);
-        let found = call.ordered_list(0)?.iter().position(|item| *item == wanted);
+        let found = call.ordered_items(0)?.index_of(&wanted);
         found.map(Value::from_usize).ok_or_else(|| argument_error(1, "The list does not contain this value."))
     }),
     function("keys", 1, Some(1), |call| {
-        Ok(Value::List(call.map(0)?.into_keys().map(Value::String).collect(), call.typing(0)))
+        Ok(Value::List(call.map(0)?.keys().cloned().map(Value::String).collect(), call.typing(0)))
     }),
     function("length", 1, Some(1), |call| match call.take(0) {
         Value::List(items, _) | Value::Set(items) => Ok(Value::from_usize(items.len())),
@@ -89,7 +89,7 @@ pub const ALL: &[Function] = &[
         let items = call.ordered_list(0)?;
         match (start, end) {
             (Ok(start), Ok(end)) if start <= end && end <= items.len() => {
-                Ok(Value::List(items[start..end].to_vec(), call.typing(0)))
+                Ok(Value::List(items[start..end].to_vec().into(), call.typing(0)))
             }
             _ => Err(argument_error(
                 1,
@@ -109,7 +109,7 @@ pub const ALL: &[Function] = &[
             numbers.ok_or_else(|| argument_error(0, "The list must contain at least one number and no nulls."))?;
         in_range(numbers.iter().try_fold(Number::ZERO, |sum, number| sum.checked_add(number)))
     }),
-    function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.into_values().collect(), call.typing(0)))),
+    function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.values().cloned().collect(), call.typing(0)))),
     function("zipmap", 2, Some(2), |call| {
         let (keys, values) = (call.texts(0)?, call.ordered_list(1)?);
         if keys.len() != values.len() {
@@ -147,17 +147,17 @@ fn concat(call: &mut Call) -> Result<Value, CallError> {
 }
 
 fn lookup(call: &mut Call) -> Result<Value, CallError> {
-    let (mut items, key) = (call.map(0)?, call.text(1)?);
+    let (items, key) = (call.map(0)?, call.text(1)?);
     if call.count() == 2 {
         let missing =
             || argument_error(1, "The map does not contain this key, and no default was given as the third argument.");
-        return items.remove(&key).ok_or_else(missing);
+        return items.get(&key).cloned().ok_or_else(missing);
     }
-    let element = (call.typing(0) == Typing::Uniform).then(|| common_type(items.values())).flatten();
-    let default = element.unwrap_or(Type::Any).convert(call.take(2));
+    let element = (call.typing(0) == Typing::Uniform).then(|| items.element_type()).flatten();
+    let default = element.unwrap_or(&Type::Any).convert(call.take(2));
     let default =
         default.map_err(|_| argument_error(2, "The default must have the same type as the elements of the map."))?;
-    Ok(items.remove(&key).unwrap_or(default))
+    Ok(items.get(&key).cloned().unwrap_or(default))
 }
 
 /// The result is a uniform map only if all arguments are maps of the same type.
@@ -174,13 +174,15 @@ fn merge(call: &mut Call) -> Result<Value, CallError> {
             all.extend(call.map(index)?);
         }
     }
-    Ok(Value::Map(all, typing))
+    Ok(Value::Map(all.into(), typing))
 }
 
 fn flatten(items: Vec<Value>, into: &mut Vec<Value>, depth: usize) {
     for item in items {
         match item {
-            Value::List(inner, _) | Value::Set(inner) if depth <= MAX_DEPTH => flatten(inner, into, depth + 1),
+            Value::List(inner, _) | Value::Set(inner) if depth <= MAX_DEPTH => {
+                flatten(inner.into_inner(), into, depth + 1)
+            }
             single => into.push(single),
         }
     }

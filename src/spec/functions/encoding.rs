@@ -1,12 +1,13 @@
-//! JSON, base64 and digests.
+//! JSON, YAML, CSV, base64 and digests.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{GeneralPurpose, PAD, STANDARD};
 use sha2::{Digest as _, Sha256};
 
 use super::super::json;
+use super::super::text::without_bom;
 use super::super::value::Value;
-use super::{Function, argument_error, function};
+use super::{Function, argument_error, function, table, yaml};
 
 pub const ALL: &[Function] = &[
     function("base64decode", 1, Some(1), |call| {
@@ -18,9 +19,10 @@ pub const ALL: &[Function] = &[
         Ok(Value::String(text))
     }),
     function("base64encode", 1, Some(1), |call| Ok(STANDARD.encode(call.text(0)?).into())),
+    function("csvdecode", 1, Some(1), |call| table::decode(&call.text(0)?).map_err(|reason| argument_error(0, reason))),
     function("jsondecode", 1, Some(1), |call| {
         // serde_json rejects JSON that is nested more than 128 levels deep.
-        let text = call.text(0)?;
+        let text = without_bom(&call.text(0)?).to_owned();
         serde_json::from_str::<serde_json::Value>(&text).map_err(|error| {
             argument_error(
                 0,
@@ -31,4 +33,5 @@ pub const ALL: &[Function] = &[
     }),
     function("jsonencode", 1, Some(1), |call| Ok(json::encode(&call.take(0)).into())),
     function("sha256", 1, Some(1), |call| Ok(hex::encode(Sha256::digest(call.text(0)?)).into())),
+    function("yamldecode", 1, Some(1), |call| yaml::decode(&call.text(0)?).map_err(|reason| argument_error(0, reason))),
 ];

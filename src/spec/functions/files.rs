@@ -3,39 +3,86 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use sha2::{Digest as _, Sha256};
+
 use super::super::diagnostic::REDACTED;
+use super::super::eval::{Budget, Cx};
 use super::super::source;
 use super::super::text;
 use super::super::value::Value;
-use super::{Call, CallError, Function, argument_error, function};
+use super::{Call, CallError, Function, argument_error, fileset, function};
 
 pub const ALL: &[Function] = &[
+    function("abspath", 1, Some(1), |call| Ok(cleaned(&call.dir.join(call.text(0)?).to_string_lossy()).into())),
     function("basename", 1, Some(1), |call| Ok(base_name(&call.text(0)?).into())),
     function("dirname", 1, Some(1), |call| Ok(dir_name(&call.text(0)?).into())),
     function("file", 1, Some(1), |call| {
-        let path = resolve(call)?;
-        let shown = if call.secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(&path)) };
-        let failed = |why: String| argument_error(0, format!("Cannot read {shown}: {why}"));
-        let bytes = source::read_bounded(&path).map_err(failed)?;
-        let text = String::from_utf8(bytes).map_err(|_| failed("the file is not valid UTF-8.".to_owned()))?;
-        Ok(Value::String(text))
+        let path = path_argument(call)?;
+        read(&path, call.secret, call.budget).map(Value::String).map_err(|reason| argument_error(0, reason))
     }),
-    function("fileexists", 1, Some(1), |call| match resolve(call)?.metadata() {
+    function("fileexists", 1, Some(1), |call| match path_argument(call)?.metadata() {
         Ok(found) if found.is_file() => Ok(true.into()),
         Ok(_) => Err(argument_error(0, "This path exists, but is not a regular file.")),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false.into()),
         Err(error) => Err(argument_error(0, format!("Cannot check this path: {error}."))),
     }),
+    function("fileset", 2, Some(2), fileset::matching),
+    function("filesha256", 1, Some(1), |call| {
+        let path = path_argument(call)?;
+        let digest = call.budget.digest_once(&path, || digest(&path));
+        digest.map(Value::String).map_err(|why| argument_error(0, cannot_read(&path, call.secret, &why)))
+    }),
+    function("pathexpand", 1, Some(1), |call| {
+        let path = call.text(0)?;
+        match (path.strip_prefix('~'), call.home) {
+            (None, _) => Ok(path.as_str().into()),
+            (Some(rest), _) if !rest.is_empty() && !rest.starts_with('/') => {
+                Err(argument_error(0, "Only the current user's home directory can be expanded: ~/…"))
+            }
+            (Some(rest), Some(home)) => Ok(cleaned(&format!("{home}{rest}")).into()),
+            (Some(_), None) => Err(argument_error(0, "~ cannot be expanded, because HOME is not set.")),
+        }
+    }),
 ];
 
-fn resolve(call: &Call) -> Result<PathBuf, CallError> {
-    let given = call.text(0)?;
-    if given.is_empty() || given.contains('\0') {
-        return Err(argument_error(0, "The path is empty or contains a NUL character."));
+/// Reads a file as `file` does. The error omits the path if `secret` is set.
+pub fn read_text(path: &str, secret: bool, cx: &mut Cx) -> Result<String, String> {
+    read(&resolve(path, cx.dir, cx.home.as_deref())?, secret, &mut cx.budget)
+}
+
+fn read(path: &Path, secret: bool, budget: &mut Budget) -> Result<String, String> {
+    let content = source::read_data(path).map_err(|why| cannot_read(path, secret, &why))?;
+    budget.add_file(path, content.len());
+    Ok(content)
+}
+
+fn cannot_read(path: &Path, secret: bool, why: &str) -> String {
+    let shown = if secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(path)) };
+    format!("Cannot read {shown}: {why}")
+}
+
+/// The file may be large, such as a release archive.
+fn digest(path: &Path) -> Result<String, String> {
+    let (mut file, mut hasher, mut buffer) = (source::open_regular(path)?, Sha256::new(), vec![0; 64 * 1024]);
+    loop {
+        match std::io::Read::read(&mut file, &mut buffer).map_err(|error| format!("{error}."))? {
+            0 => return Ok(hex::encode(hasher.finalize())),
+            count => hasher.update(&buffer[..count]),
+        }
     }
-    Ok(match (given.strip_prefix("~/"), call.home) {
+}
+
+fn path_argument(call: &Call) -> Result<PathBuf, CallError> {
+    resolve(&call.text(0)?, call.dir, call.home).map_err(|reason| argument_error(0, reason))
+}
+
+pub fn resolve(given: &str, dir: &Path, home: Option<&str>) -> Result<PathBuf, String> {
+    if given.is_empty() || given.contains('\0') {
+        return Err("The path is empty or contains a NUL character.".to_owned());
+    }
+    Ok(match (given.strip_prefix("~/"), home) {
         (Some(rest), Some(home)) => Path::new(home).join(rest),
-        _ => call.dir.join(given),
+        _ => dir.join(given),
     })
 }
 
@@ -46,9 +93,14 @@ fn base_name(path: &str) -> &str {
 
 /// Returns everything before the last slash, with `.` and `..` resolved.
 fn dir_name(path: &str) -> String {
+    cleaned(&path[..path.rfind('/').map_or(0, |slash| slash + 1)])
+}
+
+/// Resolves `.` and `..` and removes repeated slashes, without looking at the file system.
+pub fn cleaned(path: &str) -> String {
     let is_absolute = path.starts_with('/');
     let mut parts = Vec::new();
-    for part in path.rsplit_once('/').map_or("", |(dir, _)| dir).split('/') {
+    for part in path.split('/') {
         match part {
             "" | "." => {}
             ".." if is_absolute || parts.last().is_some_and(|last| *last != "..") => {

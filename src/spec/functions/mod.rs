@@ -1,29 +1,39 @@
-//! Built-in functions, with the same names and results as OpenTofu's. All are pure except `file` and `fileexists`,
-//! which read size-limited files relative to the spec directory.
+//! Built-in functions, with the same names and results as OpenTofu's. All are pure except those in `files` and
+//! `fileset`, which read files relative to the spec directory.
 
 mod collections;
 mod convert;
 mod encoding;
 mod files;
+mod fileset;
 mod network;
 mod numbers;
 mod patterns;
 mod printf;
 mod re2;
+mod sets;
 mod strings;
+mod table;
+mod yaml;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::diagnostic::Failed;
-use super::eval::{Cx, Outcome};
+use super::eval::{Budget, Cx, Outcome};
 use super::number::Number;
 use super::rule::SpecRule;
+use super::shared::{Entries, Items};
 use super::source::Site;
 use super::value::{Typing, Value};
+pub use files::read_text;
 
 /// The maximum length of a string that one call can produce.
 const MAX_TEXT: usize = 16 * 1024 * 1024;
+
+/// The functions that the evaluator implements itself.
+pub const SPECIAL_FORMS: [&str; 4] = ["try", "can", "nonsensitive", "templatefile"];
+/// The functions that do not go through the collection in their first argument, or only on their first call with it.
+const LOOKUPS: [&str; 5] = ["contains", "element", "index", "length", "lookup"];
 
 /// A function's name, arity and implementation.
 pub struct Function {
@@ -58,6 +68,7 @@ pub struct Call<'a> {
     dir: &'a Path,
     /// The home directory that a leading `~/` expands to.
     home: Option<&'a str>,
+    budget: &'a mut Budget,
 }
 
 /// Why a call failed, and which argument caused it. The message never quotes an argument, because it may be sensitive.
@@ -81,15 +92,16 @@ fn tables() -> impl Iterator<Item = &'static Function> {
         .chain(numbers::ALL)
         .chain(patterns::ALL)
         .chain(printf::ALL)
+        .chain(sets::ALL)
 }
 
 pub fn find(name: &str) -> Option<&'static Function> {
     tables().find(|function| function.name == name)
 }
 
-/// Returns all function names, including `try` and `can`, which the evaluator implements itself.
+/// Returns all function names, including the special forms.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    tables().map(|function| function.name).chain(["try", "can"])
+    tables().map(|function| function.name).chain(SPECIAL_FORMS)
 }
 
 /// Calls a function, and reports any error at the argument that caused it.
@@ -100,12 +112,14 @@ pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx)
         let detail = format!("{}() takes {}, but got {count}.", function.name, expected_count(function));
         return Err(cx.reports.error(SpecRule::Expression, whole, "Wrong number of arguments", detail));
     }
-    let home = cx.home.clone();
-    let mut call = Call { arguments, secret, dir: cx.dir, home: home.as_deref() };
-    (function.run)(&mut call).map_err(|error| {
-        let site = error.argument.and_then(|index| sites.get(index)).copied().unwrap_or(whole);
-        report(function, site, error, cx)
-    })
+    let run = |cx: &mut Cx, arguments: Vec<Value>| {
+        let mut call = Call { arguments, secret, dir: cx.dir, home: cx.home.as_deref(), budget: &mut cx.budget };
+        (function.run)(&mut call).map_err(|error| {
+            let site = error.argument.and_then(|index| sites.get(index)).copied().unwrap_or(whole);
+            report(function, site, error, cx)
+        })
+    };
+    if LOOKUPS.contains(&function.name) { run(cx, arguments) } else { cx.reuse(whole, arguments, run) }
 }
 
 fn report(function: &Function, site: Site, error: CallError, cx: &mut Cx) -> Failed {
@@ -155,19 +169,27 @@ impl Call<'_> {
     }
 
     /// Returns the elements of a list or set.
-    fn list(&mut self, index: usize) -> Result<Vec<Value>, CallError> {
-        match self.arguments.get_mut(index) {
-            Some(Value::List(items, _) | Value::Set(items)) => Ok(std::mem::take(items)),
+    fn items(&self, index: usize) -> Result<&Items, CallError> {
+        match self.arguments.get(index) {
+            Some(Value::List(items, _) | Value::Set(items)) => Ok(items),
             _ => Err(self.type_error(index, "list")),
         }
     }
 
     /// Returns the elements of a list, rejecting sets. For functions that depend on element order.
-    fn ordered_list(&mut self, index: usize) -> Result<Vec<Value>, CallError> {
+    fn ordered_items(&self, index: usize) -> Result<&Items, CallError> {
         if let Some(Value::Set(_)) = self.arguments.get(index) {
             return Err(argument_error(index, "Expected a list, but got a set. Convert it with tolist()."));
         }
-        self.list(index)
+        self.items(index)
+    }
+
+    fn list(&self, index: usize) -> Result<Vec<Value>, CallError> {
+        Ok(self.items(index)?.to_vec())
+    }
+
+    fn ordered_list(&self, index: usize) -> Result<Vec<Value>, CallError> {
+        Ok(self.ordered_items(index)?.to_vec())
     }
 
     /// Returns the elements of a list or set, converted to one type. Null elements become `None`.
@@ -194,9 +216,9 @@ impl Call<'_> {
         texts.ok_or_else(|| argument_error(index, "Every element must be a string, but one is null."))
     }
 
-    fn map(&mut self, index: usize) -> Result<BTreeMap<String, Value>, CallError> {
-        match self.arguments.get_mut(index) {
-            Some(Value::Map(items, _)) => Ok(std::mem::take(items)),
+    fn map(&self, index: usize) -> Result<Entries, CallError> {
+        match self.arguments.get(index) {
+            Some(Value::Map(items, _)) => Ok(items.clone()),
             _ => Err(self.type_error(index, "map")),
         }
     }

@@ -3,6 +3,7 @@
 mod accepted;
 mod arbitrary;
 mod expressions;
+mod fleets;
 mod formatting;
 mod limits;
 mod mistakes;

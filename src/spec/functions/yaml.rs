@@ -1,0 +1,107 @@
+//! `yamldecode`, with the types that OpenTofu gives to scalars.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::super::number::Number;
+use super::super::value::Value;
+use super::super::yaml::{self, Error, Kind, Node, Tag};
+
+pub fn decode(content: &str) -> Result<Value, String> {
+    let invalid = |error: Error| format!("The string is not valid YAML ({error}).");
+    let root = yaml::parse(content).map_err(invalid)?.ok_or("The string contains no YAML document.")?;
+    value_of(&root).map_err(invalid)
+}
+
+fn value_of(node: &Node) -> Result<Value, Error> {
+    let unsupported = || node.error("the tag is not supported for this value");
+    let tag = match &node.tag {
+        None => None,
+        Some(Tag::Core(name)) => Some(name.as_str()),
+        Some(Tag::Custom(_)) => return Err(unsupported()),
+    };
+    match (&node.kind, tag) {
+        (Kind::List(items), None | Some("seq")) => {
+            Ok(Value::tuple(items.iter().map(|item| value_of(item)).collect::<Result<_, _>>()?))
+        }
+        (Kind::Map(entries), None | Some("map")) => {
+            let (mut items, mut written) = (BTreeMap::new(), BTreeSet::new());
+            for (key, value) in entries {
+                match (key.plain(), value_of(value)?) {
+                    (Some("<<"), Value::Map(merged, _)) => items.extend(merged),
+                    (Some("<<"), _) => return Err(key.error("<< merges a single map")),
+                    (_, value) => {
+                        let name = value_of(key)?.to_text().ok_or_else(|| key.error("a key must be a string"))?;
+                        // The last one would silently win, and a whole cluster could go missing.
+                        if !written.insert(name.clone()) {
+                            return Err(key.error("the key was already set in this map"));
+                        }
+                        items.insert(name, value);
+                    }
+                }
+            }
+            Ok(Value::object(items))
+        }
+        (Kind::Scalar { text, is_plain: false }, _) | (Kind::Scalar { text, .. }, Some("str" | "binary")) => {
+            Ok(text.as_str().into())
+        }
+        (Kind::Scalar { .. }, Some("null")) => Ok(Value::Null),
+        (Kind::Scalar { .. }, None) if node.is_null() => Ok(Value::Null),
+        (Kind::Scalar { text, .. }, None) => {
+            if matches!(text.trim_start_matches(['+', '-']), ".inf" | ".Inf" | ".INF" | ".nan" | ".NaN" | ".NAN") {
+                return Err(node.error("the number is out of range"));
+            }
+            Ok(boolean(text)
+                .or_else(|| number(text))
+                .or_else(|| timestamp(text))
+                .unwrap_or_else(|| text.as_str().into()))
+        }
+        (Kind::Scalar { text, .. }, Some("bool")) => boolean(text).ok_or_else(unsupported),
+        (Kind::Scalar { text, .. }, Some("int" | "float")) => number(text).ok_or_else(unsupported),
+        (Kind::Scalar { text, .. }, Some("timestamp")) => timestamp(text).ok_or_else(unsupported),
+        _ => Err(unsupported()),
+    }
+}
+
+fn boolean(text: &str) -> Option<Value> {
+    match text {
+        "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" | "true" | "True" | "TRUE" => Some(true.into()),
+        "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" | "false" | "False" | "FALSE" => Some(false.into()),
+        _ => None,
+    }
+}
+
+fn number(text: &str) -> Option<Value> {
+    let in_radix = |prefix: &str, radix: u32| {
+        let digits = text.strip_prefix(prefix).filter(|digits| !digits.starts_with('+'))?;
+        Some(Number::from(i128::from(u64::from_str_radix(digits, radix).ok()?)))
+    };
+    in_radix("0x", 16).or_else(|| in_radix("0o", 8)).or_else(|| Number::parse(text)).map(Value::Number)
+}
+
+/// Rewrites a date or time in RFC 3339, without fractions of a second.
+fn timestamp(text: &str) -> Option<Value> {
+    static PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| {
+        let time = "([0-9]{1,2}):([0-9]{1,2}):([0-9]{1,2})(?:[.][0-9]+)?";
+        Regex::new(&format!(
+            "^([0-9]{{4}})-([0-9]{{1,2}})-([0-9]{{1,2}})(?:([Tt ]){time}(Z|[+-][0-9]{{2}}:[0-9]{{2}})?)?$"
+        ))
+        .ok()
+    });
+    if text.as_bytes().get(4) != Some(&b'-') {
+        return None;
+    }
+    let found = PATTERN.as_ref()?.captures(text)?;
+    let part = |index: usize| found.get(index).map_or("", |part| part.as_str());
+    // A time after "T" needs a zone, and one after a space must not have one.
+    if matches!(part(4), "T" | "t") == part(8).is_empty() {
+        return None;
+    }
+    let [month, day, hour, minute, second] = [2, 3, 5, 6, 7].map(|index| part(index).parse::<u8>().unwrap_or(0));
+    time::Date::from_calendar_date(part(1).parse().ok()?, month.try_into().ok()?, day).ok()?;
+    time::Time::from_hms(hour, minute, second).ok()?;
+    let zone = if matches!(part(8), "" | "+00:00" | "-00:00") { "Z" } else { part(8) };
+    Some(format!("{}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{zone}", part(1)).into())
+}
