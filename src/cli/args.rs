@@ -77,6 +77,8 @@ pub enum Command {
     Graph(GraphArgs),
     /// Check whether the spec is valid, without contacting any host.
     Validate(ValidateArgs),
+    /// Show the values of the spec's outputs, without contacting any host.
+    Output(super::output::OutputArgs),
     /// Reformat spec files in the standard style.
     Fmt(FmtArgs),
     /// Take and verify a backup, or manage existing backups.
@@ -273,6 +275,12 @@ pub struct ImportArgs {
     /// host is enough if the others are reachable at the addresses in their peer URLs.
     #[arg(value_name = "HOST")]
     pub hosts: Vec<Target>,
+    /// Take the hosts and their SSH settings from an Ansible inventory, in INI or YAML.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["hosts", "local"])]
+    pub inventory: Option<PathBuf>,
+    /// The inventory's group that contains the members.
+    #[arg(long, value_name = "NAME", default_value = "etcd", requires = "inventory", conflicts_with_all = ["hosts", "local"])]
+    pub group: String,
     /// The file to write, or `-` for standard output. Creates missing directories, and never overwrites a file.
     #[arg(long, value_name = "FILE", default_value = "cluster.hcl")]
     pub out: PathBuf,
@@ -624,6 +632,7 @@ impl Parsed {
             Command::Import(args) => args.json.json,
             Command::Show(args) => args.json.json,
             Command::Validate(args) => args.json.json,
+            Command::Output(args) => args.json.json,
             Command::Backup(args) => match &args.what {
                 None => args.json.json,
                 Some(BackupCommand::List(args)) => args.json.json,

@@ -66,6 +66,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         &[
             example("quorate import -user=deploy -sudo 10.0.0.11", "Import through one host, and discover its peers."),
             example("quorate import m1=10.0.0.11 m2=10.0.0.12 m3=admin@10.0.0.13:2222", "List each host explicitly."),
+            example("quorate import -inventory=hosts.ini -group=etcd", "Take the hosts from an Ansible inventory."),
             example("quorate import -local -name=prod -out=prod.hcl", "Import the member on this machine."),
         ],
     ),
@@ -112,6 +113,14 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         &[
             example("quorate graph prod.plan", "Generate a Mermaid diagram of a saved plan."),
             example("quorate graph -dot prod.plan | dot -Tsvg -o plan.svg", "Render an image with Graphviz."),
+        ],
+    ),
+    (
+        "output",
+        &[
+            example("quorate output", "Show all outputs."),
+            example("quorate output -raw endpoints", "Print one string, for a script."),
+            example("quorate output -json endpoints", "Print one value as JSON."),
         ],
     ),
     (

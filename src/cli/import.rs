@@ -21,7 +21,7 @@ pub fn run(
     screen: &Screen,
     environment: &[(String, String)],
 ) -> Result<Exit, Failure> {
-    let asked = request(args)?;
+    let asked = request(args, screen)?;
     require_password(args, environment)?;
     // Check this before contacting any host, which takes time.
     let to_stdout = args.out.as_os_str() == "-";
@@ -125,8 +125,12 @@ fn require_password(args: &ImportArgs, environment: &[(String, String)]) -> Resu
     Err(Failure::Usage(format!("-etcd-user requires the user's password in the environment variable {variable}")))
 }
 
-fn request(args: &ImportArgs) -> Result<ImportRequest, Failure> {
-    let has_ssh_options = args.user.is_some() || args.sudo || args.ssh_config.is_some() || args.identity.is_some();
+fn request(args: &ImportArgs, screen: &Screen) -> Result<ImportRequest, Failure> {
+    let has_ssh_options = args.user.is_some()
+        || args.sudo
+        || args.ssh_config.is_some()
+        || args.identity.is_some()
+        || args.inventory.is_some();
     // A local endpoint identifies the etcd to import, and needs no SSH.
     let is_local_endpoint = |target: &Target| target.is_local() && target.client_port.is_some();
     let is_local = args.local
@@ -141,7 +145,12 @@ fn request(args: &ImportArgs) -> Result<ImportRequest, Failure> {
         }
         None => RunBy::Unit(args.unit.clone()),
     };
-    let reach = if is_local {
+    let mut hosts = args.hosts.clone();
+    let reach = if let Some(file) = &args.inventory {
+        let reach;
+        (reach, hosts) = super::import_inventory::read(file, args, screen)?;
+        reach
+    } else if is_local {
         Reach::Local
     } else {
         Reach::Ssh {
@@ -151,7 +160,7 @@ fn request(args: &ImportArgs) -> Result<ImportRequest, Failure> {
             identity_file: args.identity.as_deref().map(absolute).transpose()?,
         }
     };
-    let targets = match (&reach, run_by.members_dir(), args.hosts.as_slice()) {
+    let targets = match (&reach, run_by.members_dir(), hosts.as_slice()) {
         (Reach::Local, None, []) => vec![Target::unnamed_here()],
         (Reach::Ssh { .. }, _, []) => {
             return Err(Failure::Usage("no host given: use quorate import m1=10.0.0.11 …, or -local".to_owned()));
@@ -180,7 +189,7 @@ fn request(args: &ImportArgs) -> Result<ImportRequest, Failure> {
     })
 }
 
-fn absolute(path: &Path) -> Result<String, Failure> {
+pub fn absolute(path: &Path) -> Result<String, Failure> {
     let absolute = std::path::absolute(path)
         .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("{}: {error}", path.display())))?;
     let text = absolute.to_str().map(str::to_owned);

@@ -23,9 +23,11 @@ mod fmt;
 mod graph;
 mod guard;
 mod import;
+mod import_inventory;
 mod logging;
 mod maintenance;
 mod man;
+mod output;
 mod plan;
 mod report;
 mod restore;
@@ -142,6 +144,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
         Command::Graph(args) if args.file.is_some() => graph::run(args, &context(&args.declared)?),
         Command::Graph(args) => run_on_spec(with_values(&args.declared)?, |context| graph::run(args, context)),
         Command::Validate(args) => validate::run(&context(&args.declared)?),
+        Command::Output(args) => output::run(args, &with_values(&args.declared)?),
         Command::Fmt(args) => fmt::run(args, screen),
         Command::Backup(args) => match &args.what {
             None => run_on_spec(with_values(&args.declared)?, backup::run),

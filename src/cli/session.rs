@@ -40,8 +40,9 @@ pub fn open(context: &Context) -> Result<Session, Failure> {
 
 /// Checks that the spec declares the cluster named by `-cluster`.
 pub fn check_name(context: &Context) -> Result<(), Failure> {
-    let checked = context.cluster.as_ref().map_or(Ok(()), |name| crate::session::check_cluster(&context.dir, name));
-    checked.map_err(|error| failure(error, context))
+    let Some(name) = &context.cluster else { return Ok(()) };
+    crate::session::check_declared(&context.dir, &specs::inputs(context)?, name)
+        .map_err(|error| failure(error, context))
 }
 
 /// Opens the spec's stored records, for commands that only read them.

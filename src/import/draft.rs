@@ -23,6 +23,10 @@ pub struct Target {
     pub user: Option<String>,
     /// The unit that runs the member, if it differs from the unit on most hosts.
     pub unit: Option<String>,
+    /// The SSH private key, if it is not the same for all hosts.
+    pub identity_file: Option<String>,
+    /// Whether this host needs `sudo` although not all do.
+    pub sudo: bool,
 }
 
 impl Target {
@@ -35,7 +39,16 @@ impl Target {
     /// Returns the target for the member that runs on the local machine.
     #[must_use]
     pub fn unnamed_here() -> Self {
-        Self { name: None, destination: String::new(), port: None, client_port: None, user: None, unit: None }
+        Self {
+            name: None,
+            destination: String::new(),
+            port: None,
+            client_port: None,
+            user: None,
+            unit: None,
+            identity_file: None,
+            sudo: false,
+        }
     }
 
     /// Whether the target is the local machine and sets no SSH user or port.
@@ -120,7 +133,14 @@ impl FromStr for Target {
             let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
             return Err(TargetError::PortOfEtcd { host, port });
         }
-        Ok(Self { name, destination: host.to_owned(), port, client_port, user: user.map(str::to_owned), unit: None })
+        Ok(Self {
+            name,
+            destination: host.to_owned(),
+            port,
+            client_port,
+            user: user.map(str::to_owned),
+            ..Self::unnamed_here()
+        })
     }
 }
 
@@ -162,7 +182,7 @@ pub fn draft(request: &ImportRequest, state_dir: &str) -> String {
     out
 }
 
-/// Returns the `connection` block with the host's own user and port, if it has any.
+/// Returns the `connection` block with the host's own settings, if it has any.
 pub(super) fn connection_override(target: &Target) -> String {
     let mut lines = String::new();
     if let Some(user) = &target.user {
@@ -170,6 +190,12 @@ pub(super) fn connection_override(target: &Target) -> String {
     }
     if let Some(port) = target.port {
         lines.push_str(&format!("      port = {port}\n"));
+    }
+    if let Some(file) = &target.identity_file {
+        lines.push_str(&format!("      identity_file = {}\n", quoted(file)));
+    }
+    if target.sudo {
+        lines.push_str("      become = \"sudo\"\n");
     }
     if lines.is_empty() { lines } else { format!("    connection \"ssh\" {{\n{lines}    }}\n") }
 }
@@ -257,12 +283,10 @@ fn discovered_target(
         }
         (Reach::Ssh { .. }, Some(colocated), Some(_)) => colocated.clone(),
         (Reach::Ssh { .. }, None, Some(address)) => Target {
-            name: None,
             destination: address.to_owned(),
             port: None,
-            client_port: None,
-            user: request.targets.first().and_then(|target| target.user.clone()),
             unit: None,
+            ..request.targets.first().cloned().unwrap_or_else(Target::unnamed_here)
         },
         (Reach::Ssh { .. }, _, None) => {
             return Err(ImportError(vec![format!("member {name} has no peer URL with a host")]));

@@ -6,6 +6,7 @@
 //! members or could not be read is omitted, with a comment.
 
 mod access;
+pub(crate) mod ansible;
 mod draft;
 mod runner;
 mod settings;

@@ -35,7 +35,7 @@ use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::model::Plan;
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, cluster_names, default_state_dir, load};
+use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, declared_clusters, default_state_dir, load};
 use crate::state::{State, StateLock};
 use crate::units::{ClusterName, Minor, Span};
 pub use backup::BackupSummary;
@@ -227,9 +227,18 @@ fn possibly_secret_variables(given: &[VarArgument], cluster: &Cluster) -> Vec<St
     hidden.collect()
 }
 
-/// Checks that the spec in a directory declares the named cluster, without evaluating its variables.
+/// Checks that the spec in a directory declares the named cluster, without values for its variables.
 pub fn check_cluster(dir: &Path, name: &str) -> Result<(), SessionError> {
-    let declared: Vec<ClusterName> = cluster_names(dir).iter().filter_map(|name| name.parse().ok()).collect();
+    check_declared(dir, &Inputs::default(), name)
+}
+
+/// Checks that the spec declares the named cluster, unless that depends on an unset variable.
+pub(crate) fn check_declared(dir: &Path, inputs: &Inputs, name: &str) -> Result<(), SessionError> {
+    let found = declared_clusters(dir, inputs);
+    if found.is_partial {
+        return Ok(());
+    }
+    let declared: Vec<ClusterName> = found.names.iter().filter_map(|name| name.parse().ok()).collect();
     choose_cluster(&declared, Some(name)).map(drop).map_err(SessionError::Cluster)
 }
 

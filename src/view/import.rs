@@ -1,5 +1,6 @@
 //! Renders the result of an import.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value;
@@ -19,6 +20,17 @@ pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
         problems: &imported.problems,
     }
     .to_value()
+}
+
+/// Warns about the variables of an Ansible inventory that a spec cannot express.
+pub(crate) fn ignored_variables_text(names: &BTreeSet<&str>, style: Style) -> String {
+    let mut page = Page::new(style);
+    let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+    page.text(0, Tone::Warn, &format!("Warning: not imported from the inventory: {}.", listed(&names)));
+    let hint = "Quorate logs in with a key and runs `sudo -n`. Put other SSH options, such as ProxyJump, in \
+                ~/.ssh/config or in the file of -ssh-config.";
+    page.text(2, Tone::Plain, hint);
+    page.finish()
 }
 
 /// `plan` is the command that plans the imported cluster.

@@ -70,6 +70,8 @@ pub(crate) enum Output<'a> {
         /// What a plan reports other than "no changes", and permissions that the account lacks.
         problems: &'a [String],
     },
+    /// The values of the spec's `output` blocks by name: `output` without a name.
+    Outputs { outputs: std::collections::BTreeMap<&'a str, OutputEntry> },
     /// The available kinds of rollback, when none was chosen: `rollback`, `plan -rollback`.
     RollbackChoices {
         cluster: &'a ClusterName,
@@ -173,6 +175,14 @@ impl Output<'_> {
         }
         serde_json::json!(Versioned { format: JSON_FORMAT, output: self })
     }
+}
+
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct OutputEntry {
+    pub sensitive: bool,
+    /// Null if the output is sensitive. `output NAME` prints it.
+    pub value: Value,
 }
 
 /// Whether the cluster can be checked, compared with the previous check.

@@ -10,7 +10,7 @@ const CLUSTER: &str = "cluster \"prod\" {\n  @\n}\n";
 const VERSION: &str = "version = \"3.5.33\"\n";
 const MEMBERS: &str = "member \"m1\" { address = \"10.0.0.11\" }\n";
 /// The top-level blocks.
-const TOP_LEVEL_BLOCKS: [&str; 4] = ["variable ", "locals ", "quorate ", "cluster "];
+const TOP_LEVEL_BLOCKS: [&str; 6] = ["variable ", "locals ", "quorate ", "cluster ", "module ", "output "];
 
 /// Builds a complete spec from a fragment, by dropping `…` lines and adding whatever is missing.
 fn complete_spec(piece: &str) -> String {
@@ -65,13 +65,20 @@ fn problem(spec: &str, dir: &Path) -> Option<String> {
     (!output.status.success() || text.contains("warning")).then_some(text)
 }
 
+/// Copies an example, so that a spec finds its modules and inventories.
+fn copy_of(example: &Path) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    assert!(Command::new("cp").arg("-R").arg(example.join(".")).arg(dir.path()).status().unwrap().success());
+    dir
+}
+
 fn hcl(page: &Page) -> Vec<Code> {
     page.code().into_iter().filter(|code| code.block && code.language == "hcl").collect()
 }
 
 #[test]
 fn every_spec_in_the_documents_is_valid() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = copy_of(&crate::pages::root().join("examples/inventory"));
     let (mut problems, mut checked) = (Vec::new(), 0);
     for page in pages() {
         for code in hcl(&page) {
@@ -91,7 +98,7 @@ fn every_example_is_valid() {
     for entry in std::fs::read_dir(crate::pages::root().join("examples")).unwrap() {
         let spec = entry.unwrap().path().join("cluster.hcl");
         let Ok(text) = std::fs::read_to_string(&spec) else { continue };
-        let dir = tempfile::tempdir().unwrap();
+        let dir = copy_of(spec.parent().unwrap());
         assert_eq!(problem(&text, dir.path()), None, "{}", spec.display());
         checked += 1;
     }

@@ -110,6 +110,7 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
         | Command::Show(_)
         | Command::Graph(_)
         | Command::Validate(_)
+        | Command::Output(_)
         | Command::Fmt(_)
         | Command::Clean(_)
         | Command::Unlock(_)

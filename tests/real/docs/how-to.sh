@@ -99,6 +99,10 @@ run_documented destroy 0 "quorate destroy"
 BACKUP=$(basename "$(dirname "$(journal)")")
 run_documented destroy 0 "quorate destroy -cluster=test -auto-approve"
 run_documented destroy 0 "quorate restore ID"
+# real/specs/inventory.sh runs the import, which needs SSH.
+echo "inventory: quorate import -inventory=hosts.ini -group=etcd" >>"$WORK/typed"
+SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate validate"
+SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate output -raw orders"
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)

@@ -1,0 +1,27 @@
+# Creates a cluster on the hosts that Terraform or OpenTofu made. In their directory (see main.tf), run:
+#
+#   terraform output -json >outputs.json
+#
+# That file includes sensitive outputs. Keep it out of version control if you have any.
+
+locals {
+  terraform = jsondecode(file("outputs.json"))
+}
+
+cluster "prod" {
+  version = "3.6.14"
+
+  connection "ssh" {
+    user   = local.terraform.ssh_user.value
+    become = "sudo"
+  }
+
+  member "all" {
+    for_each = local.terraform.etcd_hosts.value
+    address  = each.value
+  }
+}
+
+output "endpoints" {
+  value = join(",", cluster.prod.endpoints)
+}
