@@ -12,6 +12,7 @@ mod common;
 mod etcd;
 mod files;
 mod hosts;
+mod inventories;
 #[cfg(test)]
 mod seeds;
 mod spec;
@@ -23,6 +24,7 @@ pub(crate) use common::{assert_displayable, assert_no_control_chars, choose, par
 pub use etcd::{connections, etcd_answers, snapshot};
 pub use files::{archives, journal, plan_file, records};
 pub use hosts::{member_texts, probe, scripts};
+pub use inventories::inventories;
 pub use spec::{layout, spec};
 
 /// Runs the named target.
@@ -36,10 +38,11 @@ fn run(target: &str, bytes: &[u8]) {
 pub type Target = fn(&[u8]);
 
 /// All targets, by the name of their corpus.
-pub const TARGETS: [(&str, Target); 12] = [
+pub const TARGETS: [(&str, Target); 13] = [
     ("archives", archives),
     ("connections", connections),
     ("etcd_answers", etcd_answers),
+    ("inventories", inventories),
     ("journal", journal),
     ("layout", layout),
     ("member_texts", member_texts),

@@ -315,6 +315,10 @@ impl Evaluator<'_, '_> {
         let keys: Vec<&str> = keys.take(20).collect();
         let hint = match text::did_you_mean(name, keys.iter().copied()) {
             _ if secret => String::new(),
+            // Such as the CSV header `name, address`.
+            _ if let Some(padded) = keys.iter().find(|key| key.trim() == name) => {
+                format!(" It has {}. Remove the spaces around that name.", text::quoted(padded))
+            }
             Some(near) => format!(" Did you mean {near}?"),
             None if keys.is_empty() => " The map is empty.".to_owned(),
             None => format!(" It contains {}.", text::listed(keys)),

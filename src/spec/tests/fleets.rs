@@ -235,6 +235,11 @@ fn unreadable_inventories_are_refused_with_the_cause() {
 }
 
 #[test]
+fn spaces_in_a_header_are_named_as_the_cause() {
+    assert_only_error(&setting(r#"csvdecode("a, b\n1, 2")[0].b"#), "It has \" b\". Remove the spaces");
+}
+
+#[test]
 fn templates_keep_secrets_and_report_their_own_lines() {
     let template = |variables: &str| setting(&format!("templatefile(\"t\", {variables})")).file("t", "a\n${x}");
     assert_only_error(&template("{ y = 1 }"), "t:2:3: Unknown name");

@@ -268,7 +268,6 @@ fn files_that_cannot_be_read() {
 fn unknown_blocks_and_attributes() {
     let specs = [
         "clutser \"p\" {}\n",
-        "module \"m\" {\n  source = \"./x\"\n}\n",
         "resource \"a\" \"b\" {}\n",
         "version = \"3.2.32\"\n",
         "quorate {\n  required_versoin = \">= 0.1\"\n  state \"s3\" {}\n}\nquorate \"x\" {}\n",

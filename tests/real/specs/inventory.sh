@@ -88,7 +88,7 @@ assert_eq "$(grep -cE "^ +user += \"$(id -un)\"" cluster.hcl)" 1 "the user that 
 
 log "a saved plan that reads the spec again notices changes in modules and inventories"
 # shellcheck disable=SC2016 # an HCL template
-sed -i 's|^  member "|  release {\n    url = "https://127.0.0.1:1/${version}?token=abcd"\n  }\n&|' "$SPEC/etcd/cluster.hcl"
+sed -i 's|^  member "|  release {\n    url = "file:///unused/${version}?token=abcd"\n  }\n&|' "$SPEC/etcd/cluster.hcl"
 run_expect 0 quorate plan -out="$WORK/saved.plan"
 for change in "ports.csv s/${ports[1]}/1025/" 'etcd/cluster.hcl s/^  backup {$/&\n    keep = 3/'; do
   file=$SPEC/${change%% *}
