@@ -12,6 +12,12 @@ feature "defrag-during-snapshot" {
   sources = ["changelog 3.4", "changelog 3.5", "changelog 3.6"]
 }
 
+feature "forced-start-keeps-applied" {
+  in      = "3.5.22..3.5, 3.6.1+"
+  what    = "A start with force-new-cluster keeps the entries that the database already contains. Earlier releases discard all entries after the commit index in the WAL, which lags behind the database after a crash."
+  sources = ["issue #20055", "code v3.5.33:server/etcdserver/raft.go"]
+}
+
 feature "v3-api" {
   in      = "3.0+"
   what    = "The v3 API (gRPC) is served on the client URLs once the cluster version supports it too. Until then, every call fails with \"etcdserver: not capable\"."

@@ -65,6 +65,8 @@ pub enum Command {
     Import(ImportArgs),
     /// Roll back to the previous version.
     Rollback(RollbackArgs),
+    /// Rebuild a cluster that has lost its quorum from the member with the newest log.
+    Recover(super::recover::RecoverArgs),
     /// Restart all members, one at a time.
     Restart(MaintenanceArgs),
     /// Defragment all members, one at a time, and disarm NOSPACE once there is room.
@@ -607,6 +609,7 @@ pub struct Parsed {
 impl Parsed {
     pub fn wants_verbose(&self) -> bool {
         match &self.command {
+            Command::Recover(args) => args.run.verbose,
             Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.verbose,
             Command::Destroy(args) => args.run.verbose,
             Command::Plan(PlanArgs { verbose, .. })
@@ -621,6 +624,7 @@ impl Parsed {
 
     pub fn wants_json(&self) -> bool {
         match &self.command {
+            Command::Recover(args) => args.run.json.json,
             Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.json.json,
             Command::Destroy(args) => args.run.json.json,
             Command::Plan(args) => args.json.json,

@@ -78,6 +78,13 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ],
     ),
     (
+        "recover",
+        &[
+            example("quorate recover", "Rebuild the cluster from the member with the newest log."),
+            example("quorate recover -lost=m2 -lost=m3", "Recover although these members' hosts cannot be reached."),
+        ],
+    ),
+    (
         "restart",
         &[
             example("quorate restart", "Restart the followers, then the leader."),

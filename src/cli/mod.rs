@@ -29,6 +29,7 @@ mod maintenance;
 mod man;
 mod output;
 mod plan;
+mod recover;
 mod report;
 mod restore;
 mod rollback;
@@ -87,6 +88,7 @@ fn run(argv: Vec<OsString>) -> Exit {
             | Command::Apply(_)
             | Command::Backup(_)
             | Command::Rollback(_)
+            | Command::Recover(_)
             | Command::Restore(_)
     );
     let chdir = parsed.global.chdir.clone();
@@ -123,6 +125,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
     let with_values = |declared: &args::SpecOptions| values::prompt_for_unset(context(declared)?);
     let for_runs = |declared: &args::SpecOptions| values::prompt_for_unset_unless_state_exists(context(declared)?);
     match &parsed.command {
+        Command::Recover(args) => run_on_spec(with_values(&args.run.declared)?, |context| recover::run(args, context)),
         Command::Restart(args) => {
             run_on_spec(with_values(&args.declared)?, |context| maintenance::run(Job::Restart, args, context))
         }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::drift::Input;
 use crate::drift::judge::{FindingText, Judged, one};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
+use crate::observe::inventory::{BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::whole_second;
 use crate::units::{MemberName, Sha256, Version};
@@ -65,7 +65,13 @@ impl MemberBaseline {
 
 fn options_of(facts: &MemberFacts, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let is_known = |name: &str| knowledge.flag(name).is_some() && !facts.is_guessed(name);
-    let options = facts.options.iter().filter(|option| option.effective && is_known(&option.name));
+    // A membership change updates the bootstrap options without a restart, so only their configured values count.
+    let next = facts.next_start.as_ref().filter(|next| !next.options.is_empty());
+    let configured = next.map_or(&facts.options, |next| &next.options);
+    let is_bootstrap = |name: &str| BOOTSTRAP_OPTIONS.contains(&name);
+    let running = facts.options.iter().filter(|option| !is_bootstrap(&option.name));
+    let options = running.chain(configured.iter().filter(|option| is_bootstrap(&option.name)));
+    let options = options.filter(|option| option.effective && is_known(&option.name));
     options.map(|option| (option.name.clone(), option.value.clone())).collect()
 }
 

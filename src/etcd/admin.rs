@@ -22,6 +22,7 @@ pub(crate) trait EtcdAdmin: Send + Sync {
     async fn defragment(&self, timeout: Duration) -> Result<(), EtcdError>;
     async fn alarms(&self) -> Result<Vec<Alarm>, EtcdError>;
     async fn disarm_no_space(&self, member: MemberId) -> Result<(), EtcdError>;
+    async fn disarm_corrupt(&self, member: MemberId) -> Result<(), EtcdError>;
     /// The timeout of one request.
     fn deadline(&self) -> Duration;
     /// The timeout of [`Self::hash_kv`].
@@ -75,6 +76,10 @@ impl EtcdAdmin for Client {
 
     async fn disarm_no_space(&self, member: MemberId) -> Result<(), EtcdError> {
         Client::disarm_no_space(self, member).await
+    }
+
+    async fn disarm_corrupt(&self, member: MemberId) -> Result<(), EtcdError> {
+        Client::disarm_corrupt(self, member).await
     }
 
     fn deadline(&self) -> Duration {

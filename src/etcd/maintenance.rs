@@ -30,10 +30,19 @@ impl Client {
 
     /// Disarms the NOSPACE alarm that `member` raised.
     pub(crate) async fn disarm_no_space(&self, member: MemberId) -> Result<(), EtcdError> {
+        self.disarm(member, pb::AlarmType::Nospace).await
+    }
+
+    /// Disarms the CORRUPT alarm about `member`.
+    pub(crate) async fn disarm_corrupt(&self, member: MemberId) -> Result<(), EtcdError> {
+        self.disarm(member, pb::AlarmType::Corrupt).await
+    }
+
+    async fn disarm(&self, member: MemberId, alarm: pb::AlarmType) -> Result<(), EtcdError> {
         let request = pb::AlarmRequest {
             action: pb::alarm_request::AlarmAction::Deactivate.into(),
             member_id: member.0,
-            alarm: pb::AlarmType::Nospace.into(),
+            alarm: alarm.into(),
         };
         let call = |channel, request| async move {
             pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).alarm(request).await

@@ -25,6 +25,8 @@ pub struct Alarm {
 impl Alarm {
     /// The alarm for a database that has reached its quota. The cluster rejects writes until it is disarmed.
     pub const NO_SPACE: &str = "NOSPACE";
+    /// The alarm for a member whose data differs. The cluster rejects reads and writes until it is disarmed.
+    pub(crate) const CORRUPT: &str = "CORRUPT";
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -198,7 +198,9 @@ fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: boo
         }
         Gate::Serving { members, .. } => serving(observation, members, &mut judgement),
         Gate::DeclaredMembers { names, .. } => declared_members(observation, names, &mut judgement),
-        Gate::Voters { members, peer_urls, .. } => voters(observation, members, peer_urls, &mut judgement),
+        Gate::Voters { members, peer_urls, corrupt, .. } => {
+            voters(observation, members, peer_urls, corrupt, &mut judgement)
+        }
         Gate::Soak { .. } | Gate::V2Settle { .. } => {}
     }
     judgement
@@ -462,7 +464,13 @@ fn serving(observation: &GateObservation, members: &[MemberName], judgement: &mu
 }
 
 /// Checks only these members. The leader may be another one, which is about to be removed.
-fn voters(observation: &GateObservation, members: &[MemberName], peer_urls: &[String], judgement: &mut Judgement) {
+fn voters(
+    observation: &GateObservation,
+    members: &[MemberName],
+    peer_urls: &[String],
+    corrupt: &[MemberId],
+    judgement: &mut Judgement,
+) {
     let responding = || members.iter().filter_map(|name| observation.facts(name));
     let newest = responding().filter_map(applied).max().unwrap_or_default();
     let leader = responding().find_map(|facts| facts.leader);
@@ -475,9 +483,10 @@ fn voters(observation: &GateObservation, members: &[MemberName], peer_urls: &[St
         let mut listed: Vec<&str> = voters.flat_map(|listed| &listed.peer_urls).map(String::as_str).collect();
         listed.sort_unstable();
         let lag = newest.0.saturating_sub(applied(facts).unwrap_or(newest).0);
-        let problem = if let Some(reason) = &facts.unhealthy {
+        let is_allowed = |alarm: &Alarm| alarm.kind == Alarm::CORRUPT && corrupt.contains(&alarm.member);
+        let problem = if let Some(reason) = facts.unhealthy.as_ref().filter(|_| !facts.alarms.iter().any(is_allowed)) {
             format!("reports that it is unhealthy: {reason}")
-        } else if let Some(alarm) = facts.alarms.first() {
+        } else if let Some(alarm) = facts.alarms.iter().find(|alarm| !is_allowed(alarm)) {
             format!("reports the alarm {}", alarm.kind)
         } else if facts.leader.is_none() || facts.leader != leader {
             "sees no leader, or a different one than the others".to_owned()

@@ -1,6 +1,8 @@
 //! Adds and removes members. Every request to change the member list is preceded by a fresh check of the step's gates,
 //! and its result is read from the member list, because etcd may apply a request that it reports as failed.
 
+mod recover;
+
 use std::time::Duration;
 
 use crate::etcd::{EtcdError, MemberRequest};
@@ -59,6 +61,15 @@ pub(super) async fn perform(
             let result = task.promote(joining, observer).await;
             Ok(task.undo_if_failed(result, joining, observer).await)
         }
+        (Op::SetInitialCluster, MembershipChange::SetInitialCluster(change)) => {
+            let version = &performer.plan.summary.to;
+            super::settings::install(performer, task.name, (version, version), change).await
+        }
+        (Op::DisarmCorrupt, MembershipChange::DisarmCorrupt { members }) => task.disarm_corrupt(members).await,
+        (Op::Stop, MembershipChange::CopyAside { .. }) => task.stop_survivor(observer).await,
+        (Op::CopyData, MembershipChange::CopyAside { size }) => task.copy_data(*size).await,
+        (Op::Force, MembershipChange::ForceNewCluster { arguments, .. }) => task.force(arguments, observer).await,
+        (Op::Restart, MembershipChange::ForceNewCluster { .. }) => task.restart(observer).await,
         _ => Err(ExecuteError::WrongStep { step: step.id }),
     }
 }
@@ -115,9 +126,10 @@ impl<'w> Task<'_, 'w> {
     ) -> Result<GateObservation, ExecuteError> {
         let world = self.performer.world;
         let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.gate_timeout.duration());
-        let mut obstacle = String::new();
+        let (mut obstacle, mut is_accepted) = (String::new(), false);
         loop {
-            let observation = observer.observation(&[], true).await;
+            // A voter that is added to a cluster of one suspends its quorum, so a health check would time out.
+            let observation = observer.observation(&[], !is_accepted).await;
             let lists = self.peers().iter().filter_map(|peer| observation.members.get(peer)?.known());
             let applied = lists.filter(|facts| is_done(&facts.members)).count();
             if applied == self.peers().len() {
@@ -130,9 +142,12 @@ impl<'w> Task<'_, 'w> {
             let through = observation.leader_of_others(self.name).or(self.peers().first());
             if !judgement.passes() {
                 obstacle = judgement.waiting.join("; ");
-            } else if let Some(through) = through.filter(|_| applied == 0) {
+            } else if let Some(through) = through.filter(|_| applied == 0 && !is_accepted) {
                 match world.member(through)?.client.change_members(request).await {
-                    Ok(()) => continue,
+                    Ok(()) => {
+                        is_accepted = true;
+                        continue;
+                    }
                     Err(error @ EtcdError::Denied { .. }) => return Err(error.into()),
                     Err(error) => obstacle = error.advised().seen,
                 }

@@ -434,6 +434,11 @@ pub enum Detail {
         was: MemberId,
         aside: String,
     },
+    /// The copy of a survivor's data from before its forced start.
+    CopiedAside {
+        path: String,
+        size: Bytes,
+    },
     /// The learner is a voter in every member list.
     Promoted {
         id: MemberId,

@@ -36,6 +36,8 @@ features! {
     SafeDefrag = "safe-defrag",
     /// A snapshot from the leader may arrive during a defragmentation.
     DefragDuringSnapshot = "defrag-during-snapshot",
+    /// `force-new-cluster` keeps the entries that the database already contains.
+    ForcedStartKeepsApplied = "forced-start-keeps-applied",
     /// The gRPC API on the client port, which quorate uses to talk to members.
     V3Api = "v3-api",
     /// The binary is able to serve the v2 API.

@@ -354,6 +354,10 @@ pub enum Permission {
     Run,
 }
 
+/// The options that describe the cluster to a member without data. etcd ignores them otherwise, so quorate updates them
+/// without a restart.
+pub(crate) const BOOTSTRAP_OPTIONS: [&str; 2] = ["initial-cluster", "initial-cluster-state"];
+
 /// The arguments and options of a member's next start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NextStart {
@@ -367,6 +371,7 @@ impl MemberFacts {
     pub fn changes_at_next_start(&self) -> Option<(String, String)> {
         let set = |options: &[OptionFact]| -> BTreeSet<String> {
             let effective = options.iter().filter(|option| option.effective);
+            let effective = effective.filter(|option| !BOOTSTRAP_OPTIONS.contains(&option.name.as_str()));
             effective.map(|option| format!("{}={}", option.name, option.value)).collect()
         };
         let (now, next) = (set(&self.options), set(&self.next_start.as_ref()?.options));

@@ -232,6 +232,7 @@ impl Plan {
             Kind::Rollback => "rollback",
             Kind::Restore => "restore",
             Kind::Membership => "apply",
+            Kind::Recover => "recover",
         };
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
@@ -247,6 +248,7 @@ impl Plan {
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)
             .chain(self.replace_options())
+            .chain(self.recover_options())
             .collect()
     }
 
@@ -312,6 +314,8 @@ pub enum Kind {
     Destroy,
     /// Members are added, removed or replaced.
     Membership,
+    /// A cluster without quorum is rebuilt from one of its members.
+    Recover,
 }
 
 impl Kind {

@@ -42,6 +42,12 @@ pub(crate) trait MemberRuntime: Send + Sync {
     /// Makes the member start at boot again, after [`Self::retire`] has kept its service.
     async fn enable(&self) -> Result<(), RuntimeError>;
 
+    /// Like [`Self::start_joining`], for arguments that a second start must never get. A runtime that writes them down
+    /// removes them as soon as the process exists, without relying on the controller to call [`Self::end_joining`].
+    async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start_joining(more, watch).await
+    }
+
     async fn log_cursor(&self) -> Result<LogCursor, RuntimeError> {
         self.read_log("", 1).await.map(|read| read.cursor)
     }

@@ -21,6 +21,7 @@ mod packages;
 mod passwords;
 mod plan;
 mod records;
+mod recover;
 mod releases;
 mod restore;
 mod rollback;

@@ -310,7 +310,7 @@ impl Session {
         self.observe_in(Scope::Present, hashes).await
     }
 
-    async fn observe_in(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
+    pub(super) async fn observe_in(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
         let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();

@@ -12,7 +12,7 @@ use crate::execute::event::Event;
 use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{Controller, ExecuteError, StopSignal, execute};
 use crate::journal::{Ending, Entry, Line};
-use crate::plan::model::{Action, Plan, StepId};
+use crate::plan::model::{Action, Kind, Plan, StepId};
 use crate::session::plan::Live;
 use crate::session::{Events, Session, SessionError, records};
 use crate::state::Run;
@@ -97,6 +97,10 @@ impl Session {
     fn world(&self, plan: &Plan, live: &Live) -> Result<World, SessionError> {
         let mut members = BTreeMap::new();
         for declared in &self.cluster.members {
+            let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
+            if plan.kind == Kind::Recover && host.is_none() {
+                continue;
+            }
             let mut member = self.member_world(live, &declared.name)?;
             // The paths of a new member may be derived from the others.
             if let Some(create) = plan.creation_of(&declared.name).filter(|create| create.spec.joins) {

@@ -192,6 +192,10 @@ impl EtcdAdmin for SimMember<'_> {
         self.unmodeled("Alarm (disarm)")
     }
 
+    async fn disarm_corrupt(&self, _member: MemberId) -> Result<(), EtcdError> {
+        self.unmodeled("Alarm (disarm)")
+    }
+
     fn deadline(&self) -> Duration {
         Duration::from_millis(READ_TIMEOUT)
     }

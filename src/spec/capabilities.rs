@@ -39,6 +39,13 @@ impl Runtime {
         }
     }
 
+    /// Whether a member keeps running when the files that set its options are edited.
+    pub(crate) fn edits_without_restart(&self) -> bool {
+        match self {
+            Self::Systemd(_) | Self::Process(_) => true,
+        }
+    }
+
     /// Whether a host is expected to run only one etcd, which may then use the standard ports on loopback.
     pub(crate) fn has_dedicated_hosts(&self) -> bool {
         match self {

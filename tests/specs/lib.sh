@@ -46,7 +46,7 @@ quorate() {
 # with_verbose COMMAND: sets the caller's array `command`.
 with_verbose() {
   command=("$1")
-  case $1 in restart | defrag | plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
+  case $1 in recover | restart | defrag | plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
 }
 
 # bad_release DIR DEFINE...: creates a release directory whose etcd 3.2.32 is built from bad_etcd.c, next to a good

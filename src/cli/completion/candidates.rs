@@ -107,6 +107,7 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
         | Command::Drift(_)
         | Command::Import(_)
         | Command::Rollback(_)
+        | Command::Recover(_)
         | Command::Show(_)
         | Command::Graph(_)
         | Command::Validate(_)

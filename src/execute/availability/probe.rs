@@ -89,7 +89,11 @@ fn is_rolling(plan: &Plan) -> bool {
         matches!(action, Action::StopAll { .. } | Action::MarkReplacement(_) | Action::ReplaceData(_))
     };
     let affects_clients = |action: &Action| action.disrupts().is_some() || matches!(action, Action::Membership(_));
-    plan.steps().any(|step| affects_clients(&step.action)) && !plan.steps().any(|step| stops_all(&step.action))
+    // A cluster without quorum, or with a CORRUPT alarm, is already down when the run starts.
+    let starts_down = plan.survivor().is_some() || plan.disarms_corrupt();
+    !starts_down
+        && plan.steps().any(|step| affects_clients(&step.action))
+        && !plan.steps().any(|step| stops_all(&step.action))
 }
 
 impl Watcher {

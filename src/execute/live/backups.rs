@@ -161,7 +161,7 @@ async fn follower<'w>(
 }
 
 fn cluster_id(plan: &Plan) -> Result<ClusterId, ExecuteError> {
-    plan.basis.cluster_id.ok_or(ExecuteError::NoCluster)
+    plan.cluster_id().ok_or(ExecuteError::NoCluster)
 }
 
 /// The release for the controller's architecture, on which the test restore runs. A backup without a test restore runs nothing

@@ -8,6 +8,7 @@ use crate::units::{ClusterId, MemberId, RaftIndex};
 
 const METADATA_RECORD: i64 = 1;
 const ENTRY_RECORD: i64 = 2;
+const STATE_RECORD: i64 = 3;
 const SNAPSHOT_RECORD: i64 = 5;
 
 /// `raftpb.EntryNormal`. The other entry types are membership changes.
@@ -42,6 +43,13 @@ struct Metadata {
 struct Snapshot {
     #[prost(uint64, tag = "1")]
     index: u64,
+}
+
+/// `raftpb.HardState`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct HardState {
+    #[prost(uint64, tag = "3")]
+    commit: u64,
 }
 
 /// `raftpb.Entry`.
@@ -102,6 +110,76 @@ pub fn owner_of(mut head: &[u8]) -> Option<(MemberId, ClusterId)> {
     None
 }
 
+/// Appends `bytes` to `pending`, and passes each complete record in it to `each`.
+fn read_records(pending: &mut Vec<u8>, bytes: &[u8], mut each: impl FnMut(&Record)) -> Progress {
+    pending.extend_from_slice(bytes);
+    let mut used = 0;
+    loop {
+        match frame(&pending[used..]) {
+            Frame::Record(record, size) => {
+                each(&record);
+                used += size;
+            }
+            Frame::Incomplete => {
+                pending.drain(..used);
+                return Progress::More;
+            }
+            Frame::End | Frame::Invalid => return Progress::FileDone,
+        }
+    }
+}
+
+/// Whose log a WAL is, and how far it has got.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LogEnd {
+    pub member_id: MemberId,
+    pub cluster_id: ClusterId,
+    /// The last entry that the WAL records as committed.
+    pub commit: RaftIndex,
+    pub last: RaftIndex,
+}
+
+/// Finds the [`LogEnd`] in the newest file of a WAL.
+#[derive(Default)]
+pub(crate) struct EndScan {
+    owner: Option<Metadata>,
+    commit: u64,
+    last: u64,
+    pending: Vec<u8>,
+}
+
+impl EndScan {
+    /// Consumes the next bytes of the file.
+    pub(crate) fn feed(&mut self, bytes: &[u8]) -> Progress {
+        read_records(&mut self.pending, bytes, |record| {
+            let data = record.data.as_slice();
+            match record.kind {
+                METADATA_RECORD => self.owner = Metadata::decode(data).ok(),
+                STATE_RECORD => self.commit = HardState::decode(data).map_or(self.commit, |state| state.commit),
+                // A new leader may overwrite entries, so the last one counts and not the highest.
+                ENTRY_RECORD => self.last = Entry::decode(data).map_or(self.last, |entry| entry.index),
+                _ => {}
+            }
+        })
+    }
+
+    /// Returns the number of buffered bytes of an incomplete frame.
+    pub(crate) fn pending(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// Returns `None` if the file is not a WAL, or nothing in it was ever committed.
+    pub(crate) fn result(&self) -> Option<LogEnd> {
+        let owner = self.owner.as_ref().filter(|_| self.commit > 0)?;
+        Some(LogEnd {
+            member_id: MemberId(owner.member_id),
+            cluster_id: ClusterId(owner.cluster_id),
+            commit: RaftIndex(self.commit),
+            last: RaftIndex(self.last.max(self.commit)),
+        })
+    }
+}
+
 /// Finds the v2 entries that a member would replay at its next start: those after its newest raft snapshot.
 pub(crate) struct Scan {
     snapshot: u64,
@@ -134,21 +212,10 @@ impl Scan {
 
     /// Consumes the next bytes of the current file.
     pub(crate) fn feed(&mut self, bytes: &[u8]) -> Progress {
-        self.pending.extend_from_slice(bytes);
-        let mut used = 0;
-        loop {
-            match frame(&self.pending[used..]) {
-                Frame::Record(record, size) => {
-                    self.record(&record);
-                    used += size;
-                }
-                Frame::Incomplete => {
-                    self.pending.drain(..used);
-                    return Progress::More;
-                }
-                Frame::End | Frame::Invalid => return Progress::FileDone,
-            }
-        }
+        let mut pending = std::mem::take(&mut self.pending);
+        let progress = read_records(&mut pending, bytes, |record| self.record(record));
+        self.pending = pending;
+        progress
     }
 
     /// Returns the number of buffered bytes of an incomplete frame.
@@ -273,6 +340,23 @@ mod tests {
         });
         assert!(results.iter().all(|result| *result == results[0]), "{results:?}");
         results[0]
+    }
+
+    #[test]
+    fn finds_the_end_of_a_log() {
+        let end = |records: &[Vec<u8>]| {
+            let (mut scan, file) = (EndScan::default(), [records.concat(), vec![0; 64]].concat());
+            let _ = file.chunks(7).find(|chunk| scan.feed(chunk) == Progress::FileDone);
+            scan.result().map(|end| (end.member_id.0, end.commit.0, end.last.0))
+        };
+        let owner = || framed(METADATA_RECORD, Metadata { member_id: 7, cluster_id: 9 }.encode_to_vec());
+        let state = |commit| framed(STATE_RECORD, HardState { commit }.encode_to_vec());
+        let put = |index| entry(index, v3_put(b"x"));
+        assert_eq!(end(&[owner(), put(1), state(1), put(2), put(3)]), Some((7, 1, 3)));
+        assert_eq!(end(&[owner(), put(1), put(2), put(3), put(2), state(1)]), Some((7, 1, 2)), "overwritten");
+        assert_eq!(end(&[owner(), state(40)]), Some((7, 40, 40)), "a new file");
+        assert_eq!(end(&[owner(), put(1)]), None);
+        assert_eq!(end(&[put(1), state(1)]), None);
     }
 
     #[test]

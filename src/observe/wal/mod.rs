@@ -2,12 +2,15 @@
 //!
 //! The files are read in growing chunks, because most of the newest one is preallocated and not worth transferring.
 
+mod end;
 pub(crate) mod format;
 
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
+pub(crate) use self::end::log_ends;
+pub(crate) use self::format::LogEnd;
 use self::format::{Progress, Scan};
 use crate::host::{Command, Host};
 use crate::observe::inventory::{Observed, V2Entries};
@@ -54,22 +57,14 @@ pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<Memb
 
 /// Returns the v2 entries in the tail, or `None` if the tail is unreadable, incomplete or larger than `limit`.
 pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries> {
-    let dir = tail.wal_dir.map_or_else(|| format!("{}/member/wal", tail.data_dir), str::to_owned);
-    let listing = output_of(host, "ls", &["--", &format!("{dir}/")]).await?;
-    let listing = String::from_utf8_lossy(&listing);
+    let (dir, listing) = list(host, tail.data_dir, tail.wal_dir).await?;
     let mut scan = Scan::after(tail.snapshot);
     let mut remaining = limit.0;
     for name in files_from(&listing, tail.snapshot.unwrap_or_default()) {
         scan.start_file();
         let (mut skip, mut count) = (0, 1);
         while !scan.is_decided() {
-            let operands = [
-                format!("if={dir}/{name}"),
-                format!("bs={BLOCK_SIZE}"),
-                format!("skip={skip}"),
-                format!("count={count}"),
-            ];
-            let chunk = output_of(host, "dd", &operands.each_ref().map(String::as_str)).await?;
+            let chunk = read_blocks(host, &format!("{dir}/{name}"), skip, count).await?;
             let size = chunk.len() as u64;
             if scan.feed(&chunk) == Progress::FileDone || size < count * BLOCK_SIZE {
                 remaining = remaining.saturating_sub(size);
@@ -80,6 +75,18 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
         }
     }
     scan.result(tail.applied)
+}
+
+/// Returns a member's WAL directory, and the names in it.
+async fn list(host: &Host, data_dir: &str, wal_dir: Option<&str>) -> Option<(String, String)> {
+    let dir = wal_dir.map_or_else(|| format!("{data_dir}/member/wal"), str::to_owned);
+    let listing = output_of(host, "ls", &["--", &format!("{dir}/")]).await?;
+    Some((dir, String::from_utf8_lossy(&listing).into_owned()))
+}
+
+async fn read_blocks(host: &Host, path: &str, skip: u64, count: u64) -> Option<Vec<u8>> {
+    let operands = [format!("if={path}"), format!("bs={BLOCK_SIZE}"), format!("skip={skip}"), format!("count={count}")];
+    output_of(host, "dd", &operands.each_ref().map(String::as_str)).await
 }
 
 async fn output_of(host: &Host, program: &str, args: &[&str]) -> Option<Vec<u8>> {

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdFacts, FailureKind, HostFacts, MemberFacts, MemberView, RollbackPointFacts};
+use crate::observe::inventory::{
+    Alarm, EtcdFacts, FailureKind, HostFacts, MemberFacts, MemberView, RollbackPointFacts,
+};
 use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::checks::{advice, member_list, quota};
 use crate::plan::create::conflicts;
@@ -36,8 +38,24 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         // members would not be reported at all.
         findings.later(PlanRule::MembersHealthy, format!("down: {}", describe_stopped(survey)));
     }
+    suggest_recovery(survey, findings);
     quota_room(survey, knowledge, findings);
     equal_data(survey, findings);
+}
+
+/// Adds the hint to the refusals that a lost quorum causes, if too few members have their data to restore it.
+fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
+    use PlanRule::{HostReachable, MemberFound, MemberHasData, OneLeader};
+    let has_data = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
+    let with_data = survey.members.iter().filter(has_data).count();
+    if with_data == 0 || with_data >= survey.quorum() || survey.infer_quorum() == Some(true) {
+        return;
+    }
+    for refusal in &mut findings.refusals {
+        if [HostReachable, MemberFound, MemberHasData, OneLeader].into_iter().any(|rule| refusal.is(rule)) {
+            refusal.fix = format!("{}. {RECOVER_HINT}", refusal.fix.trim_end_matches('.'));
+        }
+    }
 }
 
 fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
@@ -225,10 +243,11 @@ fn missing_member_hint(cluster: &Cluster, host: &HostFacts) -> String {
 
 fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> RefusalText {
     let mut seen = format!("the process of {} is running, but etcd does not respond: {why}", view.name);
-    let mut fix = format!(
+    let fix = format!(
         "check its log, its listen-client-urls ({}) and the `client` block of the spec",
         facts.option("listen-client-urls").map_or("not set", |option| option.value.as_str())
     );
+    let must = "a running member must respond on its client URL".to_owned();
     // A member that returns with its data from before a restore tries to reach a cluster that no longer exists.
     if let (Some(own), Some(live)) = (facts.data_dir.cluster_id, survey.cluster_id())
         && own != live
@@ -236,11 +255,20 @@ fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str
         seen.push_str(&format!(
             "; its data belongs to cluster {own}, but the serving members belong to cluster {live}"
         ));
-        FOREIGN_DATA_HINT.clone_into(&mut fix);
+        return RefusalText { seen, must, fix: FOREIGN_DATA_HINT.to_owned() }.with_hints(&view.failure.hints);
     }
-    RefusalText { seen, must: "a running member must respond on its client URL".to_owned(), fix }
-        .with_hints(&view.failure.hints)
+    let mut text = RefusalText { seen, must, fix }.with_hints(&view.failure.hints);
+    // After a TLS failure, the spec is more likely to be at fault than the member.
+    if view.failure.kind.is_unresponsive() && survey.has_quorum() {
+        text.fix.push_str(&format!(". If it cannot be repaired, run `quorate apply -replace={}`", view.name));
+    } else if view.failure.kind.is_unresponsive() {
+        text.fix.push_str(&format!(". {RECOVER_HINT}"));
+    }
+    text
 }
+
+/// The hint for a cluster without quorum.
+const RECOVER_HINT: &str = "If a majority of the members is lost, run `quorate recover`";
 
 /// The hint for a member that has another cluster's data.
 const FOREIGN_DATA_HINT: &str = "find and restore the member's own data directory, or correct `data-dir`. If its \
@@ -481,7 +509,8 @@ pub(crate) fn alarm_hint(kind: &str) -> &'static str {
     match kind {
         NO_SPACE => "run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply that alone",
         "CORRUPT" => {
-            "stop the member whose data differs (HashKV), run `etcdctl alarm disarm`, then `quorate apply -replace=NAME`"
+            "replace the member whose data differs (HashKV) with `quorate apply -replace=NAME`. If the alarm is about \
+             another member, stop the differing one and run `etcdctl alarm disarm` first"
         }
         _ => "fix the cause, then run `etcdctl alarm disarm`",
     }
@@ -492,14 +521,20 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let none = alarms.is_empty();
     for alarm in alarms {
         let member_name = survey.name_of(alarm.member).map_or_else(|| alarm.member.to_string(), MemberName::to_string);
-        let fix = alarm_hint(&alarm.kind);
+        let mut fix = alarm_hint(&alarm.kind).to_owned();
+        if let Some(name) = survey.listed_name(alarm.member).filter(|_| alarm.kind == Alarm::CORRUPT) {
+            fix = format!(
+                "replace it with `quorate apply -replace={name}`, which also disarms the alarm. If it is another \
+                 member whose data differs (HashKV), stop that one, run `etcdctl alarm disarm`, and replace it instead"
+            );
+        }
         findings.refuse(
             PlanRule::NoAlarm,
             survey.members.iter().find(|member| member.view.name.as_str() == member_name).map(|member| member.view),
             RefusalText {
                 seen: format!("alarm {} on {member_name}", alarm.kind),
                 must: "no alarm may be active when a rung starts".to_owned(),
-                fix: fix.to_owned(),
+                fix,
             },
             None,
         );

@@ -1,6 +1,7 @@
 //! Checks that starting a member would not lose its data, form a new cluster, or upgrade the cluster by accident.
 
 use crate::knowledge::{Feature, Knowledge};
+use crate::observe::inventory::MemberFacts;
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::Replacement;
 use crate::plan::rules::PlanRule;
@@ -97,13 +98,20 @@ fn is_behind_rollback_point(member: &SurveyedMember<'_>, survey: &Survey<'_>, no
     survey.leader() == Some(name) && indexes().is_some_and(|(now, then)| now < then)
 }
 
+/// Returns whether the member runs with `force-new-cluster`, or would start with it.
+pub fn is_forced(facts: &MemberFacts) -> bool {
+    sets_force_new_cluster(facts) || sets_force_new_cluster(&at_start(facts))
+}
+
+fn sets_force_new_cluster(facts: &MemberFacts) -> bool {
+    let is_off = |value: &str| matches!(value.to_ascii_lowercase().as_str(), "false" | "f" | "0");
+    facts.option(FORCE_NEW_CLUSTER).is_some_and(|option| !is_off(&option.value))
+}
+
 /// Refuses if the member would start with `force-new-cluster`.
 pub fn check_force_new_cluster(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
-    let is_off = |value: &str| matches!(value.to_ascii_lowercase().as_str(), "false" | "f" | "0");
-    let next = at_start(facts);
-    if !next.options.iter().any(|option| option.name == FORCE_NEW_CLUSTER && option.effective && !is_off(&option.value))
-    {
+    if !sets_force_new_cluster(&at_start(facts)) {
         return;
     }
     findings.refuse(

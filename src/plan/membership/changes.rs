@@ -1,6 +1,6 @@
 //! Compares the declared members with the member list and the hosts.
 
-use crate::observe::inventory::{EtcdFacts, ListedMember};
+use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember};
 use crate::plan::Input;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, Member};
@@ -46,11 +46,19 @@ pub struct Changes<'a> {
     pub leader: Option<&'a MemberName>,
     /// The oldest running version, which new members get, so that the cluster version stays as it is.
     pub version: Version,
+    /// The members with a CORRUPT alarm that are removed, or are no longer listed. etcd uses 0 if it cannot tell which
+    /// member differs.
+    pub corrupt: Vec<MemberId>,
 }
 
 impl<'a> Changes<'a> {
     /// Returns `None` if nothing changes, or no voter is serving.
     pub fn find(input: &Input<'a>, survey: &Survey<'a>, replace: &[MemberName]) -> Option<Self> {
+        Self::compare(input, survey, replace).filter(|changes| !changes.all.is_empty())
+    }
+
+    /// Like [`Self::find`], but the result may have no changes.
+    pub fn compare(input: &Input<'a>, survey: &Survey<'a>, replace: &[MemberName]) -> Option<Self> {
         // A member that was just removed may still report the old list.
         let (_, newest) = survey.serving_voters().max_by_key(|(_, etcd)| etcd.raft_index)?;
         let (mut all, mut kept) = (Vec::new(), Vec::new());
@@ -78,7 +86,14 @@ impl<'a> Changes<'a> {
         // The leader goes last within its group, so that leadership moves at most once.
         all.sort_by_key(|change| (change.is_up(), !change.joins, change.entry.map(|entry| entry.id) == newest.leader));
         let version = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?.clone();
-        (!all.is_empty()).then(|| Self {
+        let stays = |id: MemberId| {
+            let is_removed = all.iter().any(|change| change.entry.is_some_and(|entry| entry.id == id));
+            !is_removed && newest.members.iter().any(|listed| listed.id == id)
+        };
+        let alarms = newest.alarms.iter().filter(|alarm| alarm.kind == Alarm::CORRUPT);
+        let corrupt = alarms.map(|alarm| alarm.member).filter(|id| !stays(*id)).collect();
+        Some(Self {
+            corrupt,
             all,
             kept,
             list: &newest.members,

@@ -1,5 +1,6 @@
 //! Checks that the member list may be changed.
 
+use super::Purpose;
 use super::changes::{Change, Changes};
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::findings::{Findings, RefusalText};
@@ -25,7 +26,7 @@ pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName
         let text = RefusalText {
             seen: "no voting member is serving".to_owned(),
             must: "a member is replaced through a cluster that has quorum".to_owned(),
-            fix: "start the members that have their data, or restore a backup with `quorate restore BACKUP`".to_owned(),
+            fix: "start the members that have their data. If a majority is lost, run `quorate recover`".to_owned(),
         };
         findings.refuse(PlanRule::ClusterAnswers, None, text.with_hints(&survey.failure_hints()), None);
     }
@@ -37,6 +38,7 @@ pub fn check(
     cluster: &Cluster,
     kept: &Survey<'_>,
     changes: &Changes<'_>,
+    purpose: Purpose,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
@@ -57,9 +59,8 @@ pub fn check(
         check_identity(change, changes, findings);
     }
     check_leader(changes, findings);
-    check_version(kept, changes, knowledge, findings);
+    check_version(kept, changes, purpose, knowledge, findings);
     warn_of_size(changes, findings);
-    warn_of_own_cluster(changes, findings);
 }
 
 fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
@@ -77,7 +78,7 @@ fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
             seen: format!("{up} of {voters} voters are declared and serving; quorum is {quorum}"),
             must: "the cluster must have quorum to change its member list".to_owned(),
             fix: "declare all members, and start those that have their data. If a majority is lost, run `quorate \
-                  restore BACKUP`"
+                  recover`"
                 .to_owned(),
         }
     } else if kept == 0 {
@@ -137,7 +138,13 @@ fn check_leader(changes: &Changes<'_>, findings: &mut Findings) {
     }
 }
 
-fn check_version(kept: &Survey<'_>, changes: &Changes<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+fn check_version(
+    kept: &Survey<'_>,
+    changes: &Changes<'_>,
+    purpose: Purpose,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
     let (version, features) = (&changes.version, knowledge.features(&changes.version));
     let mut refuse = |seen: String, must: &str, fix: &str| {
         let text = RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() };
@@ -157,7 +164,8 @@ fn check_version(kept: &Survey<'_>, changes: &Changes<'_>, knowledge: &Knowledge
     let up = changes.kept.len() + changes.all.iter().filter(|change| change.is_up()).count();
     let replaces_live = changes.joining().any(Change::is_up);
     let is_grown_first = changes.joining().any(|change| !change.is_up());
-    if up < 2 || (replaces_live && !is_grown_first && up < 3) {
+    // A recovery has no alternative, and can be repeated if the second member fails to start.
+    if purpose == Purpose::Apply && (up < 2 || (replaces_live && !is_grown_first && up < 3)) {
         return refuse(
             format!("{version} has no learners, and a voter would be added to a cluster of one"),
             "a new member that never starts must not cost the cluster its quorum",
@@ -176,23 +184,5 @@ fn warn_of_size(changes: &Changes<'_>, findings: &mut Findings) {
         findings.warn(PlanRule::OddVoters, None, text, None);
     } else if voters == 1 {
         findings.warn(PlanRule::OddVoters, None, "the cluster will have one voter, and tolerate no failure", None);
-    }
-}
-
-/// etcd ignores `initial-cluster` while a member has data. Without data, a member that lists only itself would form a
-/// cluster of its own, whereas one that lists others cannot reach quorum.
-fn warn_of_own_cluster(changes: &Changes<'_>, findings: &mut Findings) {
-    for member in changes.kept.iter().filter(|_| changes.joining().next().is_some()) {
-        let Some(facts) = member.facts() else { continue };
-        let name = &member.view.name;
-        let is_own = |entry: &str| entry.split('=').next() == Some(name.as_str());
-        let is_alone = facts.option("initial-cluster").is_none_or(|option| option.value.split(',').all(is_own));
-        if is_alone && facts.option("initial-cluster-state").is_none_or(|state| state.value != "existing") {
-            let text = format!(
-                "the initial-cluster of {name} lists no other member, so a start without its data would create a new \
-                 cluster. Afterwards, run `quorate apply -replace={name}` or set initial-cluster-state to existing"
-            );
-            findings.warn(PlanRule::InitialCluster, Some(name), text, None);
-        }
     }
 }

@@ -58,7 +58,7 @@ pub fn copy_service(
     check_is_complete(facts)?;
     let declared = changed_options(facts, spec);
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
-    let rewrite = settings::rewrite(facts, (Some(&model.etcd.server_version), &spec.version), &wanted, knowledge);
+    let rewrite = settings::rewrite(facts, (Some(model.version), &spec.version), &wanted, knowledge);
     if let Some(unfit) = rewrite.unfit.first() {
         return Err(Obstacle::Fixed { option: unfit.option.clone(), why: unfit.why.clone() });
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdFacts, EtcdProcess, Inventory, MemberFacts};
+use crate::observe::inventory::{Inventory, ListedMember, MemberFacts};
 use crate::plan::checks::options::host_of;
 use crate::plan::survey::{MemberState, Survey};
 use crate::spec::model::{Cluster, Member, Ownership, Runtime};
@@ -29,23 +29,36 @@ const NOT_COPIED: [&str; 11] = [
 pub struct Model<'a> {
     pub declared: &'a Member,
     pub facts: &'a MemberFacts,
-    pub etcd: &'a EtcdFacts,
-    process: &'a EtcdProcess,
+    pub version: &'a Version,
+    /// Its entry in the member list, if it responds.
+    listed: Option<&'a ListedMember>,
+    user: &'a str,
     /// A second member, which shows what differs between members.
     pub other: Option<&'a MemberFacts>,
 }
 
 impl<'a> Model<'a> {
-    /// Returns the first serving member.
+    /// Returns the first serving member. If none is serving, as in a recovery, returns the first one that has data.
     pub fn find(cluster: &'a Cluster, survey: &Survey<'a>) -> Option<Self> {
-        let mut serving = cluster.members.iter().filter_map(|declared| match survey.member(&declared.name)?.standing {
-            MemberState::Serving { facts, etcd, running } if !survey.is_in_other_cluster(etcd) => {
-                Some(Self { declared, facts, etcd, process: running?, other: None })
-            }
-            _ => None,
+        let mut models = cluster.members.iter().filter_map(|declared| {
+            let member = survey.member(&declared.name)?;
+            let (facts, etcd) = (member.facts()?, member.etcd());
+            let is_model = match etcd {
+                Some(etcd) => !survey.is_in_other_cluster(etcd),
+                None => facts.data_dir.has_member && !survey.any_serving(),
+            };
+            let process = member.host()?.processes.iter().find(|process| process.is_declared_member);
+            is_model.then_some(Self {
+                declared,
+                facts,
+                version: etcd.map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?,
+                listed: etcd.and_then(|etcd| member.entry_in(&etcd.members)),
+                user: process.map_or(facts.data_dir.owner.as_str(), |process| process.user.as_str()),
+                other: None,
+            })
         });
-        let first = serving.next()?;
-        Some(Self { other: serving.next().map(|other| other.facts), ..first })
+        let first = models.next()?;
+        Some(Self { other: models.next().map(|other| other.facts), ..first })
     }
 
     /// Replaces this member's address and name with those of `new`.
@@ -56,7 +69,7 @@ impl<'a> Model<'a> {
 }
 
 /// Returns a spec under which quorate would create `new` like the existing members: with their account, paths, ports
-/// and options. Returns `None` unless the cluster is adopted and serving, and the member's host does not have it.
+/// and options. Returns `None` unless the cluster is adopted, and the member's host does not have it.
 pub(crate) fn derived_cluster(
     cluster: &Cluster,
     inventory: &Inventory,
@@ -69,14 +82,14 @@ pub(crate) fn derived_cluster(
         return None;
     }
     let model = Model::find(cluster, &survey)?;
-    let Model { facts, etcd, process, other, .. } = model;
+    let Model { facts, version, listed, user, other, .. } = model;
     // A value that all members share is copied as it is, even if it happens to contain a member's name.
     let adapt = |value: &str, others: Option<&str>| match others {
         Some(others) if others == value => value.to_owned(),
         _ => model.substitute(value, new),
     };
     let mut settings = BTreeMap::new();
-    for (name, value) in flags(facts, &etcd.server_version, knowledge) {
+    for (name, value) in flags(facts, version, knowledge) {
         if !NOT_COPIED.contains(&name) && !name.starts_with("discovery") {
             let others = other.map(|other| other.option(name).map_or("", |option| option.value.as_str()));
             settings.insert(name.to_owned(), adapt(value, others));
@@ -89,18 +102,26 @@ pub(crate) fn derived_cluster(
     }
     settings.extend(cluster.settings.clone());
 
-    let listed = etcd.members.iter().find(|listed| listed.id == etcd.member_id)?;
-    let url = |urls: &[String]| urls.first().and_then(|url| with_host(url, &new.address));
+    let url = |listed: Option<&String>, option: &str| {
+        let configured = || facts.option(option)?.value.split(',').next();
+        with_host(listed.map(String::as_str).or_else(configured)?, &new.address)
+    };
     let data_dir = adapt(&facts.data_dir.path, other.map(|other| other.data_dir.path.as_str()));
     let member = Member {
-        client_url: new.client_url.clone().or_else(|| url(&listed.client_urls)),
-        peer_url: new.peer_url.clone().or_else(|| url(&listed.peer_urls)),
+        client_url: new
+            .client_url
+            .clone()
+            .or_else(|| url(listed.and_then(|it| it.client_urls.first()), "advertise-client-urls")),
+        peer_url: new
+            .peer_url
+            .clone()
+            .or_else(|| url(listed.and_then(|it| it.peer_urls.first()), "initial-advertise-peer-urls")),
         data_dir: new.data_dir.clone().or(Some(data_dir)),
         ..new.clone()
     };
     let mut systemd = systemd.clone();
     systemd.ownership = Ownership::Managed;
-    systemd.user.clone_from(&process.user);
+    user.clone_into(&mut systemd.user);
     systemd.bin_dir = facts.binary.path.rsplit_once('/')?.0.to_owned();
     Some(Cluster { members: vec![member], runtime: Runtime::Systemd(systemd), settings, ..cluster.clone() })
 }

@@ -6,6 +6,7 @@ use super::changes::{Change, Changes};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags};
 use super::only;
+use crate::knowledge::Knowledge;
 use crate::observe::inventory::{HostFacts, MemberFacts};
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::check_certificate_files;
@@ -18,7 +19,7 @@ use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
 use crate::runtime::render_unit;
 use crate::spec::model::{Cluster, Member};
-use crate::units::{HIDDEN, MemberName};
+use crate::units::{HIDDEN, MemberName, Version};
 
 /// A member that joins.
 pub struct Joiner {
@@ -30,6 +31,8 @@ pub struct Joiner {
     pub on_failure: Retirement,
 }
 
+pub type Joiners = BTreeMap<MemberName, Joiner>;
+
 /// The member list at one point of the run: each peer URL with its member's name.
 type Peers = Vec<(MemberName, String)>;
 
@@ -38,7 +41,7 @@ pub fn prepare(
     changes: &Changes<'_>,
     pins: &BTreeMap<String, &ReleasePin>,
     findings: &mut Findings,
-) -> BTreeMap<MemberName, Joiner> {
+) -> Joiners {
     let kept = changes.kept.iter().map(|member| (&member.view.name, member.entry_in(changes.list)));
     let up = changes.all.iter().filter(|change| change.is_up()).map(|change| (change.name(), change.entry));
     let mut peers = Peers::new();
@@ -222,13 +225,7 @@ fn with_own_unit(
     let all = peers.iter().map(|(name, url)| (name, url)).chain(peer_urls.iter().map(|url| (name, url)));
     let all: Vec<String> = all.map(|(name, url)| format!("{name}={url}")).collect();
 
-    // etcd ignores all flags if it has a config file, so the first start gets the file's options as flags instead.
-    let mut first_start = Vec::new();
-    if facts.config_file.is_some() {
-        let options = flags(facts, version, input.knowledge).into_iter().filter(|(name, _)| *name != "config-file");
-        first_start.extend(options.map(|(name, value)| format!("--{name}={value}")));
-        first_start.push("--config-file=".to_owned());
-    }
+    let mut first_start = instead_of_config_file(facts, version, input.knowledge);
     first_start.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
     check_no_secret(change, &first_start, findings);
     safe_start::check_force_new_cluster(&change.member, findings);
@@ -238,6 +235,16 @@ fn with_own_unit(
     let data = &facts.data_dir;
     let on_failure = Retirement { data_dir: data.path.clone(), wal_dir: data.wal_dir.clone(), keeps_service: true };
     Joiner { peer_urls, create: None, first_start, on_failure }
+}
+
+/// etcd ignores all flags if it has a config file. Returns the arguments that replace the file for a start that needs
+/// an extra flag, or none if the member has no such file.
+pub fn instead_of_config_file(facts: &MemberFacts, version: &Version, knowledge: &Knowledge) -> Vec<String> {
+    if facts.config_file.is_none() {
+        return Vec::new();
+    }
+    let options = flags(facts, version, knowledge).into_iter().filter(|(name, _)| *name != "config-file");
+    options.map(|(name, value)| format!("--{name}={value}")).chain(["--config-file=".to_owned()]).collect()
 }
 
 /// Refuses arguments with a value that was redacted when it was observed.

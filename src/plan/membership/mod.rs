@@ -6,19 +6,21 @@
 //! An interrupted run leaves at most one member half changed. It is never continued from the middle: the next plan
 //! removes whatever is left of it, and adds it from scratch if it is declared.
 
+mod bootstrap;
 mod changes;
 mod checks;
 mod copy;
 mod derive;
 mod joining;
 mod projection;
+pub(crate) mod recover;
 mod steps;
 
 use std::collections::BTreeSet;
 
 use crate::observe::inventory::Inventory;
-use crate::plan::checks::disk_space;
 use crate::plan::checks::findings::Findings;
+use crate::plan::checks::{disk_space, safe_start};
 use crate::plan::model::{Kind, Plan, Refusal};
 use crate::plan::path::releases;
 use crate::plan::steps::backup;
@@ -38,7 +40,13 @@ pub(crate) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option<Result<P
         return (!replace.is_empty()).then_some(Err(refusals));
     }
     let changes = Changes::find(input, &survey, replace)?;
-    Some(plan_changes(input, &changes))
+    // At its next start, such a member would expel the ones that this plan adds.
+    let mut findings = Findings::default();
+    changes.kept.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
+    if !findings.refusals.is_empty() {
+        return Some(Err(findings.refusals));
+    }
+    Some(plan_changes(input, &changes, Purpose::Apply))
 }
 
 /// Returns the releases to fetch before planning: the running one, and those of the later rungs.
@@ -52,11 +60,19 @@ pub(crate) fn wanted_releases(input: &Input<'_>, replace: &[MemberName]) -> BTre
     wanted
 }
 
-fn plan_changes(input: &Input<'_>, changes: &Changes<'_>) -> Result<Plan, Vec<Refusal>> {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// The declared version and settings follow.
+    Apply,
+    /// The members join a survivor, and nothing follows.
+    Recovery,
+}
+
+fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
     let (kept_cluster, kept_inventory) = projection::kept(input, changes);
     let kept = Survey::from_inventory(&kept_inventory);
-    checks::check(&kept_cluster, &kept, changes, input.knowledge, &mut findings);
+    checks::check(&kept_cluster, &kept, changes, purpose, input.knowledge, &mut findings);
     backup::check(&kept_cluster, &kept, input.knowledge, &mut findings);
     let backup = backup::action(&kept_cluster, &kept, input.knowledge, &changes.version);
     if let Some(backup) = &backup {
@@ -75,8 +91,12 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>) -> Result<Plan, Vec<Re
         return Err(findings.refusals);
     }
 
-    let later = projection::forecast(input, changes, &mut findings)?;
-    let steps = steps::build(input, changes, &kept, (backup, &pins), joiners);
+    let later = match purpose {
+        Purpose::Apply => projection::forecast(input, changes, &mut findings)?,
+        Purpose::Recovery => Vec::new(),
+    };
+    let edits = bootstrap::edits(input, changes, &joiners, &mut findings);
+    let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits);
     let mut plan = create::assemble(input, &kept, findings, steps, pins.into_values().cloned().collect());
     plan.kind = Kind::Membership;
     plan.later = later;

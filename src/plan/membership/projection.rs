@@ -4,7 +4,7 @@
 use super::changes::{Change, Changes};
 use super::derive::{derived_cluster, replace_word};
 use super::only;
-use crate::observe::inventory::{HostFacts, Inventory, ListedMember, MemberView, Observed};
+use crate::observe::inventory::{Alarm, HostFacts, Inventory, ListedMember, MemberView, Observed};
 use crate::plan::checks::findings::Findings;
 use crate::plan::model::{Foreseen, Refusal};
 use crate::plan::rules::PlanRule;
@@ -19,6 +19,11 @@ pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
     for view in &mut inventory.members {
         let Observed::Known(etcd) = &mut view.etcd else { continue };
         etcd.members.retain(|listed| !changes.removes(listed.id));
+        // Every member reports itself unhealthy while any alarm is active.
+        if !changes.corrupt.is_empty() {
+            etcd.alarms.retain(|alarm| alarm.kind != Alarm::CORRUPT || !changes.corrupt.contains(&alarm.member));
+            etcd.unhealthy = None;
+        }
         if etcd.leader.is_some_and(|leader| changes.removes(leader)) {
             etcd.leader = successor;
         }

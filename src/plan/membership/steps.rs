@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::changes::{Change, Changes};
 use super::joining::Joiner;
 use crate::knowledge::Feature;
+use crate::observe::settings::SettingsChange;
 use crate::plan::model::{
     Action, BackupAction, Gate, Joining, MembershipAction, MembershipChange, Moment, ReleasePin, Retirement, Step, Undo,
 };
@@ -14,7 +15,7 @@ use crate::plan::summary::estimate;
 use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
 use crate::spec::model::Toggle;
-use crate::units::{Bytes, MemberName, Span};
+use crate::units::{Bytes, MemberId, MemberName, Span};
 
 /// etcd refuses a membership change until its members have been connected for this long (`HealthInterval`).
 const CONNECTED_FOR: Span = Span::from_secs(5);
@@ -28,6 +29,8 @@ struct Builder<'a> {
     voters: Vec<String>,
     /// The voters that are serving.
     serving: Vec<MemberName>,
+    /// The members whose CORRUPT alarm is still active.
+    corrupt: Vec<MemberId>,
     db_size: Bytes,
 }
 
@@ -37,6 +40,7 @@ pub fn build(
     kept: &Survey<'_>,
     (backup, pins): (Option<BackupAction>, &BTreeMap<String, &ReleasePin>),
     mut joiners: BTreeMap<MemberName, Joiner>,
+    edits: Vec<(MemberName, SettingsChange)>,
 ) -> Vec<Step> {
     let up = changes.all.iter().filter(|change| change.is_up()).map(|change| change.name().clone());
     let voters = changes.list.iter().filter(|listed| !listed.is_learner);
@@ -46,19 +50,29 @@ pub fn build(
         steps: StepList::default(),
         voters: voters.flat_map(|listed| listed.peer_urls.clone()).collect(),
         serving: changes.kept.iter().map(|member| member.view.name.clone()).chain(up).collect(),
+        corrupt: changes.corrupt.clone(),
         db_size: kept.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default(),
     };
     builder.prepare(&joiners, backup.as_ref(), pins);
-    if let Some(action) = backup {
-        let (why, duration) =
-            ("the backup is verified before the member list changes", backup::estimate(&action, kept));
-        let gates = (vec![builder.gate()], Vec::new());
-        builder.steps.push(Action::Backup(action), why.to_owned(), gates, Undo::NothingToUndo, duration);
+    // A CORRUPT alarm blocks the backup, and must stay until the corrupt member can no longer serve clients.
+    let (early, late) = if changes.corrupt.is_empty() { (backup, None) } else { (None, backup) };
+    builder.back_up(early, kept, "the backup is verified before the member list changes");
+    // This comes before the changes, because a plan without those would not catch up on it.
+    for (name, edit) in edits {
+        let why = "if it ever starts without data, it must not create a cluster of the former members";
+        builder.push(
+            action(&name, MembershipChange::SetInitialCluster(edit)),
+            why,
+            Undo::NothingToUndo,
+            estimate::SHORT,
+        );
     }
     // etcd adds no member while a voter is down, so all of those leave first.
     for change in changes.all.iter().filter(|change| !change.is_up()) {
         builder.leave(change);
     }
+    builder.disarm();
+    builder.back_up(late, kept, "the backup is verified before a member joins");
     for change in &changes.all {
         if change.is_up() {
             builder.leave(change);
@@ -75,7 +89,22 @@ impl Builder<'_> {
     fn gate(&self) -> Gate {
         let mut peer_urls = self.voters.clone();
         peer_urls.sort();
-        Gate::Voters { members: self.serving.clone(), peer_urls, within: self.input.cluster.rollout.gate_timeout }
+        let within = self.input.cluster.rollout.gate_timeout;
+        Gate::Voters { members: self.serving.clone(), peer_urls, corrupt: self.corrupt.clone(), within }
+    }
+
+    fn back_up(&mut self, action: Option<BackupAction>, kept: &Survey<'_>, why: &str) {
+        let Some(action) = action else { return };
+        let (gates, duration) = ((vec![self.gate()], Vec::new()), backup::estimate(&action, kept));
+        self.steps.push(Action::Backup(action), why.to_owned(), gates, Undo::NothingToUndo, duration);
+    }
+
+    fn disarm(&mut self) {
+        let Some(through) = self.serving.first().filter(|_| !self.corrupt.is_empty()).cloned() else { return };
+        let before = vec![self.gate()];
+        let disarm = action(&through, MembershipChange::DisarmCorrupt { members: std::mem::take(&mut self.corrupt) });
+        let (why, gates) = ("the corrupt member has left, but etcd keeps its alarm", (before, vec![self.gate()]));
+        self.steps.push(disarm, why.to_owned(), gates, Undo::NothingToUndo, estimate::SHORT);
     }
 
     fn has(&self, feature: Feature) -> bool {
@@ -180,6 +209,6 @@ impl Builder<'_> {
     }
 }
 
-fn action(member: &MemberName, change: MembershipChange) -> Action {
+pub fn action(member: &MemberName, change: MembershipChange) -> Action {
     Action::Membership(MembershipAction { member: member.clone(), change })
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::observe::inventory::ListedMembers;
-use crate::units::{Bytes, MemberName, Minor, RaftIndex, Sha256, Span, Version};
+use crate::units::{Bytes, MemberId, MemberName, Minor, RaftIndex, Sha256, Span, Version};
 
 /// A condition that must pass. [`crate::execute`] evaluates it with a pure function of a fresh observation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +40,14 @@ pub enum Gate {
     DeclaredMembers { names: Vec<MemberName>, within: Span },
     /// These members are healthy and caught up, agree on the leader, and list voters with exactly these peer URLs,
     /// which are sorted. Other members may be down.
-    Voters { members: Vec<MemberName>, peer_urls: Vec<String>, within: Span },
+    Voters {
+        members: Vec<MemberName>,
+        peer_urls: Vec<String>,
+        /// The members whose CORRUPT alarm is allowed, because the plan disarms it.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        corrupt: Vec<MemberId>,
+        within: Span,
+    },
 }
 
 impl Gate {

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::units::{MemberId, MemberName};
+use crate::observe::settings::SettingsChange;
+use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -27,6 +28,20 @@ pub enum MembershipChange {
     Retire(Retirement),
     /// Add the member to the member list, start it, and promote it once it has caught up.
     Join(Joining),
+    /// Write the new member list into the member's bootstrap options. It is not restarted.
+    SetInitialCluster(SettingsChange),
+    /// Disarm, through this member, the CORRUPT alarms about members that are no longer in the member list.
+    DisarmCorrupt { members: Vec<MemberId> },
+    /// Stop the survivor of a lost quorum, and copy its data next to the original.
+    CopyAside { size: Bytes },
+    /// Start the survivor once with these extra arguments, which remove all other members, and then without them.
+    ForceNewCluster {
+        arguments: Vec<String>,
+        /// The cluster that its data belongs to, and which it continues.
+        cluster_id: ClusterId,
+        /// The members that the user named as lost.
+        lost: Vec<MemberName>,
+    },
 }
 
 /// What is moved aside when a member leaves its host. Each path gets the suffix `.quorate-replaced-RUN`.
@@ -64,6 +79,12 @@ pub enum MembershipOperation {
     Add,
     Start,
     Promote,
+    SetInitialCluster,
+    DisarmCorrupt,
+    Stop,
+    CopyData,
+    Force,
+    Restart,
 }
 
 impl MembershipChange {
@@ -77,6 +98,10 @@ impl MembershipChange {
             Self::Retire(_) => &[Retire],
             Self::Join(Joining { as_learner: true, .. }) => &[Add, Start, Promote],
             Self::Join(Joining { as_learner: false, .. }) => &[Add, Start],
+            Self::SetInitialCluster(_) => &[MembershipOperation::SetInitialCluster],
+            Self::DisarmCorrupt { .. } => &[MembershipOperation::DisarmCorrupt],
+            Self::CopyAside { .. } => &[MembershipOperation::Stop, MembershipOperation::CopyData],
+            Self::ForceNewCluster { .. } => &[MembershipOperation::Force, MembershipOperation::Restart],
         }
     }
 }
@@ -97,7 +122,43 @@ impl super::Plan {
     /// Returns a `-replace` option for each member that the plan removes and adds again.
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);
-        names.filter(|name| self.removes(name) && self.adds(name)).map(|name| format!("-replace={name}"))
+        let replaced = names.filter(|name| self.kind == super::Kind::Membership && self.removes(name));
+        replaced.map(|name| format!("-replace={name}"))
+    }
+
+    /// Returns the member that the plan makes a cluster of one, and the members that were named as lost.
+    pub(crate) fn survivor(&self) -> Option<(&MemberName, &[MemberName])> {
+        self.steps().find_map(|step| match &step.action {
+            super::Action::Membership(MembershipAction {
+                member,
+                change: MembershipChange::ForceNewCluster { lost, .. },
+            }) => Some((member, lost.as_slice())),
+            _ => None,
+        })
+    }
+
+    /// Returns the cluster's ID. In a recovery, it may be known only from the survivor's data.
+    pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
+        let of_survivor = self.steps().find_map(|step| match step.action {
+            super::Action::Membership(MembershipAction {
+                change: MembershipChange::ForceNewCluster { cluster_id, .. },
+                ..
+            }) => Some(cluster_id),
+            _ => None,
+        });
+        of_survivor.or(self.basis.cluster_id)
+    }
+
+    pub(crate) fn disarms_corrupt(&self) -> bool {
+        let disarms = |change: &MembershipChange| matches!(change, MembershipChange::DisarmCorrupt { .. });
+        self.declared.members.iter().any(|member| self.has_membership_change(&member.name, disarms))
+    }
+
+    /// Returns the options that make `recover` choose the same survivor again.
+    pub(super) fn recover_options(&self) -> impl Iterator<Item = String> {
+        self.survivor().into_iter().flat_map(|(from, lost)| {
+            std::iter::once(format!("-from={from}")).chain(lost.iter().map(|name| format!("-lost={name}")))
+        })
     }
 
     fn has_membership_change(&self, name: &MemberName, is_wanted: impl Fn(&MembershipChange) -> bool) -> bool {

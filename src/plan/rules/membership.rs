@@ -5,9 +5,9 @@ use crate::units::Rule;
 
 pub(super) const INITIAL_CLUSTER: Rule = check(
     "initial-cluster",
-    "A member's bootstrap options should not describe a cluster of that member alone once the cluster has grown.",
-    "etcd ignores them while the member has data. Started without data, the member would form a new, empty cluster.",
-    "Replace the member with `quorate apply -replace=NAME`, or set its initial-cluster-state to existing.",
+    "A member's initial-cluster should list the current members once the member list has changed.",
+    "etcd ignores it while the member has data. Started without data, the member could form a new, empty cluster.",
+    "Set initial-cluster as the warning shows, and initial-cluster-state to existing, or set settings = \"rewrite\".",
 );
 
 pub(super) const MEMBER_CAN_JOIN: Rule = check(
@@ -42,7 +42,7 @@ pub(super) const MEMBERSHIP_QUORUM: Rule = check(
     "membership-quorum",
     "The cluster must have quorum to change its member list, and at least one serving member must stay.",
     "A membership change is a raft entry, and a new member copies its data from the leader.",
-    "Start the members that have their data. If a majority is lost, restore a backup.",
+    "Start the members that have their data. If a majority is lost, run `quorate recover`.",
 );
 
 pub(super) const MEMBERSHIP_SUPPORTED: Rule = check(

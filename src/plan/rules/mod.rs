@@ -7,6 +7,7 @@ mod hosts;
 mod maintenance;
 mod members;
 mod membership;
+mod recover;
 mod recovery;
 mod settings;
 mod versions;
@@ -181,6 +182,10 @@ plan_rules! {
     MembershipQuorum => membership::MEMBERSHIP_QUORUM,
     MembershipSupported => membership::MEMBERSHIP_SUPPORTED,
     OddVoters => membership::ODD_VOTERS,
+    LostMembers => recover::LOST_MEMBERS,
+    QuorumLost => recover::QUORUM_LOST,
+    RecoveryLosesWrites => recover::RECOVERY_LOSES_WRITES,
+    SurvivorFound => recover::SURVIVOR_FOUND,
     AllHealthy => gates::ALL_HEALTHY,
     AllServe => gates::ALL_SERVE,
     MemberList => gates::MEMBER_LIST,
@@ -303,7 +308,7 @@ mod tests {
             Gate::Serving { members: vec![member], within },
             Gate::DeclaredMembers { names: Vec::new(), within },
             Gate::Soak { span: within },
-            Gate::Voters { members: Vec::new(), peer_urls: Vec::new(), within },
+            Gate::Voters { members: Vec::new(), peer_urls: Vec::new(), corrupt: Vec::new(), within },
         ];
         for gate in gates {
             let value = serde_json::to_value(&gate).unwrap();

@@ -187,8 +187,8 @@ fn require_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findi
                  writes"
                 .to_owned(),
             fix: format!(
-                "start the stopped members with `quorate apply`. If they are permanently lost, stop {source} and \
-                 copy its data directory by hand, or use an earlier backup (`quorate backup list`)"
+                "start the stopped members with `quorate apply`. If they are permanently lost, run `quorate \
+                 recover`, which first copies the data of {source} or a newer member aside"
             ),
         },
         None,

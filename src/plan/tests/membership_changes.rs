@@ -14,7 +14,11 @@ use crate::view::{Style, plan_text};
 impl Situation {
     /// Takes the member out of the member list, and off its host.
     fn not_created(self, member: &str) -> Self {
-        let mut situation = self.unlisted(member).host(member, |host| {
+        self.unlisted(member).off_its_host(member)
+    }
+
+    pub(super) fn off_its_host(self, member: &str) -> Self {
+        let mut situation = self.host(member, |host| {
             (host.member, host.unit) = (None, None);
             host.processes.clear();
         });
@@ -22,7 +26,7 @@ impl Situation {
         situation
     }
 
-    fn unlisted(self, member: &str) -> Self {
+    pub(super) fn unlisted(self, member: &str) -> Self {
         self.every_etcd(|etcd| etcd.members.retain(|listed| listed.name != member))
     }
 
@@ -57,18 +61,21 @@ impl Situation {
     }
 
     #[track_caller]
-    fn rules_against(&self, replace: &[&str]) -> Vec<String> {
+    pub(super) fn rules_against(&self, replace: &[&str]) -> Vec<String> {
         self.membership(replace).unwrap().unwrap_err().into_iter().map(|refusal| refusal.rule).collect()
     }
 }
 
 /// The steps that change something, and the backup.
-fn outline(plan: &Plan) -> String {
+pub(super) fn outline(plan: &Plan) -> String {
     let steps = plan.steps().filter_map(|step| match &step.action {
         Action::Backup(backup) => Some(format!("backup {}", backup.member)),
         Action::CreateMember(create) => Some(format!("create {}", create.member)),
         Action::Membership(action) => match action.change {
-            MembershipChange::CheckPeers { .. } => None,
+            MembershipChange::CheckPeers { .. } | MembershipChange::SetInitialCluster(_) => None,
+            MembershipChange::DisarmCorrupt { .. } => Some("disarm".to_owned()),
+            MembershipChange::CopyAside { .. } => Some(format!("copy {}", action.member)),
+            MembershipChange::ForceNewCluster { .. } => Some(format!("force {}", action.member)),
             MembershipChange::Remove { .. } => Some(format!("remove {}", action.member)),
             MembershipChange::Retire(_) => Some(format!("retire {}", action.member)),
             MembershipChange::Join(_) => Some(format!("join {}", action.member)),
@@ -83,7 +90,7 @@ fn argument_of(plan: &Plan, member: &str, option: &str) -> String {
     args.iter().find_map(|arg| arg.strip_prefix(&format!("--{option}="))).unwrap().to_owned()
 }
 
-fn warns(plan: &Plan, rule: &str) -> bool {
+pub(super) fn warns(plan: &Plan, rule: &str) -> bool {
     plan.warnings.iter().any(|warning| warning.rule == rule)
 }
 
@@ -264,4 +271,35 @@ fn the_forecast_has_the_paths_of_a_new_member() {
     let copies_own_data =
         |operation: &Operation| matches!(operation, Operation::CopyDataDir { from, .. } if from == "/srv/new");
     assert!(upgrade.operations.iter().any(copies_own_data), "{upgrade:?}");
+}
+
+#[test]
+fn a_corrupt_member_leaves_before_its_alarm_is_disarmed() {
+    let corrupt = healthy("3.5.33").managed().alarm("CORRUPT", 3);
+    let corrupt = corrupt.every_etcd(|etcd| etcd.unhealthy = Some("ALARM CORRUPT".to_owned()));
+    assert_eq!(outline(&corrupt.changed(&["m3"])), "remove m3, retire m3, disarm, backup m2, create m3, join m3");
+    assert_eq!(corrupt.rules_against(&["m1"]), ["no-alarm"]);
+    let interrupted = corrupt.down("m3").unlisted("m3").interrupted();
+    assert_eq!(outline(&interrupted.changed(&[])), "retire m3, disarm, backup m2, create m3, join m3");
+}
+
+#[test]
+fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
+    let list = "m1=http://10.0.0.11:2380,m2=http://10.0.0.12:2380";
+    let shrunk = || healthy("3.5.33").started_with("--snapshot-count=9").absent("m3");
+    let written = |plan: &Plan| {
+        let edits = plan.steps().filter_map(|step| match &step.action {
+            Action::Membership(action) => match &action.change {
+                MembershipChange::SetInitialCluster(change) => Some(change.args.join(" ")),
+                _ => None,
+            },
+            _ => None,
+        });
+        let has_both = |args: &String| args.contains(list) && args.contains("--initial-cluster-state=existing");
+        edits.filter(has_both).count()
+    };
+    assert_eq!(written(&shrunk().with_rewrites().changed(&[])), 2);
+    let kept = shrunk().changed(&[]);
+    assert_eq!(written(&kept), 0);
+    assert!(kept.warnings.iter().any(|warning| warning.text.contains(&format!("initial-cluster={list} "))));
 }

@@ -23,6 +23,7 @@ mod packages;
 mod properties;
 mod random;
 mod readd;
+mod recover;
 mod restores;
 mod rollback;
 mod rollout;

@@ -104,6 +104,12 @@ impl MemberRuntime for SystemdMember<'_> {
         self.start(watch).await
     }
 
+    async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let args = [self.unit, &quote_for_unit(more), &seconds(watch)];
+        run_script(self.host, scripts::START_JOINING, &args, start_deadline(watch)).await?;
+        self.start(watch).await
+    }
+
     async fn end_joining(&self) -> Result<(), RuntimeError> {
         run_script(self.host, scripts::END_JOINING, &[self.unit], MARGIN).await.map(drop)
     }

@@ -66,7 +66,8 @@ fn cluster_line(plan: &Plan) -> String {
         return format!("Cluster {}: new, {members}", plan.cluster);
     }
     let down = unresponsive(plan);
-    let listed_members = if plan.kind == Kind::Membership { summary.members } else { plan.basis.members.len() };
+    let listed_members =
+        if matches!(plan.kind, Kind::Membership | Kind::Recover) { summary.members } else { plan.basis.members.len() };
     let up = listed_members.saturating_sub(down.len());
     let checked = plan
         .checks
@@ -78,6 +79,7 @@ fn cluster_line(plan: &Plan) -> String {
         facts.push(format!("no response from {}", listed(&down)));
     }
     facts.extend(summary.leader.as_ref().map(|leader| format!("leader {leader}")));
+    facts.extend(plan.survivor().map(|_| "no quorum".to_owned()));
     facts.extend(summary.db_size.map(|size| size.to_string()));
     format!("Cluster {}: {}", plan.cluster, facts.join(", "))
 }
@@ -97,6 +99,9 @@ fn marker_tone(marker: &str) -> Tone {
 
 fn write_changes(page: &mut Page, plan: &Plan) {
     let path = version_path(plan);
+    if let Some((survivor, _)) = plan.survivor() {
+        write_attribute(page, 2, "~", "cluster", &format!("recovered from {survivor}"));
+    }
     for (marker, name) in membership::changed_members(plan) {
         let text = if marker == "~" { format!("{name} (replaced)") } else { name.to_string() };
         write_attribute(page, 2, marker, "member", &text);

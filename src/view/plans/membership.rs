@@ -1,5 +1,6 @@
 //! The texts for adding, removing and replacing members.
 
+use crate::observe::settings::SettingsChange;
 use crate::plan::model::{Joining, MembershipAction, MembershipChange, MembershipOperation, Plan, Retirement};
 use crate::units::MemberName;
 use crate::view::plans::phrases::joined;
@@ -24,7 +25,16 @@ pub(super) fn totals(plan: &Plan) -> String {
         let number = changed.iter().filter(|(marker, _)| *marker == wanted).count();
         (number > 0).then(|| format!("{} to {verb}", count(number, "member", "members")))
     });
-    parts.collect::<Vec<_>>().join(", ")
+    let recovery = plan.survivor().map(|(survivor, _)| format!("recover from {survivor}"));
+    let parts: Vec<String> = recovery.into_iter().chain(parts).collect();
+    if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") }
+}
+
+pub(super) fn settings(action: &MembershipAction) -> Option<&SettingsChange> {
+    match &action.change {
+        MembershipChange::SetInitialCluster(change) => Some(change),
+        _ => None,
+    }
 }
 
 pub(super) fn marker(action: &MembershipAction) -> Option<&'static str> {
@@ -32,6 +42,10 @@ pub(super) fn marker(action: &MembershipAction) -> Option<&'static str> {
         MembershipChange::CheckPeers { .. } => None,
         MembershipChange::Remove { .. } | MembershipChange::Retire(_) => Some("-"),
         MembershipChange::Join(_) => Some("+"),
+        MembershipChange::SetInitialCluster(_)
+        | MembershipChange::DisarmCorrupt { .. }
+        | MembershipChange::CopyAside { .. }
+        | MembershipChange::ForceNewCluster { .. } => Some("~"),
     }
 }
 
@@ -41,6 +55,10 @@ pub(super) fn verb(action: &MembershipAction) -> &'static str {
         MembershipChange::Remove { .. } => "remove",
         MembershipChange::Retire(_) => "retire",
         MembershipChange::Join(_) => "add",
+        MembershipChange::SetInitialCluster(_) => "configure",
+        MembershipChange::DisarmCorrupt { .. } => "disarm",
+        MembershipChange::CopyAside { .. } => "copy",
+        MembershipChange::ForceNewCluster { .. } => "recover",
     }
 }
 
@@ -53,6 +71,10 @@ pub(super) fn describe(MembershipAction { member, change }: &MembershipAction) -
             format!("add {member} as a learner, start it and promote it")
         }
         MembershipChange::Join(_) => format!("add {member} as a voter and start it"),
+        MembershipChange::SetInitialCluster(_) => format!("update the initial-cluster of {member}, without a restart"),
+        MembershipChange::DisarmCorrupt { .. } => "disarm the CORRUPT alarm".to_owned(),
+        MembershipChange::CopyAside { .. } => format!("stop {member} and copy its data aside"),
+        MembershipChange::ForceNewCluster { .. } => format!("start {member} as a cluster of one (point of no return)"),
     }
 }
 
@@ -64,6 +86,10 @@ pub(super) fn headline(MembershipAction { member, change }: &MembershipAction) -
             format!("{member}: its service, and its data in {}", retirement.data_dir)
         }
         MembershipChange::Join(joining) => format!("{member}: at {}", listed(&joining.peer_urls)),
+        MembershipChange::SetInitialCluster(_) => format!("{member}: its initial-cluster"),
+        MembershipChange::DisarmCorrupt { .. } => format!("the CORRUPT alarm, through {member}"),
+        MembershipChange::CopyAside { size } => format!("{member}: its data, {size}"),
+        MembershipChange::ForceNewCluster { .. } => format!("{member}: a cluster of one (point of no return)"),
     }
 }
 
@@ -76,6 +102,9 @@ pub(super) fn details(action: &MembershipAction) -> Vec<(&'static str, String)> 
         }
         MembershipChange::Join(Joining { first_start, .. }) if !first_start.is_empty() => {
             rows.push(("start", format!("once with {}, then with its own configuration", first_start.join(" "))));
+        }
+        MembershipChange::ForceNewCluster { arguments, .. } => {
+            rows.push(("start", format!("once with {}, then with its own configuration", arguments.join(" "))));
         }
         _ => {}
     }
@@ -91,6 +120,12 @@ pub(super) fn operation(operation: MembershipOperation) -> &'static str {
         MembershipOperation::Add => "add it to the member list",
         MembershipOperation::Start => "start it",
         MembershipOperation::Promote => "promote it once it has caught up",
+        MembershipOperation::SetInitialCluster => "edit its configuration",
+        MembershipOperation::DisarmCorrupt => "disarm the alarm",
+        MembershipOperation::Stop => "stop it",
+        MembershipOperation::CopyData => "copy its data",
+        MembershipOperation::Force => "start it once with force-new-cluster",
+        MembershipOperation::Restart => "restart it without that option",
     }
 }
 
@@ -103,5 +138,11 @@ pub(super) fn operation_name(operation: MembershipOperation) -> &'static str {
         MembershipOperation::Add => "joining the cluster",
         MembershipOperation::Start => "start",
         MembershipOperation::Promote => "promotion",
+        MembershipOperation::SetInitialCluster => "configuration",
+        MembershipOperation::DisarmCorrupt => "disarming",
+        MembershipOperation::Stop => "stop",
+        MembershipOperation::CopyData => "copy",
+        MembershipOperation::Force => "forced start",
+        MembershipOperation::Restart => "restart",
     }
 }

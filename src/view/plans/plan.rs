@@ -110,7 +110,7 @@ pub fn last_line(plan: &Plan) -> String {
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
     let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
-    let what = if plan.kind == Kind::Membership { membership::totals(plan) } else { what };
+    let what = if matches!(plan.kind, Kind::Membership | Kind::Recover) { membership::totals(plan) } else { what };
     if plan.later.is_empty() {
         return format!("Plan: {what}. About {}.", span(plan.summary.estimate));
     }
@@ -145,6 +145,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         }
         (Kind::Rollback, Some(from)) => format!("Cluster {}: roll back from {from} to {}", plan.cluster, summary.to),
         (Kind::Restore, _) => format!("Cluster {}: restore from a backup, at {}", plan.cluster, summary.to),
+        (Kind::Recover, _) => format!("Cluster {}: recover from a lost quorum, at {}", plan.cluster, summary.to),
         (Kind::Membership, _) => format!("Cluster {}: change members at {}", plan.cluster, summary.to),
         (_, Some(_)) if awaits_cluster_version(plan) => {
             let version = plan.basis.cluster_version.map_or_else(String::new, |minor| format!(" {minor}"));
@@ -171,7 +172,12 @@ pub(super) fn unresponsive(plan: &Plan) -> Vec<&str> {
     let members = plan.basis.members.iter().filter(|(_, member)| member.server_version.is_none());
     // A membership change also observes the hosts of members that are not in the cluster.
     let is_listed = |name: &&str| plan.basis.member_list.iter().any(|listed| listed.name == *name);
-    members.map(|(name, _)| name.as_str()).filter(|name| plan.kind != Kind::Membership || is_listed(name)).collect()
+    let counts = |name: &&str| match plan.kind {
+        Kind::Membership => is_listed(name),
+        Kind::Recover => plan.declared.members.iter().any(|member| member.name.as_str() == *name),
+        _ => true,
+    };
+    members.map(|(name, _)| name.as_str()).filter(counts).collect()
 }
 
 pub(super) fn is_downgrade(rung: &Rung) -> bool {

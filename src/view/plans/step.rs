@@ -79,6 +79,7 @@ pub(in crate::view) fn settings_of(action: &Action) -> Option<&SettingsChange> {
             member.settings.as_ref().filter(|_| member.operations.contains(&Operation::RewriteSettings))
         }
         Action::ReplaceData(replace) => replace.replacement.settings.as_ref(),
+        Action::Membership(action) => membership::settings(action),
         _ => None,
     }
 }

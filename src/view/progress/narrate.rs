@@ -367,6 +367,7 @@ fn done(detail: &Detail, doing: &str) -> String {
         Detail::AllStopped { took_ms } => format!("all stopped in {}", milliseconds(*took_ms)),
         Detail::LeftCluster { id } => format!("removed from the cluster (its ID was {id})"),
         Detail::JoinedCluster { id } => format!("added to the cluster with the new ID {id}"),
+        Detail::CopiedAside { path, size } => format!("copied to {path}: {size}"),
         Detail::Promoted { id } => format!("promoted to a voter (ID {id})"),
         Detail::Retired { aside } if aside.is_empty() => "stopped; there was nothing to move aside".to_owned(),
         Detail::Retired { aside } => format!("stopped, and moved aside to {}", aside.join(", ")),

@@ -340,6 +340,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 }
                 Kind::Rollback => format!("is back at {to}"),
                 Kind::Restore => format!("is restored, at {to}"),
+                Kind::Recover => "has quorum again".to_owned(),
                 Kind::Membership => "has the declared members".to_owned(),
             };
             (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
@@ -361,6 +362,9 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
 /// How to roll back a run that was paused or interrupted.
 pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
+        (Kind::Recover, _) => {
+            "stop all members, and move the survivor's copy and the other members' data back by hand".to_owned()
+        }
         (Kind::Membership, _) => {
             "declare the previous members and apply: a removed member joins again as a new one".to_owned()
         }

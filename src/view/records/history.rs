@@ -74,6 +74,7 @@ impl RunRecord {
                 Some(Kind::Restart) => "; run `quorate restart` to continue",
                 Some(Kind::Defrag) => "; run `quorate defrag` to continue",
                 Some(Kind::Destroy) => "; run `quorate destroy` to continue",
+                Some(Kind::Recover) => "; run `quorate recover` to continue",
                 Some(Kind::Rollback) => "; run `quorate rollback` to continue",
                 Some(Kind::Restore) => "; run `quorate restore` to continue",
                 _ => "; run `quorate plan` to see the remaining work",
@@ -160,6 +161,7 @@ impl RunRecord {
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Membership), _) => format!("membership change at {to}"),
+            (Some(Kind::Recover), _) => format!("recovery at {to}"),
             (Some(Kind::Create), _) => format!("creation at {to}"),
             (Some(kind), _) => format!("{} {to}", kind_word(kind)),
         }

@@ -60,7 +60,10 @@ fn follow<'a>(plan: &'a Plan, entry: &'a Entry, after: &mut BTreeMap<&'a MemberN
                 *after.entry(member).or_default() = After { version: old.map(ToString::to_string), binary: None };
             }
             (Effect::StopAll, _) => after.values_mut().for_each(|member| member.version = None),
-            (Effect::Membership { member, .. }, Detail::LeftCluster { .. }) => {
+            (
+                Effect::Membership { member, .. },
+                Detail::LeftCluster { .. } | Detail::Stopped { .. } | Detail::Retired { .. },
+            ) => {
                 after.entry(member).or_default().version = None;
             }
             _ => {}
@@ -93,7 +96,10 @@ fn follow<'a>(plan: &'a Plan, entry: &'a Entry, after: &mut BTreeMap<&'a MemberN
             };
             match &step.action {
                 Action::Member(action) => serves(&action.member, action.to.to_string()),
-                Action::Membership(MembershipAction { member, change: MembershipChange::Join(_) }) => {
+                Action::Membership(MembershipAction {
+                    member,
+                    change: MembershipChange::Join(_) | MembershipChange::ForceNewCluster { .. },
+                }) => {
                     serves(member, plan.summary.to.to_string());
                 }
                 Action::StartTogether { members } => {

@@ -15,7 +15,7 @@ BACKUP=
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-case "\$*" in destroy | restart | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+case "\$*" in destroy | recover* | restart | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
@@ -94,6 +94,12 @@ for page in add-members remove-members; do
 done
 run_documented replace-members 0 "quorate plan -replace=m2"
 run_documented replace-members 0 "quorate apply -replace=m2"
+
+stop_manually m2
+stop_manually m3
+run_documented recover 0 "quorate recover -lost=m2 -lost=m3"
+# Refused now, because the cluster has quorum. real/recover/basic.sh recovers with this command.
+run_documented recover 1 "quorate recover"
 
 run_documented destroy 0 "quorate destroy"
 BACKUP=$(basename "$(dirname "$(journal)")")

@@ -1,0 +1,42 @@
+//! Reads how far a member's raft log has got, for a member that cannot be asked.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+
+use super::format::{EndScan, LogEnd, Progress};
+use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
+use crate::host::Host;
+use crate::observe::inventory::{DataDirFacts, Inventory};
+use crate::units::{MemberName, RaftIndex};
+
+/// etcd starts a new file after 64 MB, and the last batch of entries may exceed that.
+const MAX_BLOCKS: u64 = 4096;
+
+/// Returns the end of the log of each member that has data and does not respond. Unreadable logs are left out.
+pub(crate) async fn log_ends(
+    inventory: &Inventory,
+    hosts: &BTreeMap<MemberName, Result<Host, String>>,
+) -> BTreeMap<MemberName, LogEnd> {
+    let each = inventory.members.iter().filter(|view| view.etcd.known().is_none()).map(async |view| {
+        let host = hosts.get(&view.name)?.as_ref().ok()?;
+        let data = &view.host.known()?.member.as_ref()?.data_dir;
+        Some((view.name.clone(), log_end(host, data).await?))
+    });
+    join_all(each).await.into_iter().flatten().collect()
+}
+
+/// The newest file is enough, because each one begins with the member's identity and its raft state.
+async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
+    let (dir, listing) = list(host, &data.path, data.wal_dir.as_deref()).await?;
+    let path = format!("{dir}/{}", files_from(&listing, RaftIndex(u64::MAX)).last()?);
+    let (mut scan, mut skip, mut count) = (EndScan::default(), 0, 1);
+    while skip < MAX_BLOCKS && scan.pending() <= MAX_RECORD_SIZE {
+        let chunk = read_blocks(host, &path, skip, count).await?;
+        if scan.feed(&chunk) == Progress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
+            return scan.result();
+        }
+        (skip, count) = (skip + count, (count * 4).min(MAX_BLOCKS_PER_READ));
+    }
+    None
+}

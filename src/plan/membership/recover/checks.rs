@@ -1,0 +1,365 @@
+//! Checks that quorum is really lost, chooses the survivor, and states what the recovery may lose.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Request;
+use super::survivor::Survivor;
+use crate::knowledge::Feature;
+use crate::observe::inventory::{EtcdFacts, FailureKind};
+use crate::plan::checks::disk_space::HEADROOM;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::hosts::{check_certificate_files, rollback_point_size};
+use crate::plan::checks::{health, restart, safe_start};
+use crate::plan::membership::joining::instead_of_config_file;
+use crate::plan::rules::PlanRule;
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::{Input, host_of};
+use crate::spec::listed;
+use crate::spec::model::Member;
+use crate::units::{Bytes, HIDDEN, MemberName};
+
+/// The voters of the cluster that has lost its quorum.
+struct Voters {
+    /// The peer URLs of each voter, by name. They may be unknown.
+    urls: BTreeMap<String, Vec<String>>,
+    quorum: usize,
+}
+
+/// Returns whether the member serves with a quorum. An alarm makes a member unhealthy without costing it its leader.
+pub fn has_quorum(etcd: &EtcdFacts) -> bool {
+    !etcd.is_learner && etcd.leader.is_some() && (etcd.unhealthy.is_none() || !etcd.alarms.is_empty())
+}
+
+/// Returns the survivor. If there is none, `findings` has a refusal.
+pub fn choose<'a>(
+    input: &Input<'a>,
+    survey: &Survey<'a>,
+    request: &Request,
+    findings: &mut Findings,
+) -> Option<Survivor<'a>> {
+    if !health::one_cluster(survey, findings) || !is_quorum_lost(survey, request, findings) {
+        return None;
+    }
+    check_queried(survey, findings);
+    let witness = survey.serving_voters().map(|(_, etcd)| etcd).max_by_key(|etcd| etcd.raft_index);
+    let (mut survivors, mut others) = (Vec::new(), Vec::new());
+    for declared in &input.cluster.members {
+        let Some(&member) = survey.member(&declared.name) else { continue };
+        let survivor = Survivor::new(declared, member, request).and_then(|survivor| {
+            let is_lost = request.lost.contains(&declared.name);
+            let objection = is_lost.then_some("-lost names it").or_else(|| survivor.objection(witness?));
+            objection.map_or(Ok(survivor), Err)
+        });
+        match survivor {
+            Ok(survivor) => survivors.push(survivor),
+            Err(why) => others.push((&declared.name, why)),
+        }
+    }
+    // Of equal logs, prefer that of a member that is known to run. The sort is stable, so the spec's order comes last.
+    survivors.sort_by_key(|survivor| Reverse((survivor.commit, survivor.member.etcd().is_some())));
+
+    let named = |name: &MemberName| survivors.iter().find(|survivor| survivor.name() == name);
+    let chosen = match (&request.from, request.forced.as_ref().and_then(named)) {
+        (Some(name), _) => named(name).map(|it| Survivor { reason: "-from names it", ..it.clone() }),
+        (None, Some(it)) => Some(Survivor { reason: "the unfinished recovery started from it", ..it.clone() }),
+        (None, None) => survivors.first().cloned(),
+    };
+    let Some(chosen) = chosen else {
+        let causes = others.iter().filter(|(name, _)| request.from.as_ref().is_none_or(|from| from == *name));
+        let causes: Vec<String> = causes.map(|(name, why)| format!("{name}: {why}")).collect();
+        let seen = match &request.from {
+            Some(name) if causes.is_empty() => {
+                format!("-from names {name}, but the spec does not declare it, or declares it absent")
+            }
+            _ => format!("cannot recover from {}", causes.join("; ")),
+        };
+        let fix = match survivors.first() {
+            Some(newest) => format!("omit -from to recover from {}, which has the newest log", newest.name()),
+            None => "check the addresses, and that the data disks are mounted. If all data is lost, run `quorate \
+                     restore BACKUP`"
+                .to_owned(),
+        };
+        let must = "a cluster is recovered from a declared voter that has its data".to_owned();
+        findings.refuse(PlanRule::SurvivorFound, None, RefusalText { seen, must, fix }, None);
+        return None;
+    };
+
+    check_one_history(survey, request, (&chosen, &survivors), findings);
+    let voters = voters(input, witness, &chosen);
+    check_no_hidden_quorum(input, survey, request, &voters, findings);
+    check_can_start(input, request, &chosen, findings);
+    survivors.retain(|other| other.cluster_id == chosen.cluster_id);
+    warn_of_loss(input, (&chosen, &survivors), &voters, findings);
+    Some(chosen)
+}
+
+/// A member that an unfinished recovery has forced has a quorum of one, and still has to be restarted.
+fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Findings) -> bool {
+    let mut serving = survey.serving().filter(|(view, _)| request.forced.as_ref() != Some(&view.name));
+    let Some((view, _)) = serving.find(|(_, etcd)| has_quorum(etcd)) else { return true };
+    let text = RefusalText {
+        seen: format!("the cluster has quorum: {} is serving and has a leader", view.name),
+        must: "only a cluster without quorum is recovered, because a recovery may lose writes".to_owned(),
+        fix: "run `quorate apply` to start or add members, or `quorate apply -replace=NAME` to rebuild one".to_owned(),
+    };
+    findings.refuse(PlanRule::QuorumLost, None, text, None);
+    false
+}
+
+/// Refuses if the spec is why a running member cannot be queried, because that member may be healthy.
+fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
+    health::all_authorized(survey, findings);
+    for member in &survey.members {
+        let MemberState::Silent { why, kind, .. } = member.standing else { continue };
+        if kind.is_not_asked() || *kind == FailureKind::Tls {
+            let text = RefusalText {
+                seen: format!("the process of {} is running, but {why}", member.view.name),
+                must: "quorate must be able to query every running member, which may have quorum".to_owned(),
+                fix: health::query_failure_hint(member).to_owned(),
+            };
+            findings.refuse(
+                PlanRule::MemberAsked,
+                Some(member.view),
+                text.with_hints(&member.view.failure.hints),
+                None,
+            );
+        }
+    }
+}
+
+/// The logs of different clusters cannot be compared, and a serving member of another cluster is never stopped.
+fn check_one_history(
+    survey: &Survey<'_>,
+    request: &Request,
+    (chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]),
+    findings: &mut Findings,
+) {
+    let serves_other = survey.serving().any(|(_, etcd)| etcd.cluster_id != chosen.cluster_id);
+    let is_open = request.from.is_none() && request.forced.is_none();
+    if serves_other || (is_open && survivors.iter().any(|other| other.cluster_id != chosen.cluster_id)) {
+        let each = survivors.iter().map(|it| format!("{} has the data of cluster {}", it.name(), it.cluster_id));
+        let text = RefusalText {
+            seen: each.collect::<Vec<_>>().join(", "),
+            must: "it must be clear which cluster to recover".to_owned(),
+            fix: "check the addresses, stop any member of another cluster, and run `quorate recover -from=NAME`"
+                .to_owned(),
+        };
+        findings.refuse(PlanRule::DataOfOneCluster, None, text, None);
+    }
+}
+
+/// If no member reports the list, it is taken from the spec and the survivor's `initial-cluster`. Either may be outdated,
+/// so the members of both count, and the smaller quorum applies.
+fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<'_>) -> Voters {
+    if let Some(etcd) = witness {
+        let voters = || etcd.members.iter().filter(|entry| !entry.is_learner);
+        // A member without a name has never started.
+        let named = voters().filter(|entry| !entry.name.is_empty());
+        let urls = named.map(|entry| (entry.name.clone(), entry.peer_urls.clone())).collect();
+        return Voters { urls, quorum: voters().count() / 2 + 1 };
+    }
+    let mut urls: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let initial = chosen.facts.option("initial-cluster").map_or("", |option| option.value.as_str());
+    for (name, url) in initial.split(',').filter_map(|entry| entry.trim().split_once('=')) {
+        urls.entry(name.to_owned()).or_default().push(url.to_owned());
+    }
+    let declared = input.cluster.members.len();
+    let size = if urls.len() > 1 { declared.min(urls.len()) } else { declared };
+    for member in &input.cluster.members {
+        urls.entry(member.name.to_string()).or_default();
+    }
+    Voters { urls, quorum: size / 2 + 1 }
+}
+
+/// Refuses while enough voters for a quorum may be serving unobserved.
+fn check_no_hidden_quorum(
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    request: &Request,
+    voters: &Voters,
+    findings: &mut Findings,
+) {
+    let declared = |name: &str| {
+        let member = input.cluster.members.iter().chain(&input.cluster.absent).find(|it| it.name.as_str() == name)?;
+        Some((member, survey.member(&member.name)?))
+    };
+    let is_known = |name: &str| voters.urls.contains_key(name) || declared(name).is_some();
+    for name in request.lost.iter().filter(|name| !is_known(name.as_str())) {
+        let text = RefusalText {
+            seen: format!("-lost names {name}, which is neither in the spec nor in the member list"),
+            must: "only a member can be named as lost".to_owned(),
+            fix: format!("correct the name; the voters are {}", listed(voters.urls.keys().map(String::as_str))),
+        };
+        findings.refuse(PlanRule::MemberDeclared, None, text, None);
+    }
+
+    let (mut doubts, mut unreachable) = (Vec::new(), BTreeSet::new());
+    for (name, urls) in &voters.urls {
+        let found = declared(name);
+        let doubt = found.map_or(Some(Doubt::Undeclared), |(member, surveyed)| Doubt::about(member, surveyed, urls));
+        let Some(doubt) = doubt else { continue };
+        if doubt != Doubt::Running {
+            unreachable.insert(name.as_str());
+        }
+        let is_forced = request.forced.as_ref().is_some_and(|forced| forced.as_str() == name);
+        if !is_forced && request.lost.iter().all(|lost| lost.as_str() != name) {
+            doubts.push((name, doubt));
+        }
+    }
+    if doubts.len() >= voters.quorum && doubts.iter().any(|(_, doubt)| *doubt != Doubt::Running) {
+        let named = request.lost.iter().map(|name| name.as_str()).chain(unreachable.iter().copied());
+        let named = named.collect::<BTreeSet<_>>().into_iter().map(|name| format!(" -lost={name}"));
+        let options: String = request.from.iter().map(|name| format!(" -from={name}")).chain(named).collect();
+        let fix = format!(
+            "make those hosts reachable. If they are gone, or etcd is stopped there for good, run `quorate \
+             recover{options}`"
+        );
+        refuse_hidden_quorum(&doubts, voters, fix, findings);
+    } else if doubts.len() >= voters.quorum {
+        let fix = "check their logs and the `client` block. If they cannot form a quorum, stop them and recover again";
+        refuse_hidden_quorum(&doubts, voters, fix.to_owned(), findings);
+    } else {
+        let text = format!("at most {} voters may be serving unobserved; quorum is {}", doubts.len(), voters.quorum);
+        findings.pass(PlanRule::QuorumLost, text);
+    }
+    if !unreachable.is_empty() {
+        let text = format!(
+            "quorate cannot stop the old {}. Keep those hosts off, or disable etcd and move its data aside before they \
+             return: a majority of old members would serve the old data as a second cluster",
+            listed(unreachable)
+        );
+        findings.warn(PlanRule::LostMembers, None, text, None);
+    }
+}
+
+fn refuse_hidden_quorum(doubts: &[(&String, Doubt)], voters: &Voters, fix: String, findings: &mut Findings) {
+    let each: Vec<String> = doubts.iter().map(|(name, doubt)| format!("{name} {}", doubt.describe())).collect();
+    let text = RefusalText {
+        seen: format!("a quorum of {} may still be serving: {}", voters.quorum, each.join(", ")),
+        must: "no quorum may be alive, or the recovery would create a second cluster next to it".to_owned(),
+        fix,
+    };
+    findings.refuse(PlanRule::QuorumLost, None, text, None);
+}
+
+/// Why a voter may be part of a quorum.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Doubt {
+    Undeclared,
+    Unreachable,
+    /// The spec gives it a new host, so the old one was not observed.
+    Moved,
+    /// It runs, and does not report that it has no leader.
+    Running,
+}
+
+impl Doubt {
+    fn about(declared: &Member, member: &SurveyedMember<'_>, urls: &[String]) -> Option<Self> {
+        let declared_host = declared.peer_url.as_deref().and_then(host_of).unwrap_or(declared.address.as_str());
+        let is_elsewhere = !urls.is_empty() && urls.iter().all(|url| host_of(url) != Some(declared_host));
+        match member.standing {
+            MemberState::HostUnknown { .. } => Some(Self::Unreachable),
+            MemberState::Absent { .. } => is_elsewhere.then_some(Self::Moved),
+            MemberState::Silent { .. } => Some(Self::Running),
+            MemberState::Serving { etcd, .. } => etcd.leader.map(|_| Self::Running),
+            MemberState::NeverStarted { .. } | MemberState::Stopped { .. } => None,
+        }
+    }
+
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Undeclared => "is not declared",
+            Self::Unreachable => "is on an unreachable host",
+            Self::Moved => "was last on a host that the spec no longer names",
+            Self::Running => "is running",
+        }
+    }
+}
+
+/// Finds what would keep the survivor from being copied or started, while the other members still have their data.
+fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, findings: &mut Findings) {
+    let (name, member, facts) = (chosen.name(), &chosen.member, chosen.facts);
+    // After an interrupted forced start the option is quorate's own, and the run removes it.
+    if request.forced.as_ref() != Some(name) {
+        safe_start::check_force_new_cluster(member, findings);
+        restart::check(member, findings);
+    }
+    check_certificate_files(member.view, &facts.certificates, "correct the file on its host", findings);
+    let mut refuse = |rule: PlanRule, seen: String, fix: &str| {
+        let must = "the survivor must be copied, and then started once with an additional option".to_owned();
+        let fix = format!("{fix}, or choose another member with `quorate recover -from=NAME`");
+        findings.refuse(rule, Some(member.view), RefusalText { seen, must, fix }, None);
+    };
+    if facts.started_by_other {
+        let seen = format!("the unit of {name} starts etcd through a script");
+        refuse(PlanRule::SurvivorFound, seen, "make the unit start etcd directly");
+    }
+    let arguments = instead_of_config_file(facts, chosen.version, input.knowledge);
+    if let Some(argument) = arguments.iter().find(|argument| argument.contains(HIDDEN)) {
+        let seen = format!("{name} needs {argument}, and quorate does not copy secrets");
+        refuse(PlanRule::SurvivorFound, seen, "remove that option for now");
+    }
+    let data = &facts.data_dir;
+    let free = data.beside.map_or(data.free, |beside| beside.free);
+    let needed = Bytes(rollback_point_size(facts).0.saturating_add(HEADROOM.0));
+    if free < needed {
+        let seen = format!("a copy of {} needs {needed}, but {free} are free next to it", data.path);
+        refuse(PlanRule::DiskRollbackPoint, seen, "free up disk space");
+    }
+}
+
+fn warn_of_loss(
+    input: &Input<'_>,
+    (chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]),
+    voters: &Voters,
+    findings: &mut Findings,
+) {
+    let (name, commit) = (chosen.name(), chosen.commit);
+    let logs: Vec<String> = survivors.iter().map(|it| format!("{} {}", it.name(), it.commit)).collect();
+    findings.pass(PlanRule::SurvivorFound, format!("committed raft index: {}", logs.join(", ")));
+
+    let revision = chosen.member.etcd().and_then(|etcd| etcd.revision);
+    let revision = revision.map(|revision| format!(" (revision {revision})")).unwrap_or_default();
+    let mut text = format!("writes after raft index {commit}{revision} of {name} are lost, even if acknowledged.");
+    if let Some(last) = chosen.last.filter(|last| *last > commit) {
+        text.push_str(&format!(" Its own log has unconfirmed entries up to {last}."));
+    }
+    for newer in survivors.iter().filter(|other| other.commit > commit) {
+        text.push_str(&format!(" {} has committed {} more entries.", newer.name(), newer.commit.0 - commit.0));
+    }
+    let is_unread = |voter: &&str| survivors.iter().all(|survivor| survivor.name().as_str() != *voter);
+    let unread: Vec<&str> = voters.urls.keys().map(String::as_str).filter(is_unread).collect();
+    if !unread.is_empty() {
+        text.push_str(&format!(" How far {} got is unknown.", listed(unread)));
+    }
+    text.push_str(" Revisions may be reused, so restart clients that watch or cache");
+    findings.warn(PlanRule::RecoveryLosesWrites, None, text, None);
+
+    if survivors.len() >= voters.quorum && survivors.iter().any(|survivor| survivor.member.etcd().is_none()) {
+        let text = format!(
+            "a quorum of members still has its data ({}). If they can run, start them instead, which loses nothing",
+            listed(survivors.iter().map(|survivor| survivor.name().as_str()))
+        );
+        findings.warn(PlanRule::QuorumLost, None, text, None);
+    }
+    let keeps_applied = input.knowledge.features(chosen.version).has(Feature::ForcedStartKeepsApplied);
+    if !keeps_applied && chosen.last.is_some_and(|last| last > commit) {
+        let text = format!(
+            "etcd {} may discard log entries that the database of {name} already contains, and then skip as many \
+             new ones. Afterwards, restore the backup that this run takes, which rebuilds the log",
+            chosen.version
+        );
+        findings.warn(PlanRule::RecoveryLosesWrites, None, text, None);
+    }
+}
+
+/// Warns of a declared member that is not added back, because its host cannot be reached.
+pub fn warn_left_out(member: &Member, findings: &mut Findings) {
+    let text = format!(
+        "{} is not added back, because its host cannot be reached. Afterwards, give it a new `address` or set state = \
+         \"absent\", and run `quorate apply`",
+        member.name
+    );
+    findings.warn(PlanRule::LostMembers, Some(&member.name), text, None);
+}

@@ -1,0 +1,176 @@
+//! Plans the recovery from a lost quorum: one survivor becomes a cluster of one, and the others join it again.
+//!
+//! The second half is an ordinary membership change, planned for the cluster that the first half leaves. An interrupted
+//! recovery starts again from the top, unless the survivor already serves without `force-new-cluster`.
+
+mod checks;
+mod survivor;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::changes::Changes;
+use super::{Purpose, joining, only, plan_changes, steps};
+use crate::observe::inventory::{Inventory, Observed};
+use crate::observe::wal::LogEnd;
+use crate::plan::checks::findings::Findings;
+use crate::plan::checks::hosts::rollback_point_size;
+use crate::plan::checks::safe_start::is_forced;
+use crate::plan::model::{Action, Gate, Kind, MembershipChange, Plan, Refusal, Step, StepId, Undo};
+use crate::plan::rules::PlanRule;
+use crate::plan::summary::estimate;
+use crate::plan::survey::Survey;
+use crate::plan::{Input, basis, create, replacing};
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Version};
+
+use survivor::Survivor;
+
+/// What the user asks for, and what is known besides the inventory.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Request {
+    /// The survivor to recover from, instead of the one with the newest log.
+    pub from: Option<MemberName>,
+    /// The members that the user knows not to be serving.
+    pub lost: Vec<MemberName>,
+    /// The logs of the members that do not respond.
+    pub logs: BTreeMap<MemberName, LogEnd>,
+    /// The member that an unfinished recovery may have made a cluster of one. It may have accepted writes since.
+    pub forced: Option<MemberName>,
+}
+
+/// Returns the release that the members join with, for each architecture.
+pub(crate) fn wanted_releases(input: &Input<'_>, request: &Request) -> BTreeSet<(Version, String)> {
+    let Ok(start) = Start::find(input, request, &mut Findings::default()) else { return BTreeSet::new() };
+    let hosts = start.inventory.members.iter().filter_map(|view| view.host.known());
+    hosts.map(|host| (start.cluster.version.clone(), host.arch.clone())).collect()
+}
+
+/// Returns the plan, or every reason to refuse. `input.inventory` includes the absent members.
+pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Refusal>> {
+    let mut findings = Findings::default();
+    let start = Start::find(input, request, &mut findings)?;
+    let rejoining = Input { cluster: &start.cluster, inventory: &start.inventory, cut_off: true, ..*input };
+    let survey = Survey::from_inventory(&start.inventory);
+    let others = start.cluster.members.iter().map(|member| &member.name);
+    let is_rebuilt = |name: &&MemberName| start.survivor.as_ref().is_some_and(|survivor| survivor.name() != *name);
+    let replace: Vec<MemberName> = others.filter(is_rebuilt).cloned().collect();
+    let Some(changes) = Changes::compare(&rejoining, &survey, &replace) else {
+        return Err(crate::plan::nonempty_refusals(findings, &survey));
+    };
+    let mut plan = plan_changes(&rejoining, &changes, Purpose::Recovery)?;
+
+    plan.kind = Kind::Recover;
+    (plan.declared, plan.basis) = (input.cluster.sealed(), basis::from_inventory(input.inventory));
+    plan.summary.members = input.cluster.members.len();
+    plan.warnings.splice(..0, findings.warnings);
+    if let Some(survivor) = &start.survivor {
+        // These describe the cluster of one.
+        plan.checks.retain(|check| PlanRule::from_name(&check.rule).is_none_or(|rule| !is_about_health(rule)));
+        plan.summary.leader = None;
+        for rung in &mut plan.rungs {
+            rung.steps = with_forced_start(input, request, survivor, std::mem::take(&mut rung.steps));
+            rung.clients = vec![format!("only {} serves at first", survivor.name())];
+        }
+        plan.summary.estimate = estimate::total(plan.steps());
+    }
+    plan.checks.splice(..0, findings.checks);
+    Ok(plan)
+}
+
+fn is_about_health(rule: PlanRule) -> bool {
+    use PlanRule::{MemberListAgreed, MembersHealthy, MembershipQuorum, OneLeader};
+    matches!(rule, MemberListAgreed | MembersHealthy | MembershipQuorum | OneLeader)
+}
+
+/// The cluster that the other members join.
+struct Start<'a> {
+    /// `None` if an earlier run has already restored quorum.
+    survivor: Option<Survivor<'a>>,
+    /// The declared members whose hosts can be reached, at the survivor's version.
+    cluster: Cluster,
+    inventory: Inventory,
+}
+
+impl<'a> Start<'a> {
+    fn find(input: &Input<'a>, request: &Request, findings: &mut Findings) -> Result<Self, Vec<Refusal>> {
+        let under_way = replacing::refusals(input.inventory);
+        if !under_way.is_empty() {
+            return Err(under_way);
+        }
+        let survey = Survey::from_inventory(input.inventory);
+        let recovered = request.forced.as_ref().and_then(|name| survey.member(name)).and_then(|member| {
+            let (facts, etcd) = (member.facts()?, member.etcd().filter(|etcd| checks::has_quorum(etcd))?);
+            (!is_forced(facts)).then_some(etcd)
+        });
+        let (survivor, etcd) = match recovered {
+            Some(etcd) => (None, etcd.clone()),
+            None => {
+                let survivor = checks::choose(input, &survey, request, findings);
+                let Some(survivor) = survivor.filter(|_| findings.refusals.is_empty()) else {
+                    return Err(std::mem::take(&mut findings.refusals));
+                };
+                let etcd = survivor.alone(input.cluster);
+                (Some(survivor), etcd)
+            }
+        };
+
+        let is_listed = |name: &MemberName| etcd.members.iter().any(|listed| listed.name == name.as_str());
+        let is_gone = |name: &MemberName| input.inventory.member(name).is_none_or(|view| view.host.known().is_none());
+        let mut inventory = only(input.inventory, |name| !is_gone(name) || is_listed(name));
+        for view in &mut inventory.members {
+            let is_in_list = |id| survivor.is_none() && etcd.members.iter().any(|listed| listed.id == id);
+            if survivor.as_ref().is_some_and(|survivor| *survivor.name() == view.name) {
+                view.etcd = Observed::Known(etcd.clone());
+            } else if view
+                .etcd
+                .known()
+                .is_some_and(|own| own.cluster_id == etcd.cluster_id && !is_in_list(own.member_id))
+            {
+                view.etcd = Observed::Unknown { why: "it is not in the recovered cluster".to_owned() };
+            }
+        }
+        let mut cluster = Cluster { version: etcd.server_version.clone(), ..input.cluster.clone() };
+        cluster.members.retain(|member| inventory.member(&member.name).is_some());
+        // The options of another version are left to `apply`.
+        if cluster.version != input.cluster.version {
+            cluster.settings.retain(|option, _| input.knowledge.has_flag(option, &etcd.server_version));
+        }
+        for member in input.cluster.members.iter().filter(|member| inventory.member(&member.name).is_none()) {
+            checks::warn_left_out(member, findings);
+        }
+        Ok(Self { survivor, cluster, inventory })
+    }
+}
+
+/// Puts the steps that restore quorum before those of the membership change. No other member may keep its data beyond
+/// the forced start, because a majority of them would be a second cluster with the same ID.
+fn with_forced_start(input: &Input<'_>, request: &Request, survivor: &Survivor<'_>, steps: Vec<Step>) -> Vec<Step> {
+    let (name, facts) = (survivor.name(), survivor.facts);
+    let retires = |step: &Step| matches!(&step.action, Action::Membership(action) if matches!(action.change, MembershipChange::Retire(_)));
+    let (mut retirements, rest): (Vec<Step>, Vec<Step>) = steps.into_iter().partition(retires);
+    for step in &mut retirements {
+        "with its data, it could form a second cluster with other old members".clone_into(&mut step.why);
+    }
+
+    let size = rollback_point_size(facts);
+    let copy = steps::action(name, MembershipChange::CopyAside { size });
+    let why = "a forced start rewrites its log, so the original is kept".to_owned();
+    let copy = create::step(copy, why, Vec::new(), Undo::NothingToUndo, estimate::transfer(size));
+
+    let mut arguments = joining::instead_of_config_file(facts, survivor.version, input.knowledge);
+    arguments.push("--force-new-cluster=true".to_owned());
+    let (cluster_id, lost) = (survivor.cluster_id, request.lost.clone());
+    let force = steps::action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });
+    let mut peer_urls = survivor.peer_urls(input.cluster);
+    peer_urls.sort();
+    let within = input.cluster.rollout.gate_timeout;
+    let alone = Gate::Voters { members: vec![name.clone()], peer_urls, corrupt: Vec::new(), within };
+    let why = format!("without quorum, the member list can only be rewritten by force; {}", survivor.reason);
+    let force = create::step(force, why, vec![alone], Undo::MoveBack, estimate::START);
+
+    let mut all: Vec<Step> = [copy].into_iter().chain(retirements).chain([force]).chain(rest).collect();
+    for (number, step) in (1..).zip(&mut all) {
+        step.id = StepId(number);
+    }
+    all
+}

@@ -1,0 +1,115 @@
+//! The members that a cluster can be recovered from.
+
+use super::Request;
+use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, MemberFacts};
+use crate::plan::survey::SurveyedMember;
+use crate::spec::model::{Cluster, Member};
+use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, Version};
+
+/// A member with data that it can start on.
+#[derive(Clone)]
+pub struct Survivor<'a> {
+    pub declared: &'a Member,
+    pub member: SurveyedMember<'a>,
+    pub facts: &'a MemberFacts,
+    /// The version of the binary that it will start with.
+    pub version: &'a Version,
+    pub id: MemberId,
+    pub cluster_id: ClusterId,
+    /// The last entry that it knows to be committed. A forced start discards all later ones.
+    pub commit: RaftIndex,
+    /// The last entry in its log, if that was read.
+    pub last: Option<RaftIndex>,
+    /// Why it is chosen, for the plan.
+    pub reason: &'static str,
+}
+
+impl<'a> Survivor<'a> {
+    /// Returns the member as a survivor, or why it is none.
+    pub fn new(declared: &'a Member, member: SurveyedMember<'a>, request: &Request) -> Result<Self, &'static str> {
+        member.host().ok_or("its host cannot be reached")?;
+        let facts = member.facts().filter(|facts| facts.data_dir.has_member).ok_or("it has no data")?;
+        let (id, cluster_id, commit, last) = match (member.etcd(), request.logs.get(&declared.name)) {
+            (Some(etcd), _) => (etcd.member_id, etcd.cluster_id, etcd.raft_index.unwrap_or_default(), None),
+            (None, Some(log)) => (log.member_id, log.cluster_id, log.commit, Some(log.last)),
+            (None, None) => return Err("its WAL is missing or unreadable"),
+        };
+        if member.etcd().is_none() && facts.data_dir.db_size.is_none() {
+            return Err("it has no database file");
+        }
+        let version = facts.binary.version.as_ref().ok_or("its binary is missing or does not run")?;
+        let reason = "it has the newest log";
+        Ok(Self { declared, member, facts, version, id, cluster_id, commit, last, reason })
+    }
+
+    pub fn name(&self) -> &'a MemberName {
+        &self.declared.name
+    }
+
+    /// Returns why etcd could not, or should not, make a cluster of this member, according to a member that responds.
+    pub fn objection(&self, witness: &EtcdFacts) -> Option<&'static str> {
+        let is_corrupt = |alarm: &Alarm| alarm.kind == Alarm::CORRUPT && alarm.member == self.id;
+        match witness.members.iter().find(|listed| listed.id == self.id) {
+            _ if witness.cluster_id != self.cluster_id => None,
+            Some(listed) if listed.is_learner => Some("it is a learner"),
+            Some(_) => witness.alarms.iter().any(is_corrupt).then_some("it has a CORRUPT alarm"),
+            None => Some("it is not in the member list"),
+        }
+    }
+
+    pub fn peer_urls(&self, cluster: &Cluster) -> Vec<String> {
+        self.entry().map_or_else(
+            || self.urls("initial-advertise-peer-urls").unwrap_or_else(|| vec![cluster.peer_url(self.declared)]),
+            |entry| entry.peer_urls.clone(),
+        )
+    }
+
+    /// Returns what the member will report as a cluster of one, as far as that is known.
+    pub fn alone(&self, cluster: &Cluster) -> EtcdFacts {
+        let etcd = self.member.etcd();
+        let entry = ListedMember {
+            id: self.id,
+            name: self.facts.option("name").map_or_else(|| self.name().to_string(), |name| name.value.clone()),
+            peer_urls: self.peer_urls(cluster),
+            client_urls: self.urls("advertise-client-urls").unwrap_or_else(|| vec![cluster.client_url(self.declared)]),
+            is_learner: false,
+        };
+        EtcdFacts {
+            member_id: self.id,
+            cluster_id: self.cluster_id,
+            server_version: self.version.clone(),
+            cluster_version: Some(self.version.clone()),
+            storage_version: None,
+            downgrade_to: None,
+            unhealthy: None,
+            leader: Some(self.id),
+            raft_term: None,
+            raft_index: Some(self.commit),
+            raft_applied_index: None,
+            revision: etcd.and_then(|etcd| etcd.revision),
+            db_size: self.facts.data_dir.db_size,
+            db_size_in_use: None,
+            is_learner: false,
+            members: vec![entry].into(),
+            alarms: Vec::new(),
+            v2_keys: etcd.and_then(|etcd| etcd.v2_keys),
+            v2_size: etcd.and_then(|etcd| etcd.v2_size),
+            v2_others: Vec::new(),
+            v3_keys: etcd.and_then(|etcd| etcd.v3_keys),
+            hash_kv: None,
+            watch_streams: None,
+            auth_enabled: etcd.and_then(|etcd| etcd.auth_enabled),
+            denied: None,
+            denied_hints: Vec::new(),
+        }
+    }
+
+    fn entry(&self) -> Option<&'a ListedMember> {
+        self.member.etcd()?.members.iter().find(|listed| listed.id == self.id)
+    }
+
+    fn urls(&self, option: &str) -> Option<Vec<String>> {
+        let set = self.facts.option(option).filter(|set| !set.value.is_empty())?;
+        Some(set.value.split(',').map(|url| url.trim().to_owned()).collect())
+    }
+}

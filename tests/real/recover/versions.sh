@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# Recovers from a running survivor on each minor version, with authentication.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/members.sh
+. "$TESTS/specs/members.sh"
+# shellcheck source=tests/specs/recover.sh
+. "$TESTS/specs/recover.sh"
+
+for release in ${RECOVER_RELEASES:-3.4.23 3.5.33 3.6.14 3.7.1}; do
+  log "$release"
+  "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
+  use_members_spec "v$release" "$release"
+  unset ETCDCTL_USER
+  run_expect 0 quorate apply -auto-approve
+  ctl m3 put key "$release"
+  ctl m3 user add root:recover-password
+  ctl m3 user grant-role root root
+  ctl m3 auth enable
+  export ETCDCTL_USER=root:recover-password
+  sed -i 's/^  connection "local" {}/&\n  client {\n    user     = "root"\n    password = "recover-password"\n  }/' "$SPEC"/*.hcl
+  lose_data m1 m2
+  run_expect 0 quorate recover -auto-approve
+  note_done "$release: "
+  is_recovered key "$release"
+  "$TESTS/cluster/stop" "$SPEC"
+done
