@@ -11,6 +11,7 @@ mod error;
 mod fetch;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+mod image;
 mod platform;
 mod search;
 #[cfg(test)]
@@ -26,6 +27,7 @@ use serde::{Deserialize, Serialize};
 
 pub use error::{ArtifactError, Attempt};
 pub use fetch::FETCH_STALL;
+pub(crate) use image::Image;
 pub use platform::Platform;
 
 use self::digests::DIGESTS;
@@ -68,6 +70,8 @@ pub enum Checked {
     Sums,
     /// Not verified. The first download is trusted, and later ones must match it.
     FirstUse,
+    /// The programs were copied from an image, whose digest stands for that of the archive.
+    Image,
 }
 
 /// The progress of a download.

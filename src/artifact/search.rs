@@ -313,7 +313,7 @@ fn source_is_unchanged(path: &Path, release: &Release) -> bool {
 fn wrong_digest(wanted: &ResolvedSource, actual: Sha256, expected: Sha256, checked: Checked) -> ArtifactError {
     let origin = match checked {
         Checked::Pinned => "the pinned digest",
-        Checked::Sums | Checked::FirstUse => "the digest in its SHA256SUMS",
+        Checked::Sums | Checked::FirstUse | Checked::Image => "the digest in its SHA256SUMS",
     };
     ArtifactError::Refused {
         source_name: wanted.name.clone(),

@@ -50,6 +50,10 @@ impl ResolvedSource {
                 Self::declared(&upstream, version, platform)?
             }
             ReleaseSource::Url(source) => Self::declared(source, version, platform)?,
+            ReleaseSource::Image(source) => {
+                let name = UrlSource::expand(&source.image, version, "", "");
+                return Err((name, format!("no reachable host can pull it for {platform}")));
+            }
         };
         if let (true, Location::Web(url)) = (source.is_upstream(), &wanted.place) {
             wanted.pin = wanted.pin.or_else(|| known(&format!("{}.tar.gz", top_dir(version, platform))));

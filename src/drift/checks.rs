@@ -48,6 +48,7 @@ pub enum Check {
     MemberInUnit,
     MemberInFolder,
     UnitUnchanged,
+    ManifestUnchanged,
     SettingsAsDeclared,
     OptionsUnchanged,
     DataDirAsDeclared,
@@ -97,7 +98,7 @@ use Nature::{Undeclared, Unwell};
 use Severity::{Critical, Warning};
 
 impl Check {
-    pub const ALL: [Self; 50] = [
+    pub const ALL: [Self; 51] = [
         ClusterCreated,
         OneCluster,
         OneLeader,
@@ -136,6 +137,7 @@ impl Check {
         MemberInUnit,
         MemberInFolder,
         UnitUnchanged,
+        ManifestUnchanged,
         SettingsAsDeclared,
         OptionsUnchanged,
         DataDirAsDeclared,
@@ -190,6 +192,7 @@ impl Check {
             MemberInUnit => ("member-in-unit", Warning, Undeclared),
             MemberInFolder => ("member-in-folder", Warning, Undeclared),
             UnitUnchanged => ("unit-unchanged", Warning, Undeclared),
+            ManifestUnchanged => ("manifest-unchanged", Warning, Undeclared),
             OptionsUnchanged => ("options-unchanged", Warning, Undeclared),
             SettingsAsDeclared => ("settings-as-declared", Warning, Undeclared),
             DataDirAsDeclared => ("data-dir-as-declared", Warning, Undeclared),
@@ -355,6 +358,13 @@ pub const RULES: &[Rule] = &[
          is too late.",
         "Check `systemctl cat UNIT` on the member's host. Revert the change, or run `quorate apply` to accept it if \
          it is intended.",
+    ),
+    rule(
+        "manifest-unchanged",
+        "A static pod's manifest is the same as at the end of the last `apply`, or at the first check.",
+        "`kubeadm upgrade` writes the manifest again, which may bring back an older image or drop options.",
+        "Make etcd.local in the ConfigMap kubeadm-config match the spec. Then run `quorate apply` to restore the declared \
+         state, or to accept the change.",
     ),
     rule(
         "version-as-declared",

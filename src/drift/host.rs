@@ -144,7 +144,10 @@ fn running(member: &SurveyedMember<'_>) -> Judged {
     let ended = host.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
     one(Some(FindingText::new(
         "the member is running",
-        format!("no {} process is running{ended}{state}", facts.binary.path),
+        format!(
+            "no {} process is running{ended}{state}",
+            if facts.container.is_some() { "etcd" } else { &facts.binary.path }
+        ),
     )))
 }
 
@@ -280,6 +283,11 @@ fn binary_on_disk(member: &SurveyedMember<'_>) -> Judged {
             digest.map_or_else(|| "version unknown".to_owned(), |digest| format!("sha256 {}", digest.short()))
         }
     };
+    if let Some(container) = &facts(member)?.container {
+        let declared = format!("{} names the running image ({runs})", binary.path);
+        let found = FindingText::new(declared, format!("it names {}", container.image));
+        return one((binary.sha256 != process.exe_sha256).then_some(found));
+    }
     let declared = format!("{} is the running binary ({runs})", binary.path);
     if binary.size.is_none() {
         let copy = format!(

@@ -35,6 +35,19 @@ pub fn steps_without_old_binary(action: &MemberAction, from: Option<&Version>) -
     todo
 }
 
+/// Returns the steps for a member that runs from an image.
+pub fn steps_for_image(action: &MemberAction) -> Vec<String> {
+    let MemberAction { member, from, binary, .. } = action;
+    vec![
+        format!(
+            "make sure that the host is reachable and fix what the member's log reports, then run `quorate apply` to \
+             start {member}, or `quorate rollback` to go back"
+        ),
+        format!("if both fail, `quorate status` shows where {} is, and how the member ended", binary.path),
+        format!("while the cluster version is still {}, that file may name the image of {from} again", from.minor()),
+    ]
+}
+
 /// Returns the steps for a member that can be rolled back only by re-adding it without its data. It may be at any stage
 /// of that procedure.
 pub fn steps_for_readding(action: &MemberAction, readd: &Replacement) -> Vec<String> {

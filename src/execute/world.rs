@@ -108,6 +108,7 @@ pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -
     let known = KnownPaths {
         binary: facts.map(|facts| facts.binary.path.as_str()),
         data_dir: facts.map(|facts| facts.data_dir.path.as_str()).or(declared.data_dir.as_deref()),
+        container: facts.and_then(|facts| facts.container.as_ref()),
         wal_dir: facts.and_then(|facts| facts.data_dir.wal_dir.as_deref()),
     };
     Ok(layout(&cluster.runtime_of(name)).site(name, known)?)

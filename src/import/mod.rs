@@ -52,6 +52,8 @@ pub enum RunBy {
     Folder(String),
     /// The unit's name, which is the default until another is found. A host may have its own ([`Target::unit`]).
     Unit(String),
+    /// The manifest of a static pod.
+    StaticPod(String),
 }
 
 /// The sensitive variable that holds the etcd user's password in the spec.

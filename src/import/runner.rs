@@ -19,7 +19,7 @@ impl RunBy {
     pub(crate) fn members_dir(&self) -> Option<&str> {
         match self {
             Self::Folder(dir) => Some(dir),
-            Self::Unit(_) => None,
+            Self::Unit(_) | Self::StaticPod(_) => None,
         }
     }
 
@@ -31,6 +31,9 @@ impl RunBy {
                  = true\n  }}\n",
                 quoted(unit)
             ),
+            Self::StaticPod(manifest) => {
+                format!("  runtime \"static_pod\" {{\n    manifest = {}\n  }}\n", quoted(manifest))
+            }
             Self::Folder(dir) => format!("  runtime \"process\" {{\n    dir = {}\n  }}\n", quoted(dir)),
         }
     }
@@ -41,7 +44,7 @@ impl ImportRequest {
     pub(super) fn unit_of<'a>(&'a self, target: &'a Target) -> Option<&'a str> {
         match &self.run_by {
             RunBy::Unit(default_unit) => Some(target.unit.as_ref().unwrap_or(default_unit)),
-            RunBy::Folder(_) => None,
+            RunBy::Folder(_) | RunBy::StaticPod(_) => None,
         }
     }
 }
@@ -105,7 +108,7 @@ pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory)
         found.extend(others.into_iter().map(|other| (index, other)));
     }
     let different: BTreeSet<RunBy> = found.iter().map(|(_, other)| other.clone()).collect();
-    if different.len() > 1 && different.iter().any(|other| matches!(other, RunBy::Folder(_))) {
+    if different.len() > 1 && different.iter().any(|other| !matches!(other, RunBy::Unit(_))) {
         let observed = format!("several etcd processes are running; select one with {}", options(&different));
         return Err(ImportError(vec![observed]));
     }
@@ -115,7 +118,7 @@ pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory)
     for (index, other) in found {
         match other {
             RunBy::Unit(unit) => request.targets[index].unit = Some(unit),
-            RunBy::Folder(_) => request.run_by = other,
+            RunBy::Folder(_) | RunBy::StaticPod(_) => request.run_by = other,
         }
     }
     choose_default_unit(request);
@@ -132,7 +135,11 @@ fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<Run
         return BTreeSet::new();
     }
     let requested = RunBy::Unit(unit.to_owned());
-    meant.into_iter().filter_map(runner).filter(|other| *other != requested).collect()
+    meant
+        .into_iter()
+        .filter_map(|process| runner(process).or_else(|| static_pod(host, process)))
+        .filter(|other| *other != requested)
+        .collect()
 }
 
 /// Returns what runs a process, if quorate can adopt it.
@@ -141,11 +148,19 @@ fn runner(process: &EtcdProcess) -> Option<RunBy> {
     folder.or_else(|| dedicated_unit(process).map(|unit| RunBy::Unit(unit.to_owned())))
 }
 
+/// Returns the static pod that may run a process. If the host has several, kubeadm's is taken.
+fn static_pod(host: &HostFacts, process: &EtcdProcess) -> Option<RunBy> {
+    let manifests = &host.etcd_manifests;
+    let manifest = manifests.iter().find(|path| path.ends_with("/etcd.yaml")).or(manifests.first())?;
+    process.in_container.then(|| RunBy::StaticPod(manifest.clone()))
+}
+
 /// Returns the command-line options that select each of the runners.
 fn options(runners: &BTreeSet<RunBy>) -> String {
     let options = runners.iter().map(|runner| match runner {
         RunBy::Folder(dir) => format!("-process={dir}"),
         RunBy::Unit(unit) => format!("-unit={unit}"),
+        RunBy::StaticPod(manifest) => format!("the endpoint URL of {manifest}"),
     });
     options.collect::<Vec<_>>().join(" or ")
 }
@@ -229,6 +244,7 @@ pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, requ
                 format!("{host}: no etcd is running, under {unit} or otherwise")
             }
         },
+        (Some(facts), RunBy::StaticPod(_)) => format!("{host}: {}", facts.notes.join("; ")),
         (Some(_), RunBy::Folder(dir)) => format!("{host}: no member started by quorate is running under {dir}"),
         (None, _) => {
             let observed = if why.starts_with(host.as_str()) { why.to_owned() } else { format!("{host}: {why}") };

@@ -6,7 +6,7 @@ use super::access::{is_data_dir_known, missing_permissions};
 use super::draft::connection_override;
 use super::runner::explain_no_member;
 use super::settings::{ImportedSettings, select_settings};
-use super::{BecomeSudo, ImportError, ImportRequest, PASSWORD, Reach, Target, version};
+use super::{BecomeSudo, ImportError, ImportRequest, PASSWORD, Reach, RunBy, Target, version};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::host_of;
@@ -41,15 +41,28 @@ pub fn spec_text(request: &ImportRequest, inventory: &Inventory, knowledge: &Kno
         quoted(request.cluster.as_str()),
         quoted(&version.to_string())
     ));
+    let mut rollout = String::new();
     if version.pre_release().is_some() {
-        out.push_str("  rollout {\n    pre_releases = \"allow\" # otherwise, version must be a final release\n  }\n\n");
+        rollout.push_str("    pre_releases = \"allow\" # otherwise, version must be a final release\n");
+    }
+    if matches!(request.run_by, RunBy::StaticPod(_)) {
+        rollout
+            .push_str("    settings = \"rewrite\" # options that a new version drops are replaced in the manifest\n");
+        if inventory.members.len() < 3 {
+            rollout.push_str(
+                "    # allow_downtime = true # needed to restart a member: the Kubernetes API is down meanwhile\n",
+            );
+        }
+    }
+    if !rollout.is_empty() {
+        out.push_str(&format!("  rollout {{\n{rollout}  }}\n\n"));
     }
     if missing_permissions(inventory).is_some() {
         out.push_str("  # This account is not root. What it could not read is omitted, and an upgrade needs become = \"sudo\".\n");
     }
     out.push_str(&connection(&request.reach));
     out.push('\n');
-    out.push_str(&with_store_dir(request.run_by.spec_block(), inventory));
+    out.push_str(&with_store_dir(&request.run_by, inventory));
     out.push('\n');
     if let Some(url) = &request.release_url {
         // `${version}` and `${arch}` in the URL are intended, so they are not escaped.
@@ -126,17 +139,18 @@ pub(super) fn client(request: &ImportRequest) -> String {
 }
 
 /// Adds `store_dir` to the runtime block if the default release store is read-only.
-fn with_store_dir(runtime: String, inventory: &Inventory) -> String {
+fn with_store_dir(run_by: &RunBy, inventory: &Inventory) -> String {
+    let runtime = run_by.spec_block();
     // Only root can distinguish a read-only file system from missing permissions.
     let mut hosts = inventory.members.iter().filter_map(|view| view.host.known());
     if !hosts.any(|host| host.store_read_only && !host.unprivileged) {
         return runtime;
     }
-    runtime.replacen(
-        "    adopt = true\n",
-        "    adopt = true\n    store_dir = \"/opt/quorate\" # /usr is read-only: releases are staged here\n",
-        1,
-    )
+    let line = "    store_dir = \"/opt/quorate\" # /usr is read-only: releases are staged here\n";
+    match runtime.strip_suffix("  }\n") {
+        Some(block) if run_by.members_dir().is_none() => format!("{block}{line}  }}\n"),
+        _ => runtime,
+    }
 }
 
 fn write_member(
@@ -198,6 +212,7 @@ fn member_connection(target: &Target, address: &str) -> String {
 /// Returns the comment lines for a member: a summary, and one line for each certificate.
 fn member_comments(facts: &MemberFacts, etcd: &EtcdFacts) -> Vec<String> {
     let binary = if facts.binary.path.is_empty() { "etcd" } else { &facts.binary.path };
+    let binary = facts.container.as_ref().map_or(binary, |container| &container.image);
     let mut parts = vec![format!("{binary} {}", etcd.server_version)];
     if let Some(file) = &facts.config_file {
         parts.push(format!("configured by {file}"));

@@ -178,7 +178,9 @@ pub fn materials(
             Some(facts) => &facts.option(name)?.value,
             None => settings.get(name)?,
         };
-        (!value.is_empty()).then(|| Material::OnHost(absolute(value, base)))
+        let path = absolute(value, base);
+        let mounted = facts.and_then(|facts| facts.container.as_ref()?.host_path(&path));
+        (!value.is_empty()).then(|| Material::OnHost(mounted.unwrap_or(path)))
     };
     let own_ca = || own("trusted-ca-file").or_else(|| own("ca-file"));
     let shown = own("cert-file").or_else(|| auto_tls_certificate(facts?, base));

@@ -34,6 +34,8 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
     };
     let declared_dir = declared_data_dir(declared.member, declared.runtime);
     let mut host = HostFacts {
+        pod: None,
+        etcd_manifests: output.etcd_manifests.clone(),
         hostname: output.hostname.clone(),
         arch: arch(&output.machine),
         os: output.os.clone(),
@@ -160,11 +162,17 @@ fn member_facts(
         Err(why) => return Some(Err(why)),
     };
     let data_dir = resolved.data_dir(&setup.base);
+    if setup.container.as_ref().is_some_and(|container| container.facts.host_path(&data_dir).is_none()) {
+        return Some(Err(format!(
+            "the data directory {data_dir} is not on a volume of the host, so a restart would lose it"
+        )));
+    }
+    let data_dir = setup.host_path(&data_dir);
     let Some(data) = output.data.get(&data_dir) else {
         return Some(Err(format!("the data directory {data_dir:?} could not be inspected")));
     };
     let mut data = data_dir_facts(output, &data_dir, data);
-    if let Some(wal) = resolved.value("wal-dir").map(|path| absolute(path, &setup.base)) {
+    if let Some(wal) = resolved.value("wal-dir").map(|path| setup.host_path(path)) {
         data.wal_size = output.sizes.get(&wal).copied();
         let beside = output.data.get(&wal).and_then(|wal| wal.space_beside.as_ref().or(wal.space.as_ref()));
         data.wal_room = beside.map(|space| FreeSpace { free: space.free, device: space.device });
@@ -186,6 +194,7 @@ fn member_facts(
     let next_start = setup.next.as_ref().filter(|next| setup.pid.is_some() && !next.same_as(sources));
     Some(Ok(MemberFacts {
         binary: binary_facts(output, path),
+        container: setup.container.as_ref().map(|container| container.facts.clone()),
         options_sha256: sources.digest(resolved.config_text.as_deref()),
         args: sources.redacted_args(),
         certificates: certificates_of(output, setup, &resolved, now),
@@ -245,10 +254,10 @@ fn certificate(
     (option, key): (&str, &str),
     now: OffsetDateTime,
 ) -> Option<CertificateFacts> {
-    let path = absolute(resolved.value(option)?, &setup.base);
+    let path = setup.host_path(resolved.value(option)?);
     let file = output.file("cert", &path);
     let mut facts = certificates::facts(option, &path, file, now);
-    if let Some(key_path) = resolved.value(key).map(|path| absolute(path, &setup.base)) {
+    if let Some(key_path) = resolved.value(key).map(|path| setup.host_path(path)) {
         certificates::add_key_facts(&mut facts, &key_path, file, output.file("key", &key_path));
     }
     Some(facts)
@@ -261,7 +270,7 @@ fn authorities(
     option: &str,
     now: OffsetDateTime,
 ) -> Option<CertificateFacts> {
-    let path = absolute(resolved.value(option)?, &setup.base);
+    let path = setup.host_path(resolved.value(option)?);
     Some(certificates::authorities(option, &path, output.file("cert", &path), now))
 }
 

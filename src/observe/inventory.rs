@@ -1,5 +1,6 @@
 //! What was observed of a cluster, and what could not be. This plain data is the planner's view of the world.
 
+mod container;
 mod data_dir;
 mod failure;
 
@@ -9,6 +10,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize, Serializer};
 
+pub use container::{ContainerFacts, Engine, Mount, PodFacts};
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 pub(crate) use failure::Unobserved;
 pub use failure::{Failure, FailureKind};
@@ -148,6 +150,12 @@ pub struct HostFacts {
     pub unit: Option<UnitFacts>,
     /// The `process` runtime's files for this member, if they exist.
     pub managed: Option<ManagedProcess>,
+    /// The manifest that the spec names (`static_pod` runtime).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<PodFacts>,
+    /// The static pods on the host that run etcd.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub etcd_manifests: Vec<String>,
     /// The names and cluster tokens of other members with data in the `process` runtime's directory, if the declared
     /// member is absent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -299,6 +307,9 @@ pub struct ManagedProcess {
 pub struct MemberFacts {
     /// The executable, as the unit or the running process names it.
     pub binary: BinaryFacts,
+    /// Set if the member runs from an image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container: Option<ContainerFacts>,
     pub options: Vec<OptionFact>,
     /// The path of the config file, if the member uses one.
     pub config_file: Option<String>,

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::Knowledge;
 use crate::observe::config_file;
+use crate::observe::container::ContainerSetup;
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::observe::options::Sources;
 use crate::observe::probe_output::{ProbeOutput, Process};
@@ -25,6 +26,8 @@ pub enum Kind {
     Env,
     /// A file whose full text is needed for the etcd connection. It is kept in memory only.
     Secret,
+    /// The etcd in an image. Instead of a path, it has the engine, the image and the store, separated by spaces.
+    Image,
 }
 
 impl Kind {
@@ -37,6 +40,7 @@ impl Kind {
             Self::Key => "key",
             Self::Env => "env",
             Self::Secret => "secret",
+            Self::Image => "image",
         }
     }
 }
@@ -76,6 +80,20 @@ pub struct Setup {
     pub environment_files: Vec<String>,
     /// Notes for the user.
     pub notes: Vec<String>,
+    /// Set if the member runs from an image. `binary` is then the file that names the image.
+    pub container: Option<ContainerSetup>,
+    /// The member still runs, but its supervisor has been told to stop it.
+    pub is_stopping: bool,
+}
+
+impl Setup {
+    /// Where the host finds a path in the member's options.
+    pub fn host_path(&self, path: &str) -> String {
+        let path = absolute(path, &self.base);
+        let Some(container) = &self.container else { return path };
+        let in_image = || self.pid.map(|pid| format!("/proc/{pid}/root{path}"));
+        container.facts.host_path(&path).or_else(in_image).unwrap_or_else(|| path.clone())
+    }
 }
 
 /// An account as a unit declares it.
@@ -167,7 +185,7 @@ pub fn resolve(
     knowledge: &Knowledge,
 ) -> Result<Resolved, String> {
     let version = setup.binary.as_ref().and_then(|path| version_of(output, path));
-    let config_file = sources.config_file(version.as_ref(), knowledge).map(|path| absolute(&path, &setup.base));
+    let config_file = sources.config_file(version.as_ref(), knowledge).map(|path| setup.host_path(&path));
     let Some(path) = config_file else {
         return Ok(Resolved { options: sources.options(None, knowledge), config_file: None, config_text: None });
     };
@@ -185,7 +203,8 @@ pub fn resolve(
 
 /// Returns the paths that the facts need and that the probe's output does not cover yet.
 pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> Vec<ProbePath> {
-    let mut paths: Vec<ProbePath> = Vec::new();
+    let image = setup.container.as_ref().and_then(|container| container.missing(output, &declared.runtime.store()));
+    let mut paths: Vec<ProbePath> = image.into_iter().collect();
     let mut need = |kind: Kind, path: String| {
         let is_covered = match kind {
             Kind::Data => output.data.contains_key(&path),
@@ -200,7 +219,7 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
     for path in &setup.environment_files {
         need(Kind::Env, path.clone());
     }
-    if let Some(path) = &setup.binary {
+    if let Some(path) = setup.binary.as_ref().filter(|_| setup.container.is_none()) {
         need(Kind::Binary, path.clone());
     }
     let Some(sources) = &setup.sources else {
@@ -217,26 +236,26 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
     };
     match resolve(output, setup, sources, declared.knowledge) {
         Ok(resolved) => {
-            need(Kind::Data, resolved.data_dir(&setup.base));
+            need(Kind::Data, setup.host_path(&resolved.data_dir(&setup.base)));
             if let Some(wal) = resolved.value("wal-dir") {
-                need(Kind::Data, absolute(wal, &setup.base));
+                need(Kind::Data, setup.host_path(wal));
             }
             for (option, key) in CERTIFICATES {
                 for (kind, name) in [(Kind::Cert, option), (Kind::Key, key)] {
                     if let Some(path) = resolved.value(name) {
-                        need(kind, absolute(path, &setup.base));
+                        need(kind, setup.host_path(path));
                     }
                 }
             }
             for option in AUTHORITIES {
                 if let Some(path) = resolved.value(option) {
-                    need(Kind::Cert, absolute(path, &setup.base));
+                    need(Kind::Cert, setup.host_path(path));
                 }
             }
         }
         Err(_) => {
             if let Some(path) = sources.config_file(None, declared.knowledge) {
-                need(Kind::Config, absolute(&path, &setup.base));
+                need(Kind::Config, setup.host_path(&path));
             }
         }
     }

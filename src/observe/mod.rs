@@ -12,6 +12,7 @@
 mod access;
 mod certificates;
 pub(crate) mod config_file;
+mod container;
 pub(crate) mod environment_file;
 mod etcd_query;
 mod facts;
@@ -19,6 +20,7 @@ mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 pub mod inventory;
+pub(crate) mod manifest;
 mod member;
 mod observation;
 pub(crate) mod options;
@@ -36,6 +38,7 @@ mod tests;
 mod text;
 pub mod v2_left;
 pub(crate) mod wal;
+pub(crate) mod yaml;
 
 pub use access::login;
 pub use etcd_query::{QuickOptions, quick, served_as};

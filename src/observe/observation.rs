@@ -12,6 +12,7 @@ use crate::host::{Host, HostError};
 use crate::knowledge::Knowledge;
 use crate::observe::access::{self, Material, Materials, Target};
 use crate::observe::certificates;
+use crate::observe::container;
 use crate::observe::etcd_query::{self, Depth};
 use crate::observe::facts;
 use crate::observe::file_cache::FileCache;
@@ -24,6 +25,9 @@ use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::{File, ProbeOutput};
 use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
 use crate::units::{Advised, Hinted, MemberName, Version};
+
+/// How often a member that is being stopped is checked again, once a second.
+const MAX_STOP_CHECKS: u32 = 15;
 
 /// Options for an observation.
 #[derive(Clone)]
@@ -195,6 +199,24 @@ async fn observe_host(
     };
     let mut output = run(&request, &first).await?;
     let mut setup = member::find(&output, &declared);
+    // An interrupted run may have just asked it to stop. What counts is the state that follows.
+    for _ in 0..MAX_STOP_CHECKS {
+        if !setup.is_stopping {
+            break;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        output = run(&request, &first).await?;
+        setup = member::find(&output, &declared);
+    }
+    // Each answer can reveal more to ask: the running binary, the image, the config file, and the paths in that.
+    for _ in 0..3 {
+        container::record_binary(&mut output, &setup);
+        let needed = setup.container.as_ref().map(|_| member::missing_paths(&output, &setup, &declared));
+        let Some(needed) = needed.filter(|needed| !needed.is_empty()) else { break };
+        output.merge(run(&ProbeRequest::paths_only(None), &needed).await?);
+        setup = member::find(&output, &declared);
+    }
+    container::record_binary(&mut output, &setup);
     let mut facts = facts::host_facts(&output, &setup, &declared, options.now);
     let mut needed = member::missing_paths(&output, &setup, &declared);
     let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);

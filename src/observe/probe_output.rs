@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{Device, Elsewhere};
 use crate::observe::records::Record;
+use crate::observe::runtimes::PodRecords;
 use crate::observe::systemd;
 use crate::units::{Bytes, Minor, Sha256};
 
@@ -31,6 +32,8 @@ pub struct ProbeOutput {
     pub more_processes: bool,
     pub unit: Option<Unit>,
     pub managed: Option<Managed>,
+    pub pod: PodRecords,
+    pub etcd_manifests: Vec<String>,
     /// The name and token of other members with data in the same directory, if the declared member is absent.
     pub beside: Vec<(String, String)>,
     pub elsewhere: Elsewhere,
@@ -363,6 +366,8 @@ impl ProbeOutput {
                     end.said = record.blob.trim_ascii_end().to_vec();
                 }
             }
+            "etcd-manifest" => self.etcd_manifests.push(record.text.clone()),
+            key if key.starts_with("manifest") => self.pod.apply(record),
             "more-processes" => self.more_processes = true,
             "unit" => self.unit.get_or_insert_default().properties = systemd::Properties::parse(&text()),
             "exec" => self.unit.get_or_insert_default().exec = systemd::parse_busctl_exec(&text()),

@@ -31,6 +31,15 @@ pub enum SettingsKind {
     Environment,
     /// etcd's YAML config file.
     ConfigFile,
+    /// The manifest of a static pod.
+    Manifest,
+}
+
+impl SettingsKind {
+    /// Whether the file also names the member's image. That name is masked in its text and in its edits.
+    pub(crate) fn names_image(self) -> bool {
+        matches!(self, Self::Manifest)
+    }
 }
 
 /// A file that sets a member's options, as this observation read it.

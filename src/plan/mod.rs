@@ -121,6 +121,7 @@ pub(crate) use checks::health::{NO_SPACE, QUOTA_SHARE_PERCENT, alarm_hint, query
 pub(crate) use checks::options::host_of;
 pub(crate) use checks::restartable::restart_refusals;
 pub use create::refused as refused_creation;
+pub(crate) use path::images::images_for;
 pub use path::releases::{declared_releases, wanted_releases};
 pub(crate) use path::releases::{pin_test_restore_releases, test_restore_releases};
 pub use steps::backup::{PlannedBackup, plan as plan_backup};

@@ -405,12 +405,19 @@ pub struct ReleasePin {
     pub version: Version,
     pub arch: String,
     pub source: String,
-    /// The digest of the archive, if the release came from one.
+    /// The digest of the archive or image, if the release came from one.
     pub archive_sha256: Option<Sha256>,
-    /// How the digest was checked: `pinned`, `sums` or `first-use`.
+    /// How the digest was checked: `pinned`, `sums` or `first-use`. For an image it is `image`, and `source` is its name.
     pub checked: String,
     /// The binaries by program name: `etcd`, `etcdctl`, `etcdutl`.
     pub binaries: BTreeMap<String, PinnedBinary>,
+}
+
+impl ReleasePin {
+    /// The name of the image that the release comes from.
+    pub(crate) fn image(&self) -> Option<&str> {
+        (self.checked == "image").then_some(&self.source)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -141,6 +141,7 @@ pub fn member_facts(number: usize, running: &str) -> MemberFacts {
         ("initial-advertise-peer-urls", format!("http://{}:2380", address(number))),
     ];
     MemberFacts {
+        container: None,
         binary: BinaryFacts {
             path: "/usr/bin/etcd".to_owned(),
             read_only: false,

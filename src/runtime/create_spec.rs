@@ -89,7 +89,12 @@ impl CreateSpec {
         let wal_dir = wal_dir.map(|dir| absolute(dir, &layout.working_dir(&self.name)));
         layout.site(
             &self.name,
-            KnownPaths { binary: None, data_dir: self.data_dir.as_deref(), wal_dir: wal_dir.as_deref() },
+            KnownPaths {
+                binary: None,
+                data_dir: self.data_dir.as_deref(),
+                wal_dir: wal_dir.as_deref(),
+                container: None,
+            },
         )
     }
 

@@ -55,6 +55,8 @@ pub enum Refusal {
     NotPrepared,
     /// A copy that must stay unchanged was modified.
     Changed,
+    /// An image cannot be pulled, or does not contain the expected programs.
+    Image,
     /// A command failed for another reason, which the message gives.
     Failed,
 }
@@ -75,6 +77,7 @@ impl Refusal {
             "capabilities" => Self::Capabilities,
             "not-prepared" => Self::NotPrepared,
             "changed" => Self::Changed,
+            "image" => Self::Image,
             "failed" => Self::Failed,
             _ => return None,
         })
@@ -106,6 +109,9 @@ impl Refusal {
             }
             Self::NotPrepared => "run this again, because the files that were staged before the stop are gone",
             Self::Changed => "do not use that copy as a rollback point, because it has been modified",
+            Self::Image => {
+                "check the image's name and the host's access to its registry, or load the image on the host"
+            }
             Self::Failed => "check the host's output and the member's log",
         }
     }
@@ -127,6 +133,7 @@ impl fmt::Display for Refusal {
             Self::Capabilities => "has file capabilities",
             Self::NotPrepared => "not staged",
             Self::Changed => "modified",
+            Self::Image => "unusable image",
             Self::Failed => "failed",
         })
     }

@@ -23,6 +23,11 @@ pub(crate) trait Installer: Send + Sync {
         programs: &[Program],
         progress: StageProgress<'_>,
     ) -> Result<Vec<Staged>, RuntimeError>;
+    /// Copies the programs from an image to the store, so that [`Self::stage`] finds them there. Only an installer of images needs to.
+    async fn stage_image(&self, _image: &str, _version: &Version, _programs: &[Program]) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
     async fn preflight(&self, request: &Preflight) -> Result<PreflightOutcome, RuntimeError>;
     async fn keep_binary(
         &self,

@@ -52,8 +52,19 @@ pub(super) async fn read(
     cursor: &str,
     max_lines: u32,
 ) -> Result<LogLines, RuntimeError> {
+    read_with(host, script, &[service], cursor, max_lines).await
+}
+
+/// Like [`read`], for a script that needs several arguments to find the log.
+pub(super) async fn read_with(
+    host: &Host,
+    script: Text,
+    service: &[&str],
+    cursor: &str,
+    max_lines: u32,
+) -> Result<LogLines, RuntimeError> {
     let max_lines = max_lines.clamp(1, MAX_LINES).to_string();
-    let response = run_script(host, script, &[service, cursor, &max_lines], LOG_DEADLINE).await?;
+    let response = run_script(host, script, &[service, &[cursor, &max_lines]].concat(), LOG_DEADLINE).await?;
     let cursor = LogCursor(sanitize(response.require("cursor")?));
     Ok(LogLines { lines: response.texts("log"), cursor })
 }

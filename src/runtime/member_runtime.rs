@@ -4,13 +4,16 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
+use super::image::ImageInstaller;
 use super::process::ProcessMember;
+use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, RuntimeError, Service, Site,
     StartOutcome, StopOutcome, Templates,
 };
 use crate::host::Host;
+use crate::observe::inventory::ContainerFacts;
 use crate::spec::model::Runtime;
 use crate::units::MemberName;
 
@@ -67,6 +70,7 @@ pub(crate) struct KnownPaths<'a> {
     pub binary: Option<&'a str>,
     pub data_dir: Option<&'a str>,
     pub wal_dir: Option<&'a str>,
+    pub container: Option<&'a ContainerFacts>,
 }
 
 /// Where a declared runtime keeps things on a host. No I/O.
@@ -82,6 +86,7 @@ pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn Memb
     match &site.service {
         Service::Systemd { unit } => Box::new(SystemdMember { host, site, unit }),
         Service::Process { dir } => Box::new(ProcessMember { host, site, dir }),
+        Service::StaticPod { image } => Box::new(PodMember { site, installer: ImageInstaller { host, image } }),
     }
 }
 
@@ -89,5 +94,6 @@ pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
     match runtime {
         Runtime::Systemd(systemd) => systemd,
         Runtime::Process(process) => process,
+        Runtime::StaticPod(pod) => pod,
     }
 }

@@ -13,9 +13,11 @@ mod copy_progress;
 mod create;
 mod create_spec;
 mod database_file;
+mod definition;
 mod error;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+mod image;
 mod installer;
 mod leftovers;
 mod log;
@@ -35,6 +37,7 @@ mod service;
 mod settings;
 mod site;
 mod stage;
+mod static_pod;
 mod systemd;
 #[cfg(test)]
 mod tests;
@@ -48,6 +51,8 @@ pub use create::{create, remove_created};
 pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate, member_args};
 pub(crate) use database_file::database_is_missing;
 pub use error::{Refusal, RuntimeError};
+pub use image::ImageSite;
+pub(crate) use image::{ImageDownload, download_programs, pull_image};
 pub(crate) use installer::Installer;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use installer::StageProgress;
@@ -77,6 +82,7 @@ pub use service::{
 pub use settings::{KeepSettings, SettingsState, place_settings, restore_settings, stage_settings};
 pub use site::{Service, Site, staged_path, store_dir};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
+pub(crate) use static_pod::render_manifest;
 pub use systemd::{Templates, render_unit};
 
 #[doc(hidden)]

@@ -66,6 +66,18 @@ scripts! {
     RETIRE_PROCESS = "retire the member", ["lib-common.sh", "lib-replace.sh", "lib-retire.sh", "retire-process.sh"];
     RETIRE_SYSTEMD = "retire the member", ["lib-common.sh", "lib-systemd.sh", "lib-replace.sh", "lib-retire.sh", "retire-systemd.sh"];
     ENABLE_SYSTEMD = "enable the unit", ["lib-common.sh", "enable-systemd.sh"];
+    PULL_IMAGE = "pull the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "pull-image.sh"];
+    UNPACK_IMAGE = "check the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "unpack-image.sh"];
+    STAGE_IMAGE = "stage the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];
+    SAVE_IMAGE = "record the old image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "lib-save.sh", "save-image.sh"];
+    READ_DEFINITION = "read the member's files", ["lib-common.sh", "../../observe/probe/manifest.sh", "read-definition.sh"];
+    STOP_POD = "stop", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "stop-pod.sh"];
+    START_POD = "start", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "start-pod.sh"];
+    END_ONCE_POD = "remove the temporary manifest", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "end-once-pod.sh"];
+    NOW_POD = "check the member", ["lib-common.sh", "lib-container.sh", "status-pod.sh"];
+    LOG_POD = "read the log", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "log-pod.sh"];
+    CREATE_POD = "create the member", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "create-pod.sh"];
+    RETIRE_POD = "retire the member", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "lib-replace.sh", "lib-retire.sh", "retire-pod.sh"];
 }
 
 #[cfg(test)]

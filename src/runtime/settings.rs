@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::observe::settings::{FileEdit, SettingsKind};
 
+use super::definition::Definition;
 use super::error::RuntimeError;
 use super::response::run_script;
 use super::scripts;
@@ -33,21 +34,32 @@ pub enum SettingsState {
 
 /// Stages the new file next to the old one, and saves the old one.
 pub async fn stage_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+    // The kubelet reads the folder of such a file, so nothing is staged there.
+    if edit.kind.names_image() {
+        return unmasked(host, edit).await.map(|_| SettingsState::Ready);
+    }
     apply_edit(host, edit, "ready", Some(keep), None).await
 }
 
 /// Installs the new file, creating it first if it is not staged. Reloads systemd if the file is a unit.
 pub async fn place_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
-    apply_edit(host, edit, "place", Some(keep), None).await
+    apply_edit(host, &unmasked(host, edit).await?, "place", Some(keep), None).await
 }
 
 /// Rolls back a file by applying the reverse edit. `kept` is a copy of the old contents, which is used if the disk is
 /// full.
 pub async fn restore_settings(host: &Host, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
-    apply_edit(host, back, "place", None, Some(kept)).await
+    apply_edit(host, &unmasked(host, back).await?, "place", None, Some(kept)).await
 }
 
-async fn apply_edit(
+async fn unmasked(host: &Host, edit: &FileEdit) -> Result<FileEdit, RuntimeError> {
+    if !edit.kind.names_image() {
+        return Ok(edit.clone());
+    }
+    Definition::read(host, &edit.path, edit.kind, "").await?.unmasked(edit)
+}
+
+pub(super) async fn apply_edit(
     host: &Host,
     edit: &FileEdit,
     mode: &str,
@@ -60,7 +72,7 @@ async fn apply_edit(
     let reload = match edit.kind {
         SettingsKind::Unit => "yes",
         SettingsKind::DropIn => "ours",
-        SettingsKind::Arguments | SettingsKind::Environment | SettingsKind::ConfigFile => "no",
+        SettingsKind::Arguments | SettingsKind::Environment | SettingsKind::ConfigFile | SettingsKind::Manifest => "no",
     };
     let note = keep.map(|keep| keep.note.as_str()).unwrap_or_default();
     let mut args: Vec<String> =

@@ -27,6 +27,8 @@ pub enum Service {
     Systemd { unit: String },
     /// The member's directory.
     Process { dir: String },
+    /// The kubelet. The site's `binary` is the manifest.
+    StaticPod { image: super::ImageSite },
 }
 
 /// Returns the directory in which quorate stores releases on a host.

@@ -39,7 +39,7 @@ impl Session {
         let mut live = self.observe(Toggle::Off).await?;
         live.count_hidden_v2_keys().await;
         let wanted = self.plan_backup(&live, &FetchedReleases::default())?.wanted;
-        live.found = get(self, wanted, events).await?;
+        live.found = get(self, &live, wanted, events).await?;
         let missing = || SessionError::NoTools { missing: live.found.missing.clone() };
         let mut plan = self.plan_backup(&live, &live.found)?.plan.ok_or_else(missing)?;
         self.add_test_restore_releases(&mut plan, &mut live, events).await?;

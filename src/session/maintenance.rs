@@ -22,7 +22,7 @@ impl Session {
         if !refusals.is_empty() {
             return Err(SessionError::Refused(refusals));
         }
-        live.found = get(self, maintenance::wanted_releases(&live.observation.inventory), events).await?;
+        live.found = get(self, &live, maintenance::wanted_releases(&live.observation.inventory), events).await?;
         live.count_hidden_v2_keys().await;
         let mut plan = decide(&live).map_err(SessionError::Refused)?;
         self.add_test_restore_releases(&mut plan, &mut live, events).await?;

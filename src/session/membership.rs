@@ -47,7 +47,7 @@ impl Session {
             return Err(SessionError::Refused(refusals));
         }
         let wanted = membership::wanted_releases(&self.input(live, creation), replace);
-        live.found = get(self, wanted, events).await?;
+        live.found = get(self, live, wanted, events).await?;
         live.count_hidden_v2_keys().await;
         let pins = live.found.pins();
         let input = Input { releases: &pins, missing_releases: &live.found.missing, ..self.input(live, creation) };

@@ -13,6 +13,7 @@ mod destroy;
 mod drift;
 mod error;
 mod history;
+mod images;
 mod import;
 mod locks;
 mod maintenance;

@@ -144,7 +144,7 @@ impl Session {
             };
         }
         tracing::debug!("fetching the releases");
-        let found = get(self, wanted, events).await?;
+        let found = get(self, &live, wanted, events).await?;
         if !ends_v2_content {
             live.count_hidden_v2_keys().await;
         }
@@ -194,14 +194,18 @@ impl Session {
             self.check_still_absent(&live)?;
         }
         let wanted = saved.releases.iter().map(|pin| (pin.version.clone(), pin.arch.clone()));
-        live.found = get(self, wanted, events).await?;
+        live.found = get(self, &live, wanted, events).await?;
         let now = live.found.pins();
         let changed: Vec<String> = saved
             .releases
             .iter()
             .filter(|pin| {
                 !now.iter().any(|other| {
-                    other.version == pin.version && other.arch == pin.arch && other.binaries == pin.binaries
+                    other.version == pin.version
+                        && other.arch == pin.arch
+                        && other.binaries == pin.binaries
+                        && (pin.image().is_none()
+                            || (&other.source, other.archive_sha256) == (&pin.source, pin.archive_sha256))
                 })
             })
             .map(|pin| {

@@ -37,7 +37,7 @@ impl Session {
             return Err(SessionError::Refused(refusals));
         }
         let wanted = recover::wanted_releases(&self.input(&live, creation), &request);
-        live.found = get(self, wanted, events).await?;
+        live.found = get(self, &live, wanted, events).await?;
         let mut plan = decide(&live).map_err(SessionError::Refused)?;
         self.add_test_restore_releases(&mut plan, &mut live, events).await?;
         Ok(Planned { plan, live })

@@ -29,6 +29,7 @@ impl FetchedReleases {
 
 pub async fn get(
     session: &Session,
+    live: &Live,
     wanted: impl IntoIterator<Item = (Version, String)>,
     events: Events<'_>,
 ) -> Result<FetchedReleases, SessionError> {
@@ -36,6 +37,9 @@ pub async fn get(
     let each = wanted.into_iter().map(|(version, arch)| {
         let cache = cache.clone();
         async move {
+            if let Some(from_image) = super::images::get(session, live, (&version, &arch), &cache).await {
+                return from_image;
+            }
             let reported_mib = Mutex::new(0);
             let progress = |fetched: Fetched| {
                 // Report progress at most once per megabyte.
@@ -58,14 +62,14 @@ pub async fn get(
             };
             let platform = Platform::linux(&arch);
             let sources = &session.cluster.releases;
-            resolve(sources, &version, &platform, &cache, |_| None, &progress).await
+            resolve(sources, &version, &platform, &cache, |_| None, &progress).await.map_err(|error| error.to_string())
         }
     });
     let mut found = FetchedReleases::default();
     for release in join_all(each).await {
         match release {
             Ok(release) => found.releases.push(release),
-            Err(error) => found.missing.push(one_line(&error.to_string())),
+            Err(error) => found.missing.push(one_line(&error)),
         }
     }
     Ok(found)
@@ -80,7 +84,7 @@ impl Session {
         events: Events<'_>,
     ) -> Result<(), SessionError> {
         let arch = Platform::of_controller().arch;
-        let found = get(self, test_restore_releases(plan, &arch), events).await?;
+        let found = get(self, live, test_restore_releases(plan, &arch), events).await?;
         let input =
             Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
         pin_test_restore_releases(&input, plan, &arch).map_err(SessionError::Refused)?;
@@ -98,6 +102,7 @@ pub fn pin(release: &Release) -> ReleasePin {
         Checked::Pinned => "pinned",
         Checked::Sums => "sums",
         Checked::FirstUse => "first-use",
+        Checked::Image => "image",
     };
     let binaries: BTreeMap<String, PinnedBinary> = release
         .binaries

@@ -65,7 +65,7 @@ impl Session {
         }
         let mut wanted = declared_releases(&self.cluster, &live.observation.inventory);
         wanted.insert((self.cluster.version.clone(), crate::artifact::Platform::of_controller().arch));
-        live.found = get(self, wanted, events).await?;
+        live.found = get(self, &live, wanted, events).await?;
         let (examined, proof) = match self.cluster.backup.verify {
             Verify::Restore => (self.examine(&opened, &live).await?, Proof::Trial),
             Verify::Hash => (from_manifest, Proof::Manifest),

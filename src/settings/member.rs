@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::knowledge::{ConfigRule, ConfigRuleKind, FlagState, Knowledge};
 use crate::observe::config_file as yaml;
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::observe::manifest::Manifest;
 use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
 use crate::settings::decide::{Context, Decision, Setting, by_live_names, decide};
 use crate::settings::environment::{Changes, Variable};
 use crate::settings::from_variables::{self, variable};
-use crate::settings::{command_line, config_file, drop_in, environment, unit, unit_variables};
+use crate::settings::{command_line, config_file, drop_in, environment, probes, unit, unit_variables};
 use crate::units::Version;
 
 const NOT_READ: &str =
@@ -85,6 +86,7 @@ pub fn rewrite(
             rewriter.add(name, value, &mut args, &mut entries);
         }
     }
+    rewriter.adapt_probes();
     let Rewriter { texts, edits, unfit, .. } = rewriter;
     if edits.is_empty() {
         return Rewrite { change: None, after: facts.clone(), unfit };
@@ -258,11 +260,26 @@ impl Rewriter<'_> {
             let text = &self.texts[index].text;
             let text = format!("{text}{}{word}\n", if text.is_empty() || text.ends_with('\n') { "" } else { "\n" });
             self.commit(index, text).map(|()| args.push(word))
+        } else if let [index] = self.of_kind(SettingsKind::Manifest)[..] {
+            let text =
+                Manifest::parse(&self.texts[index].text).and_then(|own| own.with_options(std::slice::from_ref(&word)));
+            text.and_then(|text| self.commit(index, text)).map(|()| args.push(word))
         } else {
             self.add_to_unit(&word).map(|()| args.insert(0, word))
         };
         if let Err(why) = done {
             self.unfit.push(UnrewritableOption { option: name.to_owned(), source: OptionSource::Argument, why });
+        }
+    }
+
+    /// Probes that cannot be adapted are left as they are, for the planner to refuse.
+    fn adapt_probes(&mut self) {
+        if let [index] = self.of_kind(SettingsKind::Manifest)[..]
+            && let Ok(text) =
+                probes::adapted(&self.facts.files[index].text, &self.texts[index].text, self.to, self.knowledge)
+            && text != self.texts[index].text
+        {
+            let _ = self.commit(index, text);
         }
     }
 
@@ -310,6 +327,14 @@ impl Rewriter<'_> {
 
     /// Edits the files that contain the arguments.
     fn edit_command(&mut self, settings: &[Setting], decisions: &[Decision]) -> Result<(), String> {
+        if let [index] = self.of_kind(SettingsKind::Manifest)[..] {
+            let manifest = Manifest::parse(&self.texts[index].text)?;
+            let words: Vec<String> = manifest.args().into_iter().map(|word| word.text.clone()).collect();
+            let changes = command_line::words(&words, &self.by_name(&words, settings, decisions)?, self.knowledge);
+            let each = words.chunks(1).zip(changes.chunks(1)).map(|(word, change)| command_line::applied(word, change));
+            let text = manifest.with_args(each.collect())?;
+            return self.commit(index, text);
+        }
         if let [index] = self.of_kind(SettingsKind::Arguments)[..] {
             let file = &self.texts[index];
             let words: Vec<String> = file.text.lines().map(str::to_owned).collect();

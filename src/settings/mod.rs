@@ -16,6 +16,7 @@ mod drop_in;
 mod environment;
 mod from_variables;
 mod member;
+mod probes;
 mod shell;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ pub use config_value::{line_to_write, type_wanted};
 pub(crate) use decide::substitute_value;
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
 pub use member::{RequiredOptions, Rewrite, UnrewritableOption, rewrite};
+pub(crate) use probes::adapted as adapted_probes;
 
 #[doc(hidden)]
 #[deprecated = "renamed"]

@@ -239,6 +239,8 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
     });
     let in_store = world.releases.iter().enumerate().filter(|(release, _)| member.has_in_store(*release));
     HostFacts {
+        pod: None,
+        etcd_manifests: Vec::new(),
         client_certificate: None,
         hostname: format!("db{no}"),
         arch: ARCH.to_owned(),
@@ -324,6 +326,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
     let member = &world.members[no];
     let binary = member.binary.map(|release| &world.releases[release]);
     MemberFacts {
+        container: None,
         binary: BinaryFacts {
             path: BINARY.to_owned(),
             read_only: false,

@@ -15,6 +15,7 @@ impl Runtime {
     pub fn store(&self) -> String {
         match self {
             Self::Systemd(systemd) => systemd.store_dir.clone(),
+            Self::StaticPod(pod) => pod.store_dir.clone(),
             Self::Process(Process { dir }) => format!("{}/.quorate", dir.trim_end_matches('/')),
         }
     }
@@ -27,6 +28,10 @@ impl Runtime {
         match self {
             Self::Systemd(systemd) => ("/run/quorate".to_owned(), systemd.unit.clone()),
             Self::Process(_) => (self.store(), "members".to_owned()),
+            Self::StaticPod(pod) => {
+                let name = pod.manifest.rsplit('/').next().unwrap_or_default();
+                ("/run/quorate".to_owned(), name.replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "-"))
+            }
         }
     }
 
@@ -36,6 +41,7 @@ impl Runtime {
         match self {
             Self::Systemd(systemd) => systemd.ownership == Ownership::Managed,
             Self::Process(_) => true,
+            Self::StaticPod(_) => false,
         }
     }
 
@@ -43,13 +49,14 @@ impl Runtime {
     pub(crate) fn edits_without_restart(&self) -> bool {
         match self {
             Self::Systemd(_) | Self::Process(_) => true,
+            Self::StaticPod(_) => false,
         }
     }
 
     /// Whether a host is expected to run only one etcd, which may then use the standard ports on loopback.
     pub(crate) fn has_dedicated_hosts(&self) -> bool {
         match self {
-            Self::Systemd(_) => true,
+            Self::Systemd(_) | Self::StaticPod(_) => true,
             Self::Process(_) => false,
         }
     }
@@ -58,14 +65,14 @@ impl Runtime {
     pub(crate) fn service_account(&self) -> Option<&str> {
         match self {
             Self::Systemd(systemd) => Some(&systemd.user),
-            Self::Process(_) => None,
+            Self::Process(_) | Self::StaticPod(_) => None,
         }
     }
 
     /// The data directory of a created member whose block does not set one.
     pub(crate) fn default_data_dir(&self, member: &MemberName) -> String {
         match self {
-            Self::Systemd(_) => DEFAULT_DATA_DIR.to_owned(),
+            Self::Systemd(_) | Self::StaticPod(_) => DEFAULT_DATA_DIR.to_owned(),
             Self::Process(process) => format!("{}/{member}/data", process.dir.trim_end_matches('/')),
         }
     }
@@ -76,8 +83,21 @@ impl Runtime {
             Self::Systemd(systemd) => {
                 self.is_managed().then(|| format!("{}/etcd", systemd.bin_dir.trim_end_matches('/')))
             }
-            Self::Process(_) => None,
+            Self::Process(_) | Self::StaticPod(_) => None,
         }
+    }
+
+    /// Whether a member runs from an image instead of a binary on its host.
+    pub(crate) fn uses_images(&self) -> bool {
+        match self {
+            Self::Systemd(_) | Self::Process(_) => false,
+            Self::StaticPod(_) => true,
+        }
+    }
+
+    /// Whether the members are on the nodes of a Kubernetes control plane.
+    pub(crate) fn serves_kubernetes(&self) -> bool {
+        matches!(self, Self::StaticPod(_))
     }
 
     /// Whether a package of the host's distribution may own a member's binary.
@@ -86,13 +106,14 @@ impl Runtime {
             Self::Systemd(_) => true,
             // Each member has its own copy.
             Self::Process(_) => false,
+            Self::StaticPod(_) => false,
         }
     }
 
     /// Whether an etcd that runs `exe` may belong to a cluster that keeps its releases in the same [`store`](Self::store).
     pub(crate) fn may_share_store_with(&self, exe: &Path) -> bool {
         match self {
-            Self::Systemd(_) => true,
+            Self::Systemd(_) | Self::StaticPod(_) => true,
             // A binary that runs from the store itself is already known to be in use.
             Self::Process(process) => exe.starts_with(&process.dir) && !exe.starts_with(self.store()),
         }

@@ -123,6 +123,7 @@ pub enum Become {
 pub enum Runtime {
     Systemd(Systemd),
     Process(Process),
+    StaticPod(StaticPod),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,6 +166,27 @@ pub struct Process {
     pub dir: String,
 }
 
+/// A pod that the kubelet runs from a manifest on each host, as kubeadm sets it up.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct StaticPod {
+    /// The path of the manifest.
+    pub manifest: String,
+    /// The directory for the programs of staged and old images.
+    pub store_dir: String,
+}
+
+impl StaticPod {
+    pub(crate) const KUBEADM_MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
+}
+
+/// A declared image. `version` is a placeholder in its name, as in [`UrlSource::url`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct ImageSource {
+    pub image: String,
+}
+
 /// Where releases come from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -173,6 +195,7 @@ pub enum ReleaseSource {
     /// `https://github.com/etcd-io/etcd/releases/download/…`
     Upstream,
     Url(UrlSource),
+    Image(ImageSource),
 }
 
 impl ReleaseSource {
@@ -181,6 +204,7 @@ impl ReleaseSource {
         match self {
             Self::Upstream => true,
             Self::Url(source) => source.url == UrlSource::upstream_url(),
+            Self::Image(_) => false,
         }
     }
 }
@@ -293,7 +317,7 @@ impl Cluster {
     #[must_use]
     pub fn sealed(&self) -> Self {
         let seal = |source: &ReleaseSource| match source {
-            ReleaseSource::Upstream => ReleaseSource::Upstream,
+            ReleaseSource::Upstream | ReleaseSource::Image(_) => source.clone(),
             ReleaseSource::Url(source) => ReleaseSource::Url(source.sealed()),
         };
         Self { client: self.client.sealed(), releases: self.releases.iter().map(seal).collect(), ..self.clone() }

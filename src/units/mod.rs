@@ -9,6 +9,7 @@ mod advice;
 pub(crate) mod escape;
 mod go_duration;
 mod ids;
+pub(crate) mod image;
 mod names;
 mod paths;
 mod quantity;

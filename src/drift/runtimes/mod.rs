@@ -1,6 +1,7 @@
 //! The drift checks that only one runtime has.
 
 mod process;
+mod static_pod;
 mod systemd;
 
 use crate::drift::judge::Judged;
@@ -13,5 +14,6 @@ pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Che
     match &input.cluster.runtime_of(&member.view.name) {
         Runtime::Systemd(systemd) => systemd::checks(systemd, input, member),
         Runtime::Process(_) => process::checks(member),
+        Runtime::StaticPod(_) => static_pod::checks(input, member),
     }
 }

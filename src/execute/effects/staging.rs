@@ -99,6 +99,9 @@ impl Performer<'_> {
             .filter(|(program, _)| wanted.contains(program))
             .map(|(program, binary)| Program { name: program.clone(), local: dir.join(program), digest: binary.sha256 })
             .collect();
+        if let Some(image) = pin.image() {
+            member.runtime.installer().stage_image(image, version, &programs).await?;
+        }
         let sent = std::sync::Mutex::new(BTreeMap::<String, u64>::new());
         let sizes = pin.binaries.iter().filter(|(program, _)| wanted.contains(program));
         let total = Bytes(sizes.map(|(_, binary)| binary.size.0).sum());

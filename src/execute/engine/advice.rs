@@ -115,6 +115,9 @@ impl Engine<'_> {
         let Some(Action::Member(action)) = self.plan.step(id).map(|step| &step.action) else {
             return Vec::new();
         };
+        if self.plan.declared.runtime.uses_images() {
+            return manual_recovery::steps_for_image(action);
+        }
         if let Some(readd) = &action.readd {
             return manual_recovery::steps_for_readding(action, readd);
         }

@@ -6,17 +6,18 @@
 #   NONCE   delimits the response, so that banners and output from rc files are ignored
 #   MODE    systemd: NAME is a unit and OBJECT is its D-Bus path
 #           process: NAME is a member and DIR is the directory of the process runtime
+#           pod:     NAME is the manifest of a static pod
 #           look:    inspects only the ITEM arguments; NAME, OBJECT and DIR are the member's account, group and
 #                    supplementary groups, or - for those of the probing account
 #   STORE   the directory of staged releases: STORE/VERSION/etcd
-#   ITEM    data=PATH  binary=PATH  config=PATH  cert=PATH  key=PATH  secret=PATH  env=PATH
+#   ITEM    data=PATH  binary=PATH  config=PATH  cert=PATH  key=PATH  secret=PATH  env=PATH  image=ENGINE IMAGE STORE
 #           digest-of=PRINT  version-of=PRINT: the fingerprint of a file whose digest or version is already known
 #           lock=PATH: the lock that a run holds while it changes this member (host/lock.sh)
 #
 # The response is a series of records. Each starts with a line of @, a key and words. The lines after it are its body:
 # text if they start with >, otherwise base64.
 #
-# The probe changes nothing on the host, and limits what it reports:
+# Apart from a temporary copy for `image`, the probe changes nothing on the host, and limits what it reports:
 # - environments: ETCD_* variables and those that the unit puts on the command line, and a whole file only if it has no
 #   others
 # - units: only those that contain no secret

@@ -230,6 +230,6 @@ report_data() {
         report_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
     fi
     [ -z "$begins" ] || emit log-begins "${begins##*[!0-9.]}"
-    [ -n "$running" ] || report_log_head "$1"
+    [ -n "$running" ] || is_used_by_container "$1" || report_log_head "$1"
     measured=$measured$1$nl
 }

@@ -6,6 +6,7 @@ report_exit() {
     case $mode in
         systemd) report_unit_exit ;;
         process) report_process_exit ;;
+        pod) report_pod_exit ;;
     esac
 }
 

@@ -27,8 +27,8 @@ report_store() {
     # In the process runtime, the file name contains the member name.
     for file in "$store"/*/settings.*.json; do
         case $mode:${file##*/} in
-            process:"settings.$name."* | systemd:*) ;;
-            *) continue ;;
+            process:"settings.$name."*) ;;
+            process:*) continue ;;
         esac
         count=$((count + 1))
         if [ "$count" -le 64 ] && [ -f "$file" ]; then markers=$markers$file$nl; fi
@@ -97,6 +97,7 @@ report_wanted() {
             case $item in
                 data=*) report_data "${item#*=}" ;;
                 binary=*) report_binary "${item#*=}" ;;
+                image=*) report_image "${item#*=}" ;;
                 config=*)
                     report_file config "${item#*=}"
                     consider_config "${item#*=}" "$base"
@@ -122,7 +123,7 @@ main() {
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
-    running='' running_words='' spaces=''
+    reported_pids='' running='' running_words='' spaces=''
     digested='' digested_inodes='' requested='' measured='' goarch='' known_digests='' known_versions=''
     account='' account_group='' account_groups='' account_ids='' gid=''
     if [ "$mode" = look ]; then
@@ -132,7 +133,7 @@ main() {
     fi
     for item in "$@"; do
         case $item in
-            data=/* | binary=/* | config=/* | cert=/* | key=/* | secret=/* | env=/*) want "${item%%=*}" "${item#*=}" ;;
+            data=/* | binary=/* | config=/* | cert=/* | key=/* | secret=/* | env=/* | image=?*) want "${item%%=*}" "${item#*=}" ;;
             lock=/*) lock=${item#*=} ;;
             digest-of=?*) known_digests=$known_digests${item#*=}$nl ;;
             version-of=?*) known_versions=$known_versions${item#*=}$nl ;;
@@ -144,7 +145,8 @@ main() {
     done
     report_host
     case $mode in
-        systemd) report_unit ;;
+        systemd) report_unit; report_etcd_manifests ;;
+        pod) report_pod ;;
         process) report_managed ;;
     esac
     if [ "$mode" != look ]; then

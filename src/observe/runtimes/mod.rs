@@ -1,7 +1,10 @@
 //! The runtime-specific part of an observation: how a member is found, and what the facts about its service mean.
 
 mod process;
+mod static_pod;
 mod systemd;
+
+pub(super) use static_pod::PodRecords;
 
 use crate::observe::inventory::HostFacts;
 use crate::observe::member::Setup;
@@ -29,6 +32,7 @@ pub(super) fn observer(runtime: &Runtime) -> &dyn RuntimeObserver {
     match runtime {
         Runtime::Systemd(systemd) => systemd,
         Runtime::Process(process) => process,
+        Runtime::StaticPod(pod) => pod,
     }
 }
 
@@ -85,7 +89,7 @@ impl HostFacts {
         match (&self.unit, &self.managed) {
             (Some(unit), _) => Some(unit),
             (None, Some(process)) => Some(process),
-            (None, None) => None,
+            (None, None) => Some(self.pod.as_ref()?),
         }
     }
 
@@ -93,7 +97,7 @@ impl HostFacts {
         match (&mut self.unit, &mut self.managed) {
             (Some(unit), _) => Some(unit),
             (None, Some(process)) => Some(process),
-            (None, None) => None,
+            (None, None) => Some(self.pod.as_mut()?),
         }
     }
 }

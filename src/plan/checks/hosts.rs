@@ -84,7 +84,7 @@ fn warn_misleading_binary_path(cluster: &Cluster, member: &SurveyedMember<'_>, f
     let own = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
     let file = own.map_or(path, |process| &process.exe);
     let dir = file.rsplit_once('/').map_or("", |(dir, _)| dir);
-    if present == declared {
+    if present == declared || facts.container.is_some() {
         return;
     }
     if let Some(target) = &facts.binary.link_target {
@@ -124,11 +124,17 @@ fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, way: &Trans
 /// Warns if another etcd uses the member's binary, because it would run the new version at its next start.
 fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return };
+    if facts.container.is_some() {
+        return;
+    }
     let path = &facts.binary.path;
     // A process's executable path has all symlinks resolved, including those in its directories.
     let own = host.processes.iter().find(|process| process.is_declared_member).map(|process| &process.exe);
     let file = own.or(facts.binary.link_target.as_ref()).unwrap_or(path);
-    let others = host.processes.iter().filter(|process| !process.is_declared_member && process.exe == *file);
+    let others = host
+        .processes
+        .iter()
+        .filter(|process| !process.is_declared_member && !process.in_container && process.exe == *file);
     let others: Vec<String> =
         others.map(|process| format!("pid {} (belongs to {})", process.pid, process.owner())).collect();
     if !others.is_empty() {
@@ -149,6 +155,15 @@ fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
         return;
     };
     if facts.binary.size.is_some() {
+        return;
+    }
+    if let Some(container) = &facts.container {
+        let text = RefusalText {
+            seen: format!("{} names the image {}, which the host does not have", facts.binary.path, container.image),
+            must: "the image of the next start must be the running one or the declared release".to_owned(),
+            fix: "name the running image in that file again, or pull this one; then plan again".to_owned(),
+        };
+        findings.refuse(PlanRule::BinaryOnDisk, Some(member.view), text, None);
         return;
     }
     if facts.binary.unseen {
@@ -231,16 +246,24 @@ fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
         return;
     };
     if facts.binary.version.is_none() || facts.binary.sha256.is_none() {
+        let (what, fix) = match &facts.container {
+            Some(container) => {
+                (&container.image, format!("name the image that the other members run in {}", facts.binary.path))
+            }
+            None => (
+                &facts.binary.path,
+                "install the release that the other members run at that path, start the member".to_owned(),
+            ),
+        };
         findings.refuse(
             PlanRule::MemberBinary,
             Some(member.view),
             RefusalText {
-                seen: format!("{} is down, and {} is missing or does not run", member.view.name, facts.binary.path),
+                seen: format!("{} is down, and {what} is missing or does not run", member.view.name),
                 must: "the binary of a stopped member must report its version, so that quorate knows which version \
                      wrote its data"
                     .to_owned(),
-                fix: "install the release that the other members run at that path, start the member, then plan again"
-                    .to_owned(),
+                fix: format!("{fix}, then plan again"),
             },
             None,
         );

@@ -5,6 +5,7 @@ use crate::observe::inventory::MemberFacts;
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::Replacement;
 use crate::plan::rules::PlanRule;
+use crate::plan::runtimes::static_pod;
 use crate::plan::steps::settings::at_start;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, Toggle};
@@ -17,6 +18,7 @@ pub fn check(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         check_force_new_cluster(member, findings);
         check_wal_present(member, findings);
+        static_pod::check_strays(member, findings);
     }
 }
 

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{Inventory, ListedMember, MemberFacts};
+use crate::observe::settings::SettingsKind;
 use crate::plan::checks::options::host_of;
 use crate::plan::survey::{MemberState, Survey};
+use crate::runtime::UnitTemplate;
 use crate::spec::model::{Cluster, Member, Ownership, Runtime};
-use crate::units::Version;
+use crate::units::{Version, is_secret};
 
 /// The options that a new member gets from its own block, or must not have.
 const NOT_COPIED: [&str; 11] = [
@@ -76,7 +78,6 @@ pub(crate) fn derived_cluster(
     new: &Member,
     knowledge: &Knowledge,
 ) -> Option<Cluster> {
-    let Runtime::Systemd(systemd) = &cluster.runtime else { return None };
     let survey = Survey::from_inventory(inventory);
     if cluster.runtime.is_managed() || !matches!(survey.member(&new.name)?.standing, MemberState::Absent { .. }) {
         return None;
@@ -119,11 +120,19 @@ pub(crate) fn derived_cluster(
         data_dir: new.data_dir.clone().or(Some(data_dir)),
         ..new.clone()
     };
-    let mut systemd = systemd.clone();
-    systemd.ownership = Ownership::Managed;
-    user.clone_into(&mut systemd.user);
-    systemd.bin_dir = facts.binary.path.rsplit_once('/')?.0.to_owned();
-    Some(Cluster { members: vec![member], runtime: Runtime::Systemd(systemd), settings, ..cluster.clone() })
+    let mut runtime = cluster.runtime.clone();
+    if let Runtime::Systemd(systemd) = &mut runtime {
+        systemd.ownership = Ownership::Managed;
+        user.clone_into(&mut systemd.user);
+        systemd.bin_dir = facts.binary.path.rsplit_once('/')?.0.to_owned();
+    }
+    Some(Cluster { members: vec![member], runtime, settings, ..cluster.clone() })
+}
+
+/// Returns the member's manifest as the model for that of a new static pod, unless it may contain a secret.
+pub(super) fn manifest_template(facts: &MemberFacts) -> Option<UnitTemplate> {
+    let file = facts.files.iter().find(|file| file.kind == SettingsKind::Manifest && !is_secret(&file.text))?;
+    Some(UnitTemplate { name: file.path.clone(), text: file.text.clone() })
 }
 
 /// Returns the member's effective options that `version` accepts as flags, wherever they are set.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::changes::{Change, Changes};
 use super::copy::{copy_service, dependencies};
-use super::derive::{Model, derived_cluster, flags};
+use super::derive::{Model, derived_cluster, flags, manifest_template};
 use super::only;
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{HostFacts, MemberFacts};
@@ -113,13 +113,16 @@ fn created(
         let own = spec.advertise_peer_urls.iter().map(|url| (spec.name.clone(), url.clone()));
         spec.initial_cluster = peers.iter().cloned().chain(own).collect();
         spec.joins = true;
+        if let Some(template) = changes.kept.iter().find_map(|member| manifest_template(member.facts()?)) {
+            spec.unit_template = Some(template);
+        }
         if let Some(token) = token {
             spec.token.clone_from(&token.value);
         }
     })
     .pop()?;
     check_no_secret(change, &action.args, findings);
-    if !whole.cluster.runtime.is_managed() {
+    if !whole.cluster.runtime.is_managed() && !whole.cluster.runtime.uses_images() {
         copy_files(whole, change.declared, &mut action, findings);
     }
     let wal_dir = action.spec.site().ok().and_then(|site| site.wal_dir);

@@ -7,6 +7,7 @@ mod hosts;
 mod maintenance;
 mod members;
 mod membership;
+mod pods;
 mod recover;
 mod recovery;
 mod settings;
@@ -174,6 +175,10 @@ plan_rules! {
     WayBackByAddingAgain => recovery::WAY_BACK_BY_ADDING_AGAIN,
     WayDownKnown => versions::WAY_DOWN_KNOWN,
     WritesLost => recovery::WRITES_LOST,
+    KubeadmConfig => pods::KUBEADM_CONFIG,
+    KubeletRunning => pods::KUBELET_RUNNING,
+    OneManifest => pods::ONE_MANIFEST,
+    ProbesValid => pods::PROBES_VALID,
     InitialCluster => membership::INITIAL_CLUSTER,
     MemberCanJoin => membership::MEMBER_CAN_JOIN,
     MemberFiles => membership::MEMBER_FILES,

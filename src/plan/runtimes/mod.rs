@@ -1,6 +1,7 @@
 //! The runtime-specific part of planning.
 
 mod process;
+pub(super) mod static_pod;
 mod systemd;
 
 use crate::knowledge::Knowledge;
@@ -31,5 +32,6 @@ pub(super) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
     match runtime {
         Runtime::Systemd(systemd) => systemd,
         Runtime::Process(process) => process,
+        Runtime::StaticPod(pod) => pod,
     }
 }

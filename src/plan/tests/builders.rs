@@ -82,6 +82,8 @@ fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
 
 fn host(number: usize, running: &str) -> HostFacts {
     HostFacts {
+        pod: None,
+        etcd_manifests: Vec::new(),
         client_certificate: None,
         hostname: format!("db{number}"),
         arch: "amd64".to_owned(),

@@ -37,6 +37,7 @@ fn facts(args: &[&str], environment: &[(&str, &str)], files: Vec<SettingsFile>) 
     let config = files.iter().find(|file| file.kind == SettingsKind::ConfigFile);
     let entries = config.map(|file| yaml::parse(&file.text).unwrap());
     MemberFacts {
+        container: None,
         options: sources.options(entries.map(|entries| yaml::options(&entries, None, &KNOWLEDGE)), &KNOWLEDGE),
         config_file: config.map(|file| file.path.clone()),
         args: sources.args,

@@ -66,7 +66,7 @@ fn read_body(
     };
     check_conflicts(&members, &runtime, cx);
     taken.extend(members.iter().map(|read| UsedEndpoint::new(read, &runtime)));
-    let releases = releases(section, version.as_ref(), cx);
+    let releases = releases(section, version.as_ref(), &runtime, cx);
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
     let settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     if runtime.is_managed() {
@@ -198,12 +198,12 @@ fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<membe
     members
 }
 
-fn releases(section: &Section, version: Option<&Version>, cx: &mut Cx) -> Vec<ReleaseSource> {
+fn releases(section: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Vec<ReleaseSource> {
     let blocks = section.blocks("release");
     if blocks.is_empty() {
         return vec![ReleaseSource::Upstream];
     }
-    blocks.iter().filter_map(|block| release::read(section.file, block, version, cx)).collect()
+    blocks.iter().filter_map(|block| release::read(section.file, block, version, runtime, cx)).collect()
 }
 
 fn check_unique_names(names: &[Placed<MemberName>], cx: &mut Cx) {
@@ -244,7 +244,8 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
         Runtime::Systemd(systemd) => check_one_member_per_host(members, &systemd.unit, cx),
         // An empty directory means that the runtime block is invalid, which was already reported.
         Runtime::Process(process) if process.dir.is_empty() => {}
-        Runtime::Process(_) => reject_units(members, cx),
+        Runtime::Process(_) => reject_units(members, "process", cx),
+        Runtime::StaticPod(_) => reject_units(members, "static_pod", cx),
     }
 }
 
@@ -322,19 +323,20 @@ fn report_shared_endpoint(
         Runtime::Systemd(_) if same_address && site == decoded.address_site => {
             "The systemd runtime supports one member per host, so each member needs its own address."
         }
-        Runtime::Process(_) | Runtime::Systemd(_) => "Give each member its own address or port.",
+        _ => "Give each member its own address or port.",
     };
     let detail = format!("Members {other_name} and {name} would both use {endpoint}. {hint}");
     cx.reports.error(SpecRule::Hosts, site, "Duplicate address", detail);
 }
 
-/// Rejects `unit` under the process runtime.
-fn reject_units(members: &[member::DecodedMember], cx: &mut Cx) {
+/// Rejects `unit` under a runtime without units.
+fn reject_units(members: &[member::DecodedMember], runtime: &str, cx: &mut Cx) {
     let mut sites: Vec<Site> = members.iter().filter_map(|decoded| decoded.unit_site).collect();
     // All members of one `for_each` share a location.
     sites.dedup();
     for site in sites {
-        let detail = "The process runtime does not use units. Remove unit, or use runtime \"systemd\" { … }.";
+        let detail =
+            format!("The {runtime} runtime does not use units. Remove unit, or use runtime \"systemd\" {{ … }}.");
         cx.reports.error(SpecRule::NoEffect, site, "Unit requires the systemd runtime", detail);
     }
 }

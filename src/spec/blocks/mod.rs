@@ -7,6 +7,7 @@ mod cluster_group;
 mod connection;
 mod drift;
 pub mod for_each;
+mod image;
 mod member;
 pub mod output;
 mod paths;
@@ -15,6 +16,7 @@ mod release;
 mod runtime;
 mod settings;
 mod shared;
+mod static_pod;
 mod tool;
 
 use super::section::Schema;

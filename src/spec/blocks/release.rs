@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hcl_edit::structure::Block;
 
 use super::super::eval::Cx;
-use super::super::model::{ReleaseSource, UrlSource};
+use super::super::model::{ReleaseSource, Runtime, UrlSource};
 use super::super::rule::SpecRule;
 use super::super::section::{Placed, Schema, Section, check_characters, wrong_type};
 use super::super::source::{FileId, Site};
@@ -13,11 +13,17 @@ use super::super::text;
 use super::super::value::Value;
 use crate::units::{Sha256, Version};
 
-pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums"], blocks: &[] };
+pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums", "image"], blocks: &[] };
 /// The template names that are filled in when a release is fetched.
 const TEMPLATE_NAMES: [&str; 3] = ["version", "arch", "os"];
 
-pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx) -> Option<ReleaseSource> {
+pub fn read(
+    file: FileId,
+    block: &Block,
+    version: Option<&Version>,
+    runtime: &Runtime,
+    cx: &mut Cx,
+) -> Option<ReleaseSource> {
     let section = Section::from_block(file, block, "release block", cx).with_schema(&SCHEMA);
     if !block.labels.is_empty() {
         cx.reports.error(
@@ -33,10 +39,15 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
     }
     section.expect(cx);
     let inspected =
-        ["url", "sha256sums"].map(|attribute| report_inspected_placeholder(&section, attribute, version, cx));
+        ["url", "sha256sums", "image"].map(|attribute| report_inspected_placeholder(&section, attribute, version, cx));
     if inspected.contains(&true) {
         cx.scope.unbind_to(mark);
         return None;
+    }
+    if section.has("image") {
+        let source = super::image::read(&section, runtime, cx);
+        cx.scope.unbind_to(mark);
+        return source;
     }
     let pinned = section.has("sha256") || section.has("sha256sums");
     if !pinned {

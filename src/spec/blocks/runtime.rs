@@ -8,7 +8,7 @@ use super::super::rule::SpecRule;
 use super::super::section::{Placed, Schema, Section};
 use super::super::source::FileId;
 use super::super::text;
-use super::paths;
+use super::{paths, static_pod};
 
 pub const SYSTEMD: Schema = Schema { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
 const PROCESS: Schema = Schema { attributes: &["dir"], blocks: &[] };
@@ -41,14 +41,16 @@ pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtim
     match block.labels.as_slice() {
         [kind] if kind.as_str() == "systemd" => systemd(&section, cx),
         [kind] if kind.as_str() == "process" => process(&section, all_local, cx),
+        [kind] if kind.as_str() == "static_pod" => static_pod::read(&section, cx),
         [kind] => {
             let detail = format!(
-                "The runtime type {} is not supported. Use \"systemd\" or \"process\".",
+                "The runtime type {} is not supported. Use \"systemd\", \"process\" or \"static_pod\".",
                 text::quoted(kind.as_str())
             );
             cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported runtime type", detail);
             // Check the body too, because it may have more errors.
-            match text::did_you_mean(kind.as_str(), ["systemd", "process"]) {
+            match text::did_you_mean(kind.as_str(), ["systemd", "process", "static_pod"]) {
+                Some("static_pod") => static_pod::read(&section, cx),
                 Some("systemd") => systemd(&section, cx),
                 Some(_) => process(&section, all_local, cx),
                 None => unknown(),

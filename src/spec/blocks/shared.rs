@@ -16,7 +16,7 @@ pub struct UsedEndpoint {
     endpoint: String,
     /// Whether the port is known, because the spec sets it or quorate creates the member.
     port_is_known: bool,
-    /// The member's systemd unit. Empty for the process runtime.
+    /// The member's systemd unit or manifest. Empty for the process runtime.
     unit: String,
     /// The connection to its host. The same address can refer to different hosts behind different gateways.
     connection: Connection,
@@ -31,6 +31,7 @@ impl UsedEndpoint {
                 (unit, systemd.ownership == Ownership::Adopted)
             }
             Runtime::Process(_) => (String::new(), false),
+            Runtime::StaticPod(pod) => (pod.manifest.clone(), true),
         };
         Self {
             member: read.member.name.clone(),

@@ -111,6 +111,11 @@ fn write_changes(page: &mut Page, plan: &Plan) {
     } else if path.len() > 1 {
         write_attribute(page, 2, "~", "version", &path.join(" -> "));
     }
+    for pin in plan.releases.iter().filter(|pin| path.len() > 1 && pin.version == plan.summary.to) {
+        if let Some((image, digest)) = pin.image().zip(pin.archive_sha256) {
+            write_attribute(page, 2, "~", "image", &format!("{image} ({}, sha256 {})", pin.arch, digest.short()));
+        }
+    }
     if let Some(backup) = plan.restored_from() {
         let revision = backup.v3.as_ref().map(|v3| format!(", revision {}", grouped(v3.revision.0)));
         let bump = backup.bump_revision.map(|bump| format!(" bumped by {}", grouped(bump)));
@@ -162,6 +167,7 @@ fn changed_options(change: &SettingsChange) -> Vec<String> {
     for file in &change.files {
         let is_command_line = |line: &str| match file.kind {
             SettingsKind::Arguments => true,
+            SettingsKind::Manifest => line.trim_start().starts_with("- ") && line.contains("--"),
             SettingsKind::Unit | SettingsKind::DropIn => !line.contains("ETCD_") || line.contains("ExecStart"),
             SettingsKind::Environment => !line.starts_with("ETCD_") || line.contains("--"),
             SettingsKind::ConfigFile => false,

@@ -154,6 +154,9 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
                 member_list(plan, members)
             )
         }
+        Action::Prepare { members } if plan.declared.runtime.uses_images() => {
+            format!("{}: record the current image, and check that the host has both", member_list(plan, members))
+        }
         Action::Prepare { members } if plan.kind == Kind::Downgrade => {
             format!("{}: save the running binary and stage {} next to it", member_list(plan, members), plan.summary.to)
         }
@@ -348,6 +351,9 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
         Action::Backup(backup) => vec![("verify", backup_check(backup)), ("tools", tools(&backup.tools))],
         Action::Member(member) => {
             let operations = member.operations.iter().map(|one| {
+                if *one == Operation::SwapBinary && plan.declared.runtime.uses_images() {
+                    return format!("name the image of {} in {}", member.to, member.binary.path);
+                }
                 let shown = matches!(one, Operation::RewriteSettings) && member.settings.is_some();
                 operation(one, Some(member)) + if shown { ", as shown below" } else { "" }
             });
@@ -415,6 +421,9 @@ fn release(pin: &ReleasePin) -> String {
     let archive = pin.archive_sha256.map(|sha| format!(", archive sha256 {}", sha.short()));
     let archive = archive.unwrap_or_else(|| ", a directory".to_owned());
     let binaries = pin.binaries.iter().map(|(name, file)| format!("{name} {} ({})", file.sha256.short(), file.size));
+    if let Some((image, digest)) = pin.image().zip(pin.archive_sha256) {
+        return format!("{image}, {}, image sha256:{digest}; sha256 of {}", pin.arch, listed(binaries));
+    }
     let checked = match pin.checked.as_str() {
         "pinned" => "(pinned in the spec)",
         "sums" => "(matches SHA256SUMS)",
@@ -466,7 +475,11 @@ fn write_created_files(page: &mut Page, create: &CreateAction) {
     }
     if let Some(unit) = &create.unit_file {
         let origin = copied.map(|copied| format!(", copied from {}", copied.from)).unwrap_or_default();
-        page.text(indent, Tone::Faint, &format!("unit file{origin}"));
+        page.text(
+            indent,
+            Tone::Faint,
+            &format!("{}{origin}", if create.spec.runtime.uses_images() { "manifest" } else { "unit file" }),
+        );
         page.verbatim(indent + FILE, Tone::Plain, unit);
     }
     for file in copied.iter().flat_map(|copied| &copied.files) {

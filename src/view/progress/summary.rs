@@ -62,6 +62,9 @@ pub struct RunSummary {
     /// The size of the cluster. Each member gets its rollback point in the run that changes it.
     #[serde(skip)]
     pub members: usize,
+    /// The run takes the data of a Kubernetes cluster back in time.
+    #[serde(skip)]
+    pub rewinds_kubernetes: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -141,6 +144,7 @@ impl RunSummary {
             not_back: left_on_newer_minor(plan),
             again,
             members: plan.declared.members.len(),
+            rewinds_kubernetes: plan.declared.runtime.serves_kubernetes() && plan.replacement().is_some(),
         }
     }
 
@@ -414,6 +418,11 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
     page.paragraph_break();
     let (tone, sentence) = ending_sentence(summary);
     page.text(0, tone, &sentence);
+    if summary.rewinds_kubernetes && summary.ending == Some(Ending::Succeeded) {
+        let components = "kube-apiserver, kube-controller-manager and kube-scheduler on every control-plane node (move \
+                          their manifests out of the folder and back), then the kubelets: they still cache the replaced data";
+        row(page, "restart", components);
+    }
     match &summary.ending {
         Some(Ending::Held { .. }) => {
             let again = summary.again.inline();

@@ -1,0 +1,28 @@
+//! Drift checks of a static pod's manifest.
+
+use crate::drift::host::{host, require_usable_baseline};
+use crate::drift::judge::{FindingText, Judged, one};
+use crate::drift::{Check, Input, baseline};
+use crate::plan::survey::SurveyedMember;
+use crate::units::whole_second;
+
+pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
+    vec![(Check::ManifestUnchanged, require_usable_baseline(input).and_then(|()| manifest_unchanged(input, member)))]
+}
+
+fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
+    let before = baseline::known(input, member)?;
+    let pod = host(member)?.pod.as_ref().ok_or("its manifest was not observed")?;
+    let (then, now) = before.unit_sha256.zip(pod.sha256).ok_or("its manifest cannot be read")?;
+    one((then != now).then(|| {
+        let declared = format!("{} as of {} (sha256 {})", pod.manifest, whole_second(&before.seen_at), then.short());
+        let container = member.facts().and_then(|facts| facts.container.as_ref());
+        let image = container.map(|container| format!(", image {}", container.image)).unwrap_or_default();
+        let cause = match pod.by_kubeadm {
+            true => "if kubeadm rewrote it, make etcd.local in the ConfigMap kubeadm-config match the spec",
+            false => "find out what changed it",
+        };
+        FindingText::new(declared, format!("the manifest has changed (sha256 {}{image})", now.short()))
+            .todo(format!("{cause}; {}", baseline::REVERT_OR_ACCEPT_HINT))
+    }))
+}

@@ -1,0 +1,73 @@
+# Reports static pods and images.
+
+report_pod() {
+    locate_definition "$name"
+    emit manifest-path "$name"
+    ! is_kubelet_running || emit manifest-kubelet
+    [ -e "$name" ] || [ "$definition" != "$parked" ] || emit manifest-parked "$parked"
+    [ -f "$definition" ] || return 0
+    [ -r "$definition" ] || { emit manifest-unreadable; return 0; }
+    head -c "$max" "$definition" 2>/dev/null | encode manifest
+    pod=$(pod_name "$definition")
+    for file in $(stray_manifests "$name" "$pod"); do emit manifest-stray "$file"; done
+}
+
+# Succeeds if an etcd in a container has this directory mounted at the same path.
+is_used_by_container() { # PATH
+    for pid in $reported_pids; do
+        # shellcheck disable=SC3013 # every supported shell has -ef
+        if [ ! "/proc/$pid/root" -ef / ] && [ "/proc/$pid/root$1" -ef "$1" ]; then return 0; fi
+    done
+    return 1
+}
+
+report_pod_exit() {
+    [ -f "$name" ] && [ -n "${pod:-}" ] || return 0
+    set +f
+    # shellcheck disable=SC2012 # the kubelet chooses these names
+    file=$(ls -td /var/log/pods/*_"$pod"-*/*/*.log 2>/dev/null | head -n 1)
+    set -f
+    [ -n "$file" ] || return 0
+    emit ended unknown
+    tail -c 65536 "$file" 2>/dev/null | cut -d ' ' -f 4- | report_exit_reason no
+}
+
+# Reports the static pods that run etcd, so that `import` can recognize them.
+report_etcd_manifests() {
+    [ -d /etc/kubernetes ] || return 0
+    place=$(sed -n 's/^staticPodPath: *"\{0,1\}\([^"]*\).*/\1/p' /var/lib/kubelet/config.yaml 2>/dev/null)
+    place=${place:-/etc/kubernetes/manifests}
+    set +f
+    for file in "${place%/}"/*.yaml "${place%/}"/*.yml "${place%/}"/*.json "${place%/}"/*.manifest; do
+        # Only root can read what kubeadm writes.
+        if grep -qsE 'image"?:.*etcd' "$file" || { [ ! -r "$file" ] && [ "${file##*/}" = etcd.yaml ]; }; then emit etcd-manifest "$file"; fi
+    done
+    set -f
+}
+
+# Reports the etcd in an image as the binary `image:IMAGE`. It is read from a temporary copy or, if the host no longer has the image,
+# from the copy that a run has saved.
+report_image() { # "ENGINE IMAGE STORE"
+    image=${1#* }
+    image_store=${image#* } image=${image%% *}
+    emit binary "image:$image"
+    program='' work=''
+    if find_image_tool "${1%% *}" && image_id "$image" &&
+        work=$(mktemp -d "$image_store/.image.XXXXXX" 2>/dev/null || mktemp -d /var/tmp/quorate-image.XXXXXX) &&
+        image_copy "$image" "$work" etcd; then
+        program=$work/etcd
+    else
+        set +f
+        for file in "$image_store"/*/etcd*.image; do
+            if IFS=' ' read -r _ recorded 2>/dev/null <"$file" && [ "$recorded" = "$image" ]; then program=${file%.image}; fi
+        done
+        set -f
+    fi
+    if [ -f "$program" ]; then
+        emit file image "$(stat -c '%s %a %u %U' "$program")"
+        emit sha256 image "$(digest "$program")"
+        emit version image "$(version "$program")"
+    fi
+    [ -z "$work" ] || rm -rf -- "$work"
+}
+

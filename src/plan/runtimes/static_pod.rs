@@ -1,0 +1,134 @@
+//! Plans for members that the kubelet runs as static pods.
+
+use super::RuntimePlanner;
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{HostFacts, MemberFacts, PodFacts};
+use crate::observe::settings::SettingsKind;
+use crate::plan::checks::advice;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::path::images::declared_images;
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::settings;
+use crate::plan::survey::{MemberState, SurveyedMember};
+use crate::runtime::{CreateSpec, RuntimeError, render_manifest};
+use crate::settings::{RequiredOptions, adapted_probes, rewrite};
+use crate::spec::model::{Cluster, SettingsPolicy, StaticPod};
+use crate::units::image;
+
+impl RuntimePlanner for StaticPod {
+    fn check_member(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+        findings: &mut Findings,
+    ) {
+        let Some(pod) = member.host().and_then(|host| host.pod.as_ref()) else { return };
+        check_pod(pod, member, findings);
+        let Some(facts) = member.facts() else { return };
+        let changes_version = facts.binary.version.as_ref() != Some(&cluster.version);
+        let changes_options = settings::differ(cluster, facts, knowledge);
+        if changes_version || changes_options {
+            check_probes(cluster, (member, facts), knowledge, findings);
+            if pod.by_kubeadm {
+                warn_of_kubeadm(cluster, facts, findings);
+            }
+        }
+    }
+
+    fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
+        if host.unprivileged {
+            return advice::BECOME_ROOT.to_owned();
+        }
+        "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
+    }
+
+    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, RuntimeError> {
+        render_manifest(spec).map(Some)
+    }
+}
+
+/// Checks that moving the manifest is what stops and starts the member.
+fn check_pod(pod: &PodFacts, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let mut refuse = |rule, seen: String, must: &str, fix: String| {
+        findings.refuse(rule, Some(member.view), RefusalText { seen, must: must.to_owned(), fix }, None);
+    };
+    let (name, is_serving) = (&member.view.name, matches!(member.standing, MemberState::Serving { .. }));
+    if !pod.kubelet_runs {
+        let (seen, fix) = (format!("the kubelet is not running on the host of {name}"), "start it there".to_owned());
+        refuse(PlanRule::KubeletRunning, seen, "only the kubelet can stop and start a static pod", fix);
+    } else if let Some(parked) = pod.parked.as_ref().filter(|_| is_serving) {
+        refuse(
+            PlanRule::KubeletRunning,
+            format!("{name} is still running, although its manifest was moved to {parked}"),
+            "a member that the kubelet is stopping does not count toward quorum",
+            "wait until it has stopped, or check the kubelet's log, then run this again".to_owned(),
+        );
+    }
+    check_strays(member, findings);
+}
+
+/// Refuses a second manifest of the member's pod. It also explains a member that is down, because copying the manifest restarts it.
+pub(in crate::plan) fn check_strays(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Some(pod) = member.host().and_then(|host| host.pod.as_ref()) else { return };
+    for stray in &pod.strays {
+        let dir = stray.rsplit_once('/').map_or("", |(dir, _)| dir);
+        let text = RefusalText {
+            seen: format!("{stray} defines the same pod as {}", pod.manifest),
+            must: "only one file may define the pod, or the kubelet brings the old version back".to_owned(),
+            fix: format!("move it out of {dir}"),
+        };
+        findings.refuse(PlanRule::OneManifest, Some(member.view), text, None);
+    }
+}
+
+fn check_probes(
+    cluster: &Cluster,
+    (member, facts): (&SurveyedMember<'_>, &MemberFacts),
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let manifest = |facts: &MemberFacts| {
+        facts.files.iter().find(|file| file.kind == SettingsKind::Manifest).map(|file| file.text.clone())
+    };
+    let (version, may_rewrite) = (&cluster.version, cluster.rollout.settings == SettingsPolicy::Rewrite);
+    let wanted = RequiredOptions { declared: settings::declared(cluster, version, knowledge), ..Default::default() };
+    let rewritten = may_rewrite.then(|| rewrite(facts, (facts.binary.version.as_ref(), version), &wanted, knowledge));
+    let after = rewritten.as_ref().map_or(facts, |rewritten| &rewritten.after);
+    let (Some(before), Some(after)) = (manifest(facts), manifest(after)) else { return };
+    let (seen, fix) = match adapted_probes(&before, &after, version, knowledge) {
+        Ok(adapted) if adapted == after => return,
+        Ok(_) => (
+            format!("{} probes /livez or /readyz, which etcd {version} would not serve", facts.binary.path),
+            "set settings = \"rewrite\" in the `rollout` block to have quorate probe /health instead",
+        ),
+        Err(why) => (why, "keep a URL in listen-metrics-urls that the probes can reach"),
+    };
+    let must = "the probes must keep working, or the kubelet kills the member".to_owned();
+    findings.refuse(PlanRule::ProbesValid, Some(member.view), RefusalText { seen, must, fix: fix.to_owned() }, None);
+}
+
+/// Warns once for all members.
+fn warn_of_kubeadm(cluster: &Cluster, facts: &MemberFacts, findings: &mut Findings) {
+    let Some(own) = facts.container.as_ref().map(|container| container.image.as_str()) else { return };
+    if findings.warnings.iter().any(|warning| warning.is(PlanRule::KubeadmConfig)) {
+        return;
+    }
+    let mut settings = Vec::new();
+    if facts.binary.version.as_ref() != Some(&cluster.version) {
+        let names = [declared_images(cluster, &cluster.version), image::retagged(own, &cluster.version)].concat();
+        let new = names.first().map_or(own, String::as_str);
+        settings.push(format!("etcd.local.imageTag to {}", image::tag(new).unwrap_or("the new tag")));
+        let moved = Some(image::repository(new)).filter(|new| *new != image::repository(own));
+        let registry = moved.and_then(|repository| repository.rsplit_once('/'));
+        settings.extend(registry.map(|(registry, _)| format!("etcd.local.imageRepository to {registry}")));
+    }
+    settings.push("etcd.local.extraArgs to match any option that changes".to_owned());
+    let text = format!(
+        "`kubeadm upgrade` may overwrite {}. To keep this change, run `kubectl -n kube-system edit configmap \
+         kubeadm-config` and set {}",
+        facts.binary.path,
+        settings.join(", and ")
+    );
+    findings.warn(PlanRule::KubeadmConfig, None, text, None);
+}

@@ -1,0 +1,90 @@
+//! Reads and edits the file that names a member's image: a manifest, a unit or a Compose file.
+//!
+//! The image and the options change in separate operations, in either order. So an edit of the options is planned on a text in which
+//! the image's name is masked, and is translated here to the file as it is at that moment.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use super::response::{run_script, sanitize};
+use super::service::MARGIN;
+use super::settings::apply_edit;
+use super::site::check_path;
+use super::{Refusal, RuntimeError, scripts};
+use crate::host::Host;
+use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
+use crate::units::{Sha256, image};
+
+/// The image that a binary in the store was copied from.
+pub(super) struct ImageRecord {
+    pub binary: String,
+    pub sha256: Sha256,
+    pub image: String,
+}
+
+pub(super) struct Definition<'a> {
+    host: &'a Host,
+    /// Its path is where the file is now, which for a stopped static pod is outside the kubelet's folder.
+    pub file: SettingsFile,
+    pub records: Vec<ImageRecord>,
+}
+
+impl<'a> Definition<'a> {
+    /// Reads the file, and the records in `store` unless that is empty.
+    pub async fn read(host: &'a Host, path: &str, kind: SettingsKind, store: &str) -> Result<Self, RuntimeError> {
+        let path = check_path("file", path)?;
+        let response = run_script(host, scripts::READ_DEFINITION, &[&path, store], MARGIN).await?;
+        let text = STANDARD.decode(response.all("text").concat()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
+        let text = text.ok_or_else(|| response.malformed("the file is not text", ""))?;
+        let record = |line: &str| {
+            let mut words = line.splitn(3, ' ');
+            let (sha256, name) = (words.next()?.parse().ok()?, words.next().filter(|name| image::is_valid(name))?);
+            Some(ImageRecord { sha256, image: name.to_owned(), binary: words.next()?.to_owned() })
+        };
+        let records = response.all("image").into_iter().filter_map(record).collect();
+        Ok(Self { host, file: SettingsFile { path: response.require("path")?.to_owned(), kind, text }, records })
+    }
+
+    pub fn refuse(&self, refusal: Refusal, seen: &str) -> RuntimeError {
+        let (host, seen) = (self.host.label().to_owned(), sanitize(seen));
+        RuntimeError::Refused { host, operation: "change the member's files", refusal, seen }
+    }
+
+    /// The words of the file that could name an image.
+    pub fn words(&self) -> impl Iterator<Item = &str> {
+        image::words(&self.file.text).into_iter().map(|word| &self.file.text[word])
+    }
+
+    /// The image that the staged or saved `binary` came from.
+    pub fn image_of(&self, binary: &str, sha256: Sha256) -> Result<&str, RuntimeError> {
+        let record = self.records.iter().find(|record| record.binary == binary && record.sha256 == sha256);
+        let missing =
+            || self.refuse(Refusal::Missing, &format!("{binary}.image does not name the image of that binary"));
+        record.map(|record| record.image.as_str()).ok_or_else(missing)
+    }
+
+    pub fn edit_to(&self, text: &str) -> Result<FileEdit, RuntimeError> {
+        FileEdit::between(&self.file, text).map_err(|why| self.refuse(Refusal::Failed, &why))
+    }
+
+    /// Replaces the file with one rename, unless it has changed since it was read.
+    pub async fn write(&self, text: &str) -> Result<(), RuntimeError> {
+        apply_edit(self.host, &self.edit_to(text)?, "place", None, None).await.map(drop)
+    }
+
+    /// Translates an edit of the masked text. The image is the word whose masking gives one of the edit's digests.
+    pub fn unmasked(&self, edit: &FileEdit) -> Result<FileEdit, RuntimeError> {
+        let text = &self.file.text;
+        for word in self.words().chain([image::MASK]) {
+            let masked = image::mask(text, word);
+            let digest = Sha256::of(masked.as_bytes());
+            if digest == edit.after {
+                return self.edit_to(text);
+            }
+            if let Some(after) = edit.apply(&masked).filter(|_| digest == edit.before) {
+                return self.edit_to(&after.replace(image::MASK, word));
+            }
+        }
+        Err(self.refuse(Refusal::Digest, &format!("{} has changed since the plan was made", self.file.path)))
+    }
+}

@@ -1,0 +1,237 @@
+//! Changes what a member runs by changing the name of its image, under any engine.
+//!
+//! The store holds a copy of the etcd in each image, with a record of the image's name. Plans, preflight checks, restores and
+//! rollbacks thus deal with binaries and their digests as they do for any other member.
+
+use std::path::Path;
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use super::definition::Definition;
+use super::installer::StageProgress;
+use super::response::{run_script, sanitize};
+use super::site::check_path;
+use super::stage::parse_preflight;
+use super::{
+    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, RuntimeError, Staged, Swap,
+    SwapBack, SwapState, SwapTarget, scripts,
+};
+use crate::host::{Command, Host};
+use crate::observe::inventory::{ContainerFacts, Engine};
+use crate::observe::settings::SettingsKind;
+use crate::units::{Bytes, Sha256, Version, image};
+
+const PULL_DEADLINE: Duration = Duration::from_secs(1800);
+const MAX_PROGRAM_SIZE: Bytes = Bytes::mebi(256);
+
+/// What is needed to change a member's image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImageSite {
+    pub(super) engine: Engine,
+    pub(super) store: String,
+    pub(super) file_kind: SettingsKind,
+    /// The image that the member's file named when it was observed.
+    pub(super) observed: Option<String>,
+}
+
+impl ImageSite {
+    pub(super) fn new(store: String, facts: &ContainerFacts) -> Self {
+        Self { engine: facts.engine, store, file_kind: facts.file_kind, observed: Some(facts.image.clone()) }
+    }
+}
+
+fn check_image(name: &str) -> Result<&str, RuntimeError> {
+    let invalid = || RuntimeError::Value { what: "image", value: sanitize(name), rule: "is not a valid name" };
+    image::is_valid(name).then_some(name).ok_or_else(invalid)
+}
+
+/// Pulls an image unless the host has it, and returns its digest.
+pub(crate) async fn pull_image(host: &Host, engine: Engine, name: &str) -> Result<Sha256, RuntimeError> {
+    let response = run_script(host, scripts::PULL_IMAGE, &[engine.word(), check_image(name)?], PULL_DEADLINE).await?;
+    response.digest("id").ok_or_else(|| response.malformed("it has no digest", ""))
+}
+
+/// An image whose programs are needed on the controller.
+pub(crate) struct ImageDownload<'a> {
+    pub engine: Engine,
+    pub image: &'a str,
+    pub store: &'a str,
+    pub version: &'a Version,
+    /// `ETCD_UNSUPPORTED_ARCH`, if the binary needs it on the host.
+    pub unsupported_arch: Option<&'a str>,
+}
+
+/// Checks the version of the image's etcd by running it on the host, and copies its programs to a local directory.
+pub(crate) async fn download_programs(host: &Host, from: &ImageDownload<'_>, to: &Path) -> Result<(), RuntimeError> {
+    let (name, store) = (check_image(from.image)?, check_path("store", from.store)?);
+    let args = [from.engine.word(), name, &store, from.unsupported_arch.unwrap_or_default()];
+    let response = run_script(host, scripts::UNPACK_IMAGE, &args, PULL_DEADLINE).await?;
+    let dir = response.require("dir")?;
+    let refuse = |refusal, seen| RuntimeError::Refused {
+        host: host.label().to_owned(),
+        operation: scripts::UNPACK_IMAGE.name,
+        refusal,
+        seen,
+    };
+    let download = async {
+        match parse_preflight(&response, from.version)? {
+            PreflightOutcome::Accepted { .. } => {}
+            PreflightOutcome::WrongVersion { printed } => {
+                return Err(refuse(Refusal::Image, format!("{name} contains etcd {printed}, not {}", from.version)));
+            }
+            PreflightOutcome::Rejected { complaint: said, .. } | PreflightOutcome::NotRunnable { said, .. } => {
+                return Err(refuse(Refusal::Image, format!("the etcd in {name} does not run on the host: {said}")));
+            }
+        }
+        for program in ["etcd", "etcdctl", "etcdutl"].into_iter().filter(|one| response.all("program").contains(one)) {
+            let failed = |why: String| refuse(Refusal::Failed, format!("copying {program} to this machine: {why}"));
+            let local = |error: std::io::Error| failed(error.to_string());
+            let mut file = tokio::fs::File::create(to.join(program)).await.map_err(local)?;
+            let command = Command::new("cat", &[&format!("{dir}/{program}")]).deadline(PULL_DEADLINE);
+            let output = host.receive(&command, &mut file, MAX_PROGRAM_SIZE).await?;
+            if !output.success() {
+                return Err(failed(sanitize(&String::from_utf8_lossy(&output.stderr))));
+            }
+            tokio::io::AsyncWriteExt::flush(&mut file).await.map_err(local)?;
+        }
+        Ok(())
+    };
+    let result = download.await;
+    // If this fails, the next use of the store removes the directory.
+    let _ = host.run(&Command::new("rm", &["-rf", "--", dir])).await;
+    result
+}
+
+pub(super) struct ImageInstaller<'a> {
+    pub host: &'a Host,
+    pub image: &'a ImageSite,
+}
+
+impl<'a> ImageInstaller<'a> {
+    pub(super) async fn read(&self, path: &str) -> Result<Definition<'a>, RuntimeError> {
+        Definition::read(self.host, path, self.image.file_kind, &self.image.store).await
+    }
+
+    /// The image that a staged binary came from.
+    pub(super) async fn staged_image(&self, binary: &str) -> Result<String, RuntimeError> {
+        let output = self.host.run(&Command::new("cat", &[&format!("{binary}.image")])).await?;
+        let record = String::from_utf8_lossy(&output.stdout);
+        check_image(record.split_whitespace().nth(1).unwrap_or_default()).map(str::to_owned)
+    }
+
+    /// Saves the etcd of an image, which must have this digest.
+    async fn save(&self, name: &str, digest: Sha256, keep: &Keep<'_>) -> Result<Kept, RuntimeError> {
+        let (digest, version) = (digest.to_string(), keep.version.to_string());
+        let args = [self.image.engine.word(), check_image(name)?, &digest, keep.store, &version];
+        let response = run_script(self.host, scripts::SAVE_IMAGE, &args, PULL_DEADLINE).await?;
+        Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
+    }
+
+    /// The file's text with the image of `source`, whose digest is `to`, or `None` if it already has that. Refuses a file that names
+    /// neither that image nor the one with the digest `from`.
+    fn swapped(
+        &self,
+        definition: &Definition<'_>,
+        source: &str,
+        (from, to): (Sha256, Sha256),
+    ) -> Result<Option<String>, RuntimeError> {
+        let new = definition.image_of(source, to)?;
+        let recorded = definition.records.iter().filter(|record| record.sha256 == from).map(|record| &record.image);
+        let is_named = |name: &str| definition.words().any(|word| word == name);
+        match self.image.observed.iter().chain(recorded).find(|old| old.as_str() != new && is_named(old)) {
+            Some(old) => Ok(Some(image::replace(&definition.file.text, old, new))),
+            None if is_named(new) => Ok(None),
+            None => {
+                let seen = format!("{} names neither the old image nor {new}", definition.file.path);
+                Err(definition.refuse(Refusal::Digest, &seen))
+            }
+        }
+    }
+
+    async fn swap(&self, path: &str, source: &str, digests: (Sha256, Sha256)) -> Result<SwapState, RuntimeError> {
+        let definition = self.read(path).await?;
+        match self.swapped(&definition, source, digests)? {
+            Some(text) => definition.write(&text).await.map(|()| SwapState::Swapped),
+            None => Ok(SwapState::Already),
+        }
+    }
+}
+
+#[async_trait]
+impl Installer for ImageInstaller<'_> {
+    async fn stage(
+        &self,
+        store: &str,
+        version: &Version,
+        programs: &[Program],
+        progress: StageProgress<'_>,
+    ) -> Result<Vec<Staged>, RuntimeError> {
+        super::stage(self.host, store, version, programs, progress).await
+    }
+
+    async fn stage_image(&self, name: &str, version: &Version, programs: &[Program]) -> Result<(), RuntimeError> {
+        let fixed = [self.image.engine.word(), check_image(name)?, &self.image.store];
+        let mut args: Vec<String> = fixed.into_iter().map(str::to_owned).chain([version.to_string()]).collect();
+        args.extend(programs.iter().flat_map(|program| [program.name.clone(), program.digest.to_string()]));
+        let args: Vec<&str> = args.iter().map(String::as_str).collect();
+        run_script(self.host, scripts::STAGE_IMAGE, &args, PULL_DEADLINE).await.map(drop)
+    }
+
+    async fn preflight(&self, request: &Preflight) -> Result<PreflightOutcome, RuntimeError> {
+        super::preflight(self.host, request).await
+    }
+
+    /// The member's file already names another image than the running one, so the running one is looked up by its version.
+    async fn keep_binary(
+        &self,
+        _source: &str,
+        digest: Sha256,
+        store: &str,
+        version: &Version,
+    ) -> Result<Kept, RuntimeError> {
+        let observed = self.image.observed.as_deref().unwrap_or_default();
+        let name = image::retagged(observed, version).pop().unwrap_or_else(|| observed.to_owned());
+        self.save(&name, digest, &Keep { store, version }).await
+    }
+
+    async fn find_kept(&self, digest: Sha256, store: &str, version: &Version) -> Result<Option<String>, RuntimeError> {
+        super::find_kept(self.host, digest, store, version).await
+    }
+
+    /// Makes sure that the host has both images. Nothing is staged next to the file, because the kubelet reads that folder.
+    async fn prepare_swap(&self, swap: &Swap, keep: Option<&Keep<'_>>) -> Result<PreparedSwap, RuntimeError> {
+        let kept = match keep.zip(self.image.observed.as_ref()) {
+            Some((keep, observed)) => Some(self.save(observed, swap.old, keep).await?.path),
+            None => None,
+        };
+        let definition = self.read(&swap.path).await?;
+        let text = self.swapped(&definition, &swap.source, (swap.old, swap.new))?;
+        if let Some(text) = &text {
+            definition.edit_to(text)?;
+        }
+        pull_image(self.host, self.image.engine, definition.image_of(&swap.source, swap.new)?).await?;
+        Ok(PreparedSwap {
+            swap: swap.clone(),
+            target: SwapTarget::File,
+            package: None,
+            kept,
+            already: text.is_none(),
+            old_fingerprint: String::new(),
+            new_fingerprint: String::new(),
+        })
+    }
+
+    async fn commit_swap(&self, prepared: &PreparedSwap) -> Result<SwapState, RuntimeError> {
+        let Swap { path, source, old, new, .. } = &prepared.swap;
+        self.swap(path, source, (*old, *new)).await
+    }
+
+    async fn discard_swap(&self, _path: &str) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    async fn swap_back(&self, back: &SwapBack) -> Result<SwapState, RuntimeError> {
+        self.swap(&back.path, &back.kept, (back.new, back.old)).await
+    }
+}

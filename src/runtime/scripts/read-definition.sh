@@ -1,0 +1,15 @@
+# Reports a file that names a member's image, and the images that the store has records of. Arguments: PATH STORE, which may be empty.
+main() {
+    locate_definition "$1"
+    [ -f "$definition" ] || refuse missing "$1 does not exist"
+    [ -r "$definition" ] || refuse permission "$definition cannot be read"
+    emit path "$definition"
+    head -c 262144 "$definition" | base64 | emit_lines text
+    [ -n "$2" ] || finish ok
+    set +f
+    for file in "$2"/*/etcd*.image; do
+        ! IFS= read -r line 2>/dev/null <"$file" || emit image "$line ${file%.image}"
+    done
+    finish ok
+}
+main "$@" </dev/null

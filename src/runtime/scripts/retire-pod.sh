@@ -1,0 +1,10 @@
+# Moves the data of a stopped static pod aside, and then its manifest unless KEEP is yes. Arguments: MANIFEST DATA WAL ID KEEP.
+main() {
+    open_pod "$1" "$2"
+    id=$4
+    park_manifest
+    move_data_aside "$data" "$3"
+    [ "$5" = yes ] || move_aside "$parked"
+    finish ok
+}
+main "$@" </dev/null

@@ -1,0 +1,14 @@
+# Saves the etcd of an image for rollback, with the image's name. Arguments: ENGINE IMAGE DIGEST STORE VERSION.
+main() {
+    pull_or_refuse "$1" "$2"
+    copy_programs "$2" "$4" etcd
+    verify_program "$2" etcd "$3"
+    known=$3
+    save_binary "$work/etcd" "$3" "$4" "$5"
+    rm -rf -- "$work"
+    record_image "$saved" "$3" "$2"
+    emit path "$saved"
+    emit copied "$copied"
+    finish ok
+}
+main "$@" </dev/null

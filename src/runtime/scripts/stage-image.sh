@@ -1,0 +1,25 @@
+# Copies programs from an image to STORE/VERSION, if they have the planned digests. Arguments: ENGINE IMAGE STORE VERSION [NAME DIGEST]...
+main() {
+    image=$2 store=$3 version=$4
+    pull_or_refuse "$1" "$image"
+    shift 4
+    case " $* " in
+        *' etcdctl '* | *' etcdutl '*) copy_programs "$image" "$store" etcd etcdctl etcdutl ;;
+        *) copy_programs "$image" "$store" etcd ;;
+    esac
+    make_store_dir "$store/$version"
+    while [ $# -ge 2 ]; do
+        verify_program "$image" "$1" "$2"
+        file=$store/$version/$1
+        digest "$file"
+        if [ "$digest" != "$2" ]; then
+            rm -f -- "$file.sha256"
+            output=$(mv -f -- "$work/$1" "$file" 2>&1) || refuse_failed "installing $file" "$output"
+        fi
+        [ "$1" != etcd ] || record_image "$file" "$2" "$image"
+        shift 2
+    done
+    rm -rf -- "$work"
+    finish ok
+}
+main "$@" </dev/null

@@ -1,0 +1,15 @@
+# Copies etcd's programs from an image to a temporary directory, and runs etcd for its version. Arguments: ENGINE IMAGE STORE ARCH.
+main() {
+    pull_or_refuse "$1" "$2"
+    copy_programs "$2" "$3" etcd etcdctl etcdutl
+    emit dir "$work"
+    for program in etcd etcdctl etcdutl; do
+        [ ! -f "$work/$program" ] || emit program "$program"
+    done
+    output=$(with_timeout 20 env -i ${4:+"ETCD_UNSUPPORTED_ARCH=$4"} "$work/etcd" --version 2>&1)
+    emit code "$?"
+    emit ran-as "$(id -un)"
+    printf '%s\n' "$output" | head -n 10 | emit_lines said
+    finish ok
+}
+main "$@" </dev/null

@@ -1,0 +1,166 @@
+//! Members that the kubelet runs as static pods. Neither the API server nor `crictl` is involved.
+
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use super::create::CREATE_DEADLINE;
+use super::image::{ImageInstaller, ImageSite};
+use super::replace::{RENAME_DEADLINE, check_id, checked};
+use super::response::{Response, run_script};
+use super::scripts::Text;
+use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
+use super::site::check_path;
+use super::{
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Refusal, Room,
+    RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts, staged_path,
+};
+use crate::observe::DEFAULT_DATA_DIR;
+use crate::observe::inventory::Engine;
+use crate::observe::manifest::Manifest;
+use crate::observe::settings::SettingsKind;
+use crate::spec::model::StaticPod;
+use crate::units::{MemberName, image};
+
+/// How long the kubelet may take to start the process. It reads its folder every 20 s if it misses a change.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+
+impl Layout for StaticPod {
+    fn store_dir(&self) -> Result<String, RuntimeError> {
+        check_path("store_dir", &self.store_dir)
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
+        let store = Layout::store_dir(self)?;
+        let image = match known.container {
+            Some(facts) => ImageSite::new(store, facts),
+            None => ImageSite { engine: Engine::Kubelet, store, file_kind: SettingsKind::Manifest, observed: None },
+        };
+        Ok(Site {
+            service: Service::StaticPod { image },
+            binary: check_path("manifest", &self.manifest)?,
+            data_dir: check_path("data directory", known.data_dir.unwrap_or(DEFAULT_DATA_DIR))?,
+            wal_dir: known.wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
+        })
+    }
+
+    fn working_dir(&self, _name: &MemberName) -> String {
+        "/".to_owned()
+    }
+}
+
+/// The manifest of a new member, made from that of an existing one. The image's name is still masked.
+pub(crate) fn render_manifest(spec: &CreateSpec) -> Result<String, RuntimeError> {
+    let Some(model) = &spec.unit_template else {
+        let rule =
+            "cannot be created without the manifest of another member; run `kubeadm init phase etcd local` first";
+        return Err(RuntimeError::Value { what: "static pod", value: spec.name.to_string(), rule });
+    };
+    let (args, data_dir) = (member_args(spec)?, spec.site()?.data_dir);
+    Manifest::parse(&model.text)
+        .and_then(|manifest| manifest.for_new_member(&args, &data_dir, &spec.advertise_client_urls.join(",")))
+        .map_err(|reason| RuntimeError::Template { name: model.name.clone(), reason })
+}
+
+pub(super) struct PodMember<'a> {
+    pub site: &'a Site,
+    pub installer: ImageInstaller<'a>,
+}
+
+impl PodMember<'_> {
+    /// Runs a script whose first arguments are the manifest and the data directory.
+    async fn run(&self, script: Text, more: &[&str], deadline: Duration) -> Result<Response, RuntimeError> {
+        let args = [&[self.site.binary.as_str(), self.site.data_dir.as_str()][..], more].concat();
+        run_script(self.installer.host, script, &args, deadline).await
+    }
+
+    /// Starts the member from its own manifest, or from `once` if that is not empty.
+    async fn start_from(&self, once: &str) -> Result<StartOutcome, RuntimeError> {
+        let args = [&START_TIMEOUT.as_secs().to_string(), LAST_LINES, once];
+        started(&self.run(scripts::START_POD, &args, start_deadline(START_TIMEOUT)).await?)
+    }
+}
+
+#[async_trait]
+impl MemberRuntime for PodMember<'_> {
+    fn installer(&self) -> &dyn Installer {
+        &self.installer
+    }
+
+    fn has_service_account(&self) -> bool {
+        true
+    }
+
+    fn start_watch(&self, _ready_timeout: Duration) -> Duration {
+        START_TIMEOUT
+    }
+
+    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
+        parse_state(&self.run(scripts::NOW_POD, &[digest.word()], MARGIN).await?)
+    }
+
+    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+        let seconds = timeout.as_secs().max(1).to_string();
+        let args = [seconds.as_str(), self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
+        stopped(&self.run(scripts::STOP_POD, &args, timeout.saturating_add(MARGIN * 2)).await?)
+    }
+
+    /// There is no process to watch until the kubelet has started it, so this waits for that, however short `watch` is.
+    async fn start(&self, _watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start_from("").await
+    }
+
+    /// The options stay in the manifest, as they do after `kubeadm join`, because removing them would restart the member.
+    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let definition = self.installer.read(&self.site.binary).await?;
+        let text = Manifest::parse(&definition.file.text).and_then(|manifest| manifest.with_options(more));
+        definition.write(&text.map_err(|why| definition.refuse(Refusal::Failed, &why))?).await?;
+        self.start(watch).await
+    }
+
+    /// The kubelet stops the member when this manifest goes, so it stays until [`Self::end_joining`], the next stop or a reboot.
+    async fn start_once(&self, more: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let definition = self.installer.read(&self.site.binary).await?;
+        let text = Manifest::parse(&definition.file.text).and_then(|manifest| manifest.with_options(more));
+        self.start_from(&text.map_err(|why| definition.refuse(Refusal::Failed, &why))?).await
+    }
+
+    async fn end_joining(&self) -> Result<(), RuntimeError> {
+        self.run(scripts::END_ONCE_POD, &[], MARGIN).await.map(drop)
+    }
+
+    async fn start_dependents(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
+        log::read_with(self.installer.host, scripts::LOG_POD, &[&self.site.binary, &self.site.data_dir], cursor, limit)
+            .await
+    }
+
+    async fn create(&self, spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
+        let staged = staged_path(&self.installer.image.store, &spec.version, "etcd");
+        let name = self.installer.staged_image(&staged).await?;
+        let text = render_manifest(spec)?.replace(image::MASK, &name);
+        // The plan's description decides what is written, not what was observed.
+        let site = spec.site()?;
+        let args = [site.binary.as_str(), &site.data_dir, &text];
+        run_script(self.installer.host, scripts::CREATE_POD, &args, CREATE_DEADLINE).await.map(drop)
+    }
+
+    async fn remove(&self) -> Result<(), RuntimeError> {
+        let value = self.site.binary.clone();
+        Err(RuntimeError::Value { what: "member", value, rule: "is run by the kubelet, so quorate does not remove it" })
+    }
+
+    async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError> {
+        let (data, wal) = checked(at)?;
+        let args = [self.site.binary.as_str(), &data, &wal, check_id(id)?, if keeps_service { "yes" } else { "no" }];
+        Ok(run_script(self.installer.host, scripts::RETIRE_POD, &args, RENAME_DEADLINE).await?.texts("aside"))
+    }
+
+    /// The start has put the manifest back, which is all that a reboot needs.
+    async fn enable(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+}

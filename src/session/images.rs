@@ -1,0 +1,88 @@
+//! Finds the image of a release, pulls it on the hosts, and copies its programs to the controller.
+
+use std::path::Path;
+
+use futures_util::future::join_all;
+
+use crate::artifact::{Image, Platform, Release};
+use crate::host::Host;
+use crate::observe::inventory::{Engine, HostFacts};
+use crate::plan::images_for;
+use crate::runtime::{ImageDownload, RuntimeError, download_programs, pull_image};
+use crate::session::Session;
+use crate::session::plan::Live;
+use crate::units::{Hinted, Version};
+
+/// A reachable host of a declared member.
+struct Target<'a> {
+    host: &'a Host,
+    engine: Engine,
+    /// Its member already has the version.
+    has_version: bool,
+}
+
+/// Returns `None` if the release does not come from an image, because no host runs images of that architecture. The error lists why
+/// each possible image cannot be used.
+pub(super) async fn get(
+    session: &Session,
+    live: &Live,
+    (version, arch): (&Version, &str),
+    cache: &Path,
+) -> Option<Result<Release, String>> {
+    let (cluster, inventory) = (&session.cluster, &live.observation.inventory);
+    let targets = cluster.members.iter().filter(|_| cluster.runtime.uses_images()).filter_map(|member| {
+        let facts = inventory.member(&member.name)?.host.known().filter(|facts| facts.arch == arch)?;
+        let has_version = facts.member.as_ref().is_some_and(|own| own.binary.version.as_ref() == Some(version));
+        Some(Target { host: live.hosts.get(&member.name)?.as_ref().ok()?, engine: engine(facts)?, has_version })
+    });
+    let targets: Vec<Target<'_>> = targets.collect();
+    if targets.is_empty() {
+        return None;
+    }
+    let mut reasons = Vec::new();
+    for name in images_for(cluster, inventory, version) {
+        match fetch(session, &targets, &name, (version, arch), cache).await {
+            Ok(release) => return Some(Ok(release)),
+            Err(why) => reasons.push(why),
+        }
+    }
+    if reasons.is_empty() {
+        reasons.push("the tag of the members' image has no version, so the new tag is unknown".to_owned());
+    }
+    Some(Err(format!("no image of etcd {version} can be used: {}", reasons.join("; "))))
+}
+
+fn engine(facts: &HostFacts) -> Option<Engine> {
+    let own = facts.member.as_ref().and_then(|member| member.container.as_ref());
+    own.map(|container| container.engine).or_else(|| facts.pod.as_ref().map(|_| Engine::Kubelet))
+}
+
+async fn fetch(
+    session: &Session,
+    targets: &[Target<'_>],
+    name: &str,
+    (version, arch): (&Version, &str),
+    cache: &Path,
+) -> Result<Release, String> {
+    let describe = |error: RuntimeError| error.advised().seen;
+    // One host supplies the programs. Of the others, only those that will change need the image.
+    let source = targets.iter().find(|target| target.has_version).or(targets.first()).ok_or("no host is reachable")?;
+    let others = targets.iter().filter(|target| !target.has_version && !std::ptr::eq(*target, source));
+    let pulls = std::iter::once(source).chain(others).map(|target| pull_image(target.host, target.engine, name));
+    let digests: Vec<_> = join_all(pulls).await.into_iter().collect::<Result<_, _>>().map_err(describe)?;
+    let (name, platform) = (name.to_owned(), Platform::linux(arch));
+    let image = Image { name, digest: digests[0], version: version.clone(), platform };
+
+    let (lookup, place) = (image.clone(), cache.to_owned());
+    if let Ok(Some(release)) = tokio::task::spawn_blocking(move || lookup.cached(&place)).await {
+        return Ok(release);
+    }
+    let dir = tempfile::tempdir_in(cache).map_err(|error| format!("{}: {error}", cache.display()))?;
+    let (store, features) = (session.cluster.runtime.store(), session.modules.knowledge.features(version));
+    let unsupported_arch = features.unsupported_arch(arch);
+    let download =
+        ImageDownload { engine: source.engine, image: &image.name, store: &store, version, unsupported_arch };
+    download_programs(source.host, &download, dir.path()).await.map_err(describe)?;
+    let cache = cache.to_owned();
+    tokio::task::spawn_blocking(move || image.install(dir.path(), &cache)).await.map_err(|error| error.to_string())?
+}

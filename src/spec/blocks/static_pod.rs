@@ -1,0 +1,26 @@
+//! The `runtime "static_pod"` block.
+
+use super::super::eval::Cx;
+use super::super::model::{Runtime, StaticPod, store_dir};
+use super::super::rule::SpecRule;
+use super::super::section::{Schema, Section};
+use super::super::text;
+use super::paths;
+
+const SCHEMA: Schema = Schema { attributes: &["manifest", "store_dir"], blocks: &[] };
+
+pub fn read(section: &Section, cx: &mut Cx) -> Runtime {
+    let section = &section.checked_against(&SCHEMA, cx);
+    let manifest = paths::on_host(section, "manifest", cx).unwrap_or_else(|| StaticPod::KUBEADM_MANIFEST.to_owned());
+    let (dir, name) = manifest.rsplit_once('/').unwrap_or_default();
+    if dir.is_empty() || name.starts_with('.') {
+        let detail = format!(
+            "{} cannot be a static pod. Name a file in the kubelet's staticPodPath that is not hidden, such as \"{}\".",
+            text::quoted(&manifest),
+            StaticPod::KUBEADM_MANIFEST
+        );
+        cx.reports.error(SpecRule::Value, section.site_of_attribute("manifest"), "Invalid manifest path", detail);
+    }
+    let store_dir = paths::on_host(section, "store_dir", cx).unwrap_or_else(store_dir);
+    Runtime::StaticPod(StaticPod { manifest, store_dir })
+}
