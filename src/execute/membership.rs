@@ -20,7 +20,7 @@ use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::runtime::{DataPaths, Digest, MemberNow, Room, StartOutcome, StopOutcome};
 use crate::units::{Hinted, MemberId, MemberName};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// One effect on one member.
 struct Task<'t, 'w> {
@@ -201,9 +201,12 @@ impl<'w> Task<'_, 'w> {
             if !matches!(first, EffectResult::Done { .. }) {
                 return Ok(first);
             }
-            // The restart shows that its own configuration works, while the cluster does not depend on it yet.
-            runtime.end_joining().await?;
             runtime.enable().await?;
+            runtime.end_joining().await?;
+            if !joining.bypasses_config_file() {
+                return Ok(first);
+            }
+            // The restart shows that its config file works, while the cluster does not depend on it yet.
             self.stop(observer).await?;
         }
         observer.forget(self.name);

@@ -42,7 +42,8 @@ pub(crate) trait MemberRuntime: Send + Sync {
     /// Disables a stopped member and moves its data aside, with what [`Self::create`] made unless `keeps_service`.
     /// Returns the new paths.
     async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError>;
-    /// Makes the member start at boot again, after [`Self::retire`] has kept its service.
+    /// Makes the member start at boot again, after [`Self::retire`] has kept its service. Call it before
+    /// [`Self::end_joining`].
     async fn enable(&self) -> Result<(), RuntimeError>;
 
     /// Like [`Self::start_joining`], for arguments that a second start must never get. A runtime that writes them down

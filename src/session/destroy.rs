@@ -2,6 +2,7 @@
 
 use crate::plan::Input;
 use crate::plan::destroy::{self, Request};
+use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
 use crate::session::plan::{Live, Planned};
 use crate::session::releases::get;
@@ -31,6 +32,19 @@ impl Session {
         let mut plan = decide(&live).map_err(SessionError::Refused)?;
         self.add_test_restore_releases(&mut plan, &mut live, events).await?;
         Ok(Planned { plan, live })
+    }
+
+    /// Replaces the hints about missing members if an interrupted `destroy` has moved them aside.
+    pub(super) fn with_destroy_hint(&self, mut refusals: Vec<Refusal>) -> Vec<Refusal> {
+        if self.begun_destruction().is_some() {
+            let rules = [PlanRule::MemberFound, PlanRule::MemberHasData, PlanRule::CreatedOnce, PlanRule::HostsEmpty];
+            for refusal in refusals.iter_mut().filter(|refusal| rules.iter().any(|rule| refusal.is(*rule))) {
+                refusal.fix = "the cluster is partly destroyed. Finish that with `quorate destroy`, then create or \
+                               restore it"
+                    .to_owned();
+            }
+        }
+        refusals
     }
 
     /// Allows a new cluster under this name. Call it once no member is left. It has no effect unless `destroy` is the

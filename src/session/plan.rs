@@ -140,7 +140,7 @@ impl Session {
         if !refusals.is_empty() {
             return match self.back_to_declared(&mut live, events).await? {
                 Some(plan) => Ok(Planned { plan: self.with_adjusted_estimates(plan), live }),
-                None => Err(SessionError::Refused(refusals)),
+                None => Err(SessionError::Refused(self.with_destroy_hint(refusals))),
             };
         }
         tracing::debug!("fetching the releases");

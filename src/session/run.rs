@@ -161,9 +161,13 @@ fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
     })
 }
 
-/// Returns the step that waits for the cluster version, if only data comparisons follow it.
+/// Returns the step from whose start on the hosts no longer change: the wait for the cluster version if only data
+/// comparisons follow it, or the comparison that ends a membership change.
 fn last_to_change_hosts(plan: &Plan) -> Option<StepId> {
     let mut steps: Vec<_> = plan.steps().collect();
+    if plan.kind == Kind::Membership {
+        return steps.last().filter(|step| matches!(step.action, Action::CompareData { .. })).map(|step| step.id);
+    }
     while steps.pop_if(|step| matches!(step.action, Action::CompareData { .. })).is_some() {}
     steps.last().filter(|step| matches!(step.action, Action::Finish { .. })).map(|step| step.id)
 }

@@ -25,7 +25,7 @@ clear_hosts() {
   local host
   while read -r host _; do
     on_host "$host" 'systemctl --quiet stop "etcd*"
-      rm -rf /etc/systemd/system/{,multi-user.target.wants/}etcd* /var/lib/etcd* /usr/local/bin/etcd* /etc/etcd /etc/default/etcd*
+      rm -rf /etc/systemd/system/{,multi-user.target.wants/}etcd* /{var/lib,srv,opt}/etcd* /usr/local/bin/etcd* /etc/etcd /etc/default/etcd*
       systemctl daemon-reload; systemctl reset-failed' </dev/null
   done <"$LAB_DIR/hosts"
 }

@@ -17,7 +17,7 @@ use crate::execute::event::Event;
 use crate::execute::world::World;
 use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
-use crate::plan::model::{Action, Plan, StepId};
+use crate::plan::model::{Action, Kind, Plan, StepId};
 use crate::spec::model::{Availability, Probe};
 use crate::units::{Hinted, MemberName};
 
@@ -92,6 +92,7 @@ fn is_rolling(plan: &Plan) -> bool {
     // A cluster without quorum, or with a CORRUPT alarm, is already down when the run starts.
     let starts_down = plan.survivor().is_some() || plan.disarms_corrupt();
     !starts_down
+        && plan.kind != Kind::Destroy
         && plan.steps().any(|step| affects_clients(&step.action))
         && !plan.steps().any(|step| stops_all(&step.action))
 }

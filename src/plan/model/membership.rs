@@ -60,11 +60,19 @@ pub struct Joining {
     pub peer_urls: Vec<String>,
     /// False if the version has no learners, so that the member votes as soon as it is added.
     pub as_learner: bool,
-    /// The extra arguments of the first start, for a member whose own configuration does not make it join. It is then
-    /// restarted without them.
+    /// The extra arguments of the first start, for a member whose own configuration does not make it join. If they
+    /// stand in for its config file, it is then restarted without them.
     pub first_start: Vec<String>,
     /// How the member is retired again if it fails to join.
     pub on_failure: Retirement,
+}
+
+impl Joining {
+    /// Returns whether the first start ignores the member's config file. Otherwise it only differs from later starts in
+    /// options that etcd ignores once the member has data.
+    pub(crate) fn bypasses_config_file(&self) -> bool {
+        self.first_start.iter().any(|argument| argument == "--config-file=")
+    }
 }
 
 /// One journaled effect of a [`MembershipChange`].

@@ -28,7 +28,7 @@ main() {
     if command -v restorecon >/dev/null 2>&1; then
         restorecon -R -- "$file" "$data" "$bin" >/dev/null 2>&1
     fi
-    errors=$({ systemctl daemon-reload && systemctl enable -- "$unit"; } 2>&1) || refuse failed "enabling $unit: $errors"
+    errors=$({ systemctl enable --no-reload -- "$unit" && systemctl daemon-reload; } 2>&1) || refuse failed "enabling $unit: $errors"
     unit_props "$unit"
     emit file-state "$prop_file"
     finish ok

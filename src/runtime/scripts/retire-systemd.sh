@@ -4,7 +4,7 @@
 main() {
     service=$1 data=$2 wal=$3 id=$4
     shift 4
-    output=$(systemctl disable -- "$service" 2>&1) || refuse failed "disabling $service: $output"
+    output=$(systemctl disable --no-reload -- "$service" 2>&1) || refuse failed "disabling $service: $output"
     systemctl reset-failed -- "$service" >/dev/null 2>&1
     rm -f -- "$(joining_drop_in "$service")"
     move_data_aside "$data" "$wal"

@@ -100,8 +100,9 @@ pub(super) fn details(action: &MembershipAction) -> Vec<(&'static str, String)> 
             let what = if *keeps_service { "its data" } else { "its data, binary and service definition" };
             rows.push(("moves", format!("{what}, each to PATH.quorate-replaced-RUN")));
         }
-        MembershipChange::Join(Joining { first_start, .. }) if !first_start.is_empty() => {
-            rows.push(("start", format!("once with {}, then with its own configuration", first_start.join(" "))));
+        MembershipChange::Join(joining) if !joining.first_start.is_empty() => {
+            let then = if joining.bypasses_config_file() { ", then again with its config file" } else { "" };
+            rows.push(("start", format!("once with {}{then}", joining.first_start.join(" "))));
         }
         MembershipChange::ForceNewCluster { arguments, .. } => {
             rows.push(("start", format!("once with {}, then with its own configuration", arguments.join(" "))));

@@ -24,6 +24,7 @@ ctl() {
 secured_cluster() {
   local user
   lab_etcd 3.5.33 --tls --user etcd --hosts "$2" --set bcrypt-cost=4 "${@:3}"
+  ctl role add root
   for user in root client; do
     ctl user add "$user" --interactive=false <<<"$QUORATE_VAR_password"
     ctl user grant-role "$user" root

@@ -39,12 +39,12 @@ on_host h2 'ip rule del lookup 100'
 log "3 to 5"
 change
 assert_contains "$APPLIED" "unit file, copied from h1"
-assert_contains "$APPLIED" 'ETCD_NAME="h5"'
+assert_contains "$APPLIED" ETCD_NAME=h5
 for host in h4 h5; do
   assert_unit "$host" "active enabled"
   assert_eq "$(on_host "$host" cat /etc/systemd/system/etcd.service)" "$(on_host h1 cat /etc/systemd/system/etcd.service)" "the unit"
   assert_eq "$(on_host "$host" systemctl show -p SyslogIdentifier --value etcd)" "etcd-$host" "the drop-in"
-  assert_contains "$(on_host "$host" cat /etc/default/etcd)" 'ETCD_INITIAL_CLUSTER_STATE="existing"'
+  assert_contains "$(on_host "$host" cat /etc/default/etcd)" ETCD_INITIAL_CLUSTER_STATE=existing
   assert_eq "$(on_host "$host" stat -c %U /srv/etcd/member)" etcd "the owner of the data"
 done
 

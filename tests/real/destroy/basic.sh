@@ -78,7 +78,7 @@ m1_etcdctl put kept second >/dev/null
 kill_at outcome membership destroy
 backup=$(newest_backup)
 run_expect 1 quorate apply -auto-approve
-echo "$OUT$ERR"
+assert_contains "$OUT$ERR" "partly destroyed"
 run_expect 0 quorate destroy -auto-approve -json
 assert_contains "$OUT" "took the final backup $backup"
 assert_gone
@@ -96,4 +96,4 @@ run_expect 0 quorate apply -auto-approve
 assert_key ""
 run_expect 1 quorate rollback -auto-approve
 run_expect 0 quorate runs
-echo "$OUT"
+assert_contains "$OUT" destruction
