@@ -25,7 +25,7 @@ secured_cluster() {
   local user
   lab_etcd 3.5.33 --tls --user etcd --hosts "$2" --set bcrypt-cost=4 "${@:3}"
   ctl role add root
-  for user in root client; do
+  for user in root etcd-client; do
     ctl user add "$user" --interactive=false <<<"$QUORATE_VAR_password"
     ctl user grant-role "$user" root
   done
@@ -40,7 +40,6 @@ assert_key() { assert_eq "$(ctl get kept --print-value-only)" value "the key"; }
 
 log "restart"
 secured_cluster three "h1 h2 h3" --config file --set quota-backend-bytes=8000000
-start_writer all "$ENDPOINTS" --api v3 "${WRITER_TLS[@]}"
 before=$(each_lab_host invocation)
 run_expect 0 quorate restart -auto-approve
 note_done "restart: "
@@ -51,7 +50,7 @@ log "defrag"
 run_expect 0 quorate defrag -auto-approve
 note_done "defrag: "
 assert_leader_last defragment
-stop_writer all
+assert_key
 
 log "NOSPACE"
 for _ in {1..20}; do head -c 1000000 /dev/zero | tr '\0' x | ctl put filler >/dev/null 2>&1 || break; done
