@@ -230,16 +230,6 @@ impl Client {
     /// Checks that the client may take a snapshot, which needs the root role, the highest privilege that quorate uses.
     /// Only the start of the response is read.
     pub async fn may_take_snapshots(&self) -> Result<(), EtcdError> {
-        let endpoint = &self.inner.endpoint;
-        let (mut stream, fault) = self.begin_snapshot().await?;
-        match tokio::time::timeout(endpoint.deadline, stream.message()).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(super::grpc::explain(endpoint, &fault, super::snapshot::CALL, &status)),
-            Err(_) => Err(EtcdError::Deadline {
-                endpoint: endpoint.label.clone(),
-                request: super::snapshot::CALL.to_owned(),
-                deadline: endpoint.deadline,
-            }),
-        }
+        self.begin_snapshot().await.map(drop)
     }
 }

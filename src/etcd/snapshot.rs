@@ -121,6 +121,21 @@ impl StallDetector {
     }
 }
 
+/// A snapshot whose first chunk has arrived.
+pub(super) struct Chunks {
+    first: Option<pb::SnapshotResponse>,
+    rest: tonic::Streaming<pb::SnapshotResponse>,
+}
+
+impl Chunks {
+    async fn next_chunk(&mut self) -> Result<Option<pb::SnapshotResponse>, tonic::Status> {
+        match self.first.take() {
+            Some(chunk) => Ok(Some(chunk)),
+            None => self.rest.message().await,
+        }
+    }
+}
+
 /// Called with the bytes received so far and the size that the member announced.
 pub type SnapshotProgress<'a> = &'a (dyn Fn(Bytes, Bytes) + Send + Sync);
 
@@ -143,7 +158,7 @@ impl Client {
         let mut hasher = SnapshotHasher::default();
         let mut announced = None;
         while let Some(chunk) = pace
-            .wait_for(&endpoint.label, CALL, stream.message())
+            .wait_for(&endpoint.label, CALL, stream.next_chunk())
             .await?
             .map_err(|status| grpc::explain(endpoint, &fault, CALL, &status))?
         {
@@ -170,13 +185,16 @@ impl Client {
         self.check_snapshot(hasher, announced.unwrap_or(0))
     }
 
-    pub(super) async fn begin_snapshot(&self) -> Result<(tonic::Streaming<pb::SnapshotResponse>, Fault), EtcdError> {
+    /// Waits for the first chunk, because over TLS a denial follows the response headers, and must lead to a login.
+    pub(super) async fn begin_snapshot(&self) -> Result<(Chunks, Fault), EtcdError> {
         self.call_with_login(
             CALL,
             pb::SnapshotRequest {},
             self.inner.endpoint.deadline,
             |channel, request| async move {
-                pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).snapshot(request).await
+                let mut api = pb::maintenance_client::MaintenanceClient::with_origin(channel, origin());
+                let mut rest = api.snapshot(request).await?.into_inner();
+                Ok(tonic::Response::new(Chunks { first: rest.message().await?, rest }))
             },
         )
         .await

@@ -31,6 +31,8 @@ lab_etcd 3.5.33 --config env --hosts "h1 h2 h3"
 use_lab_spec env adopt 'release = "3.5.33"'
 change -replace=h2
 assert_unit h2 "active enabled"
+# It still runs with the options of its first start, which are no drift.
+run_expect 0 quorate drift
 log "a member whose host is gone"
 sed -i 's/member "h3" .*/member "h3" {\n    address = "10.77.0.99"\n    state   = "absent"\n  }/' "$SPEC"/*.hcl
 on_host h3 systemctl stop etcd

@@ -94,6 +94,7 @@ refused 3.5.33 created-once
 run_expect 0 quorate destroy -auto-approve
 run_expect 0 quorate apply -auto-approve
 assert_key ""
-run_expect 1 quorate rollback -auto-approve
+run_expect 0 quorate rollback -auto-approve
+assert_contains "$OUT" "Nothing to roll back"
 run_expect 0 quorate runs
 assert_contains "$OUT" destruction
