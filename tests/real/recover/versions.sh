@@ -28,3 +28,17 @@ for release in ${RECOVER_RELEASES:-3.4.23 3.5.33 3.6.14 3.7.1}; do
   is_recovered key "$release"
   "$TESTS/cluster/stop" "$SPEC"
 done
+
+log "3.4.23, after all members were killed"
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23
+use_members_spec crashed 3.4.23
+unset ETCDCTL_USER
+run_expect 0 quorate apply -auto-approve
+ctl m1 put key confirmed
+ctl m1 put other unconfirmed
+ctl m1 get other
+stop_manually m1 KILL
+lose_data m2 m3
+run_expect 0 quorate recover -auto-approve
+assert_contains "$OUT" "may discard log entries"
+is_recovered key confirmed
