@@ -20,6 +20,7 @@ main() {
     variables='ETCD_INITIAL_CLUSTER ETCD_INITIAL_CLUSTER_STATE'
     case $2 in *'"--config-file="'*) variables="$variables ETCD_CONFIG_FILE" ;; esac
     case $2 in *--force-new-cluster=*) variables="$variables ETCD_FORCE_NEW_CLUSTER" ;; esac
+    case $2 in *--snapshot-count=*) variables="$variables ETCD_SNAPSHOT_COUNT" ;; esac
     if [ -n "${3-}" ]; then trap '' HUP INT PIPE TERM; fi
     output=$({ mkdir -p -- "${drop_in%/*}" &&
         printf '[Service]\nExecStart=\nExecStart=%s %s\nUnsetEnvironment=%s\n' "$command" "$2" "$variables" >"$drop_in.part" &&

@@ -10,7 +10,7 @@
 # shellcheck source=tests/specs/recover.sh
 . "$TESTS/specs/recover.sh"
 
-for release in ${RECOVER_RELEASES:-3.4.23 3.5.33 3.6.14 3.7.1}; do
+for release in ${RECOVER_RELEASES-3.4.23 3.5.33 3.6.14 3.7.1}; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_members_spec "v$release" "$release"
@@ -29,16 +29,15 @@ for release in ${RECOVER_RELEASES:-3.4.23 3.5.33 3.6.14 3.7.1}; do
   "$TESTS/cluster/stop" "$SPEC"
 done
 
+# The survivor's WAL does not record its last write as committed, but its database has it.
 log "3.4.23, after all members were killed"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23
 use_members_spec crashed 3.4.23
 unset ETCDCTL_USER
 run_expect 0 quorate apply -auto-approve
-ctl m1 put key confirmed
-ctl m1 put other unconfirmed
-ctl m1 get other
+ctl m1 put key unconfirmed
+wait_for 20 "the write is in the database" grep -q unconfirmed "$SPEC/members/m1/data/member/snap/db"
 stop_manually m1 KILL
 lose_data m2 m3
 run_expect 0 quorate recover -auto-approve
-assert_contains "$OUT" "may discard log entries"
-is_recovered key confirmed
+is_recovered key unconfirmed

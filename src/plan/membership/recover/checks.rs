@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
 use super::survivor::Survivor;
-use crate::knowledge::Feature;
 use crate::observe::inventory::{EtcdFacts, FailureKind};
 use crate::plan::checks::disk_space::HEADROOM;
 use crate::plan::checks::findings::{Findings, RefusalText};
@@ -90,7 +89,7 @@ pub fn choose<'a>(
     check_no_hidden_quorum(input, survey, request, &voters, findings);
     check_can_start(input, request, &chosen, findings);
     survivors.retain(|other| other.cluster_id == chosen.cluster_id);
-    warn_of_loss(input, (&chosen, &survivors), &voters, findings);
+    warn_of_loss((&chosen, &survivors), &voters, findings);
     Some(chosen)
 }
 
@@ -309,12 +308,7 @@ fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, 
     }
 }
 
-fn warn_of_loss(
-    input: &Input<'_>,
-    (chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]),
-    voters: &Voters,
-    findings: &mut Findings,
-) {
+fn warn_of_loss((chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]), voters: &Voters, findings: &mut Findings) {
     let (name, commit) = (chosen.name(), chosen.commit);
     let logs: Vec<String> = survivors.iter().map(|it| format!("{} {}", it.name(), it.commit)).collect();
     findings.pass(PlanRule::SurvivorFound, format!("committed raft index: {}", logs.join(", ")));
@@ -342,15 +336,6 @@ fn warn_of_loss(
             listed(survivors.iter().map(|survivor| survivor.name().as_str()))
         );
         findings.warn(PlanRule::QuorumLost, None, text, None);
-    }
-    let keeps_applied = input.knowledge.features(chosen.version).has(Feature::ForcedStartKeepsApplied);
-    if !keeps_applied && chosen.last.is_some_and(|last| last > commit) {
-        let text = format!(
-            "etcd {} may discard log entries that the database of {name} already contains, and then skip as many \
-             new ones. Afterwards, restore the backup that this run takes, which rebuilds the log",
-            chosen.version
-        );
-        findings.warn(PlanRule::RecoveryLosesWrites, None, text, None);
     }
 }
 

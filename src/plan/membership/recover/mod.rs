@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::Changes;
 use super::{Purpose, joining, only, plan_changes, steps};
+use crate::knowledge::Feature;
 use crate::observe::inventory::{Inventory, Observed};
 use crate::observe::wal::LogEnd;
 use crate::plan::checks::findings::Findings;
@@ -158,6 +159,11 @@ fn with_forced_start(input: &Input<'_>, request: &Request, survivor: &Survivor<'
     let copy = create::step(copy, why, Vec::new(), Undo::NothingToUndo, estimate::transfer(size));
 
     let mut arguments = joining::instead_of_config_file(facts, survivor.version, input.knowledge);
+    if !input.knowledge.features(survivor.version).has(Feature::ForcedStartKeepsApplied) {
+        // The database may contain entries that the log loses, so members that replay the log would differ from the
+        // survivor. After a raft snapshot and a restart, they get its database instead.
+        arguments.push("--snapshot-count=1".to_owned());
+    }
     arguments.push("--force-new-cluster=true".to_owned());
     let (cluster_id, lost) = (survivor.cluster_id, request.lost.clone());
     let force = steps::action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });
