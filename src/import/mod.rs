@@ -7,6 +7,7 @@
 
 mod access;
 pub(crate) mod ansible;
+mod container;
 mod draft;
 mod runner;
 mod settings;
@@ -54,6 +55,8 @@ pub enum RunBy {
     Unit(String),
     /// The manifest of a static pod.
     StaticPod(String),
+    /// A unit or a Compose file that starts a container. A host may have its own unit.
+    Container(crate::spec::model::Container),
 }
 
 /// The sensitive variable that holds the etcd user's password in the spec.

@@ -7,7 +7,7 @@ use super::text::quoted;
 use super::{ImportError, ImportRequest, RunBy, Target, access};
 use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
-use crate::units::{Advised, MemberName};
+use crate::units::{Advised, Hinted, MemberName};
 
 /// Units that run logins or scheduled jobs. An etcd that was started by hand may belong to one of them, and stopping
 /// that unit could lock all users out.
@@ -19,7 +19,7 @@ impl RunBy {
     pub(crate) fn members_dir(&self) -> Option<&str> {
         match self {
             Self::Folder(dir) => Some(dir),
-            Self::Unit(_) | Self::StaticPod(_) => None,
+            Self::Unit(_) | Self::StaticPod(_) | Self::Container(_) => None,
         }
     }
 
@@ -34,6 +34,7 @@ impl RunBy {
             Self::StaticPod(manifest) => {
                 format!("  runtime \"static_pod\" {{\n    manifest = {}\n  }}\n", quoted(manifest))
             }
+            Self::Container(container) => super::container::spec_block(container),
             Self::Folder(dir) => format!("  runtime \"process\" {{\n    dir = {}\n  }}\n", quoted(dir)),
         }
     }
@@ -44,6 +45,7 @@ impl ImportRequest {
     pub(super) fn unit_of<'a>(&'a self, target: &'a Target) -> Option<&'a str> {
         match &self.run_by {
             RunBy::Unit(default_unit) => Some(target.unit.as_ref().unwrap_or(default_unit)),
+            RunBy::Container(container) => target.unit.as_deref().or(container.unit.as_deref()),
             RunBy::Folder(_) | RunBy::StaticPod(_) => None,
         }
     }
@@ -56,7 +58,7 @@ fn dedicated_unit(process: &EtcdProcess) -> Option<&str> {
 
 /// Returns the candidate etcd processes on a host. If the user gave an endpoint, this is the process that serves it,
 /// provided that its arguments show that.
-fn candidates<'a>(host: &'a HostFacts, target: Option<&Target>) -> Vec<&'a EtcdProcess> {
+pub(super) fn candidates<'a>(host: &'a HostFacts, target: Option<&Target>) -> Vec<&'a EtcdProcess> {
     let Some(port) = target.and_then(|target| target.client_port) else { return host.processes.iter().collect() };
     let (with_urls, without_urls): (Vec<_>, Vec<_>) =
         host.processes.iter().partition(|process| process.listen_client_urls.is_some());
@@ -95,6 +97,10 @@ pub(super) fn check_endpoints_served(request: &ImportRequest, inventory: &Invent
 /// Records what runs the existing etcd processes, if it differs from the request: a unit on each host, or one process
 /// directory for all.
 pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory) -> Result<(), ImportError> {
+    super::container::record_launchers(request, inventory)?;
+    if matches!(request.run_by, RunBy::Container(_)) {
+        return Ok(());
+    }
     let mut found: Vec<(usize, RunBy)> = Vec::new();
     for (index, (view, target)) in inventory.members.iter().zip(&request.targets).enumerate() {
         let others = request.unit_of(target).map(|unit| other_runners(view, target, unit)).unwrap_or_default();
@@ -118,7 +124,7 @@ pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory)
     for (index, other) in found {
         match other {
             RunBy::Unit(unit) => request.targets[index].unit = Some(unit),
-            RunBy::Folder(_) | RunBy::StaticPod(_) => request.run_by = other,
+            RunBy::Folder(_) | RunBy::StaticPod(_) | RunBy::Container(_) => request.run_by = other,
         }
     }
     choose_default_unit(request);
@@ -161,6 +167,7 @@ fn options(runners: &BTreeSet<RunBy>) -> String {
         RunBy::Folder(dir) => format!("-process={dir}"),
         RunBy::Unit(unit) => format!("-unit={unit}"),
         RunBy::StaticPod(manifest) => format!("the endpoint URL of {manifest}"),
+        RunBy::Container(container) => format!("the endpoint URL of {}", container.definition_path()),
     });
     options.collect::<Vec<_>>().join(" or ")
 }
@@ -244,6 +251,10 @@ pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, requ
                 format!("{host}: no etcd is running, under {unit} or otherwise")
             }
         },
+        (Some(facts), RunBy::Container(_)) => {
+            let advice = facts.launch.problem.iter().flat_map(Hinted::hints).collect();
+            Advised { seen: format!("{host}: {}", facts.notes.join("; ")), advice }.pack()
+        }
         (Some(facts), RunBy::StaticPod(_)) => format!("{host}: {}", facts.notes.join("; ")),
         (Some(_), RunBy::Folder(dir)) => format!("{host}: no member started by quorate is running under {dir}"),
         (None, _) => {

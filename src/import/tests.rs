@@ -147,7 +147,7 @@ fn member_in_a_container_is_not_adopted() {
     });
     let error = follow(&named(), &contained.inventory).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.12: process 700 runs /usr/bin/etcd in a container"), "{error}");
-    assert!(error.contains("\n  do: quorate upgrades only members that systemd runs"), "{error}");
+    assert!(error.contains("\n  do: have a systemd unit, a Compose file"), "{error}");
 }
 
 /// Each member runs under its own unit, and none of these units was observed. A template unit has an instance for any

@@ -83,7 +83,11 @@ pub fn target(
     });
     let from_address = from_addresses.find_map(|(name, url)| (name == OPTION).then_some(url));
     let listen = option(OPTION).or(from_address.as_deref()).unwrap_or(DEFAULT_CLIENT_URL);
-    let url = listen.split(',').find_map(|url| parse(url.trim()));
+    let url = reachable(Some(facts), listen);
+    // A container that publishes no client port may have an address of its own.
+    let is_isolated = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
+    let advertised = option("advertise-client-urls").filter(|_| is_isolated);
+    let url = url.or_else(|| advertised?.split(',').find_map(|url| parse(url.trim())));
     let url = url.ok_or_else(|| format!("none of the member's listen-client-urls can be dialed: {listen:?}"))?;
     Ok(dial_target(&url, server_name(Some(facts), member)))
 }
@@ -99,7 +103,7 @@ pub fn http_targets(
 ) -> Vec<Target> {
     const OPTION: &str = "listen-client-http-urls";
     let endpoint = |urls: &str| {
-        let url = urls.split(',').find_map(|url| parse(url.trim()))?;
+        let url = reachable(facts, urls)?;
         Some(dial_target(&url, server_name(facts, member)))
     };
     let current = facts.and_then(|facts| facts.option(OPTION)).and_then(|option| endpoint(&option.value));
@@ -111,6 +115,17 @@ pub fn http_targets(
         }
     }
     if endpoints.len() > 1 { endpoints } else { Vec::new() }
+}
+
+/// Returns the first listen URL that the member's host can dial, which for a container with its own network is a published port.
+fn reachable(facts: Option<&MemberFacts>, listen: &str) -> Option<Url> {
+    let mut urls = listen.split(',').filter_map(|url| parse(url.trim()));
+    let Some(ports) = facts.and_then(|facts| facts.container.as_ref()?.ports.as_ref()) else { return urls.next() };
+    urls.find_map(|url| {
+        let published = ports.iter().find(|published| published.inner == url.port)?;
+        let host = if published.address.is_empty() { "0.0.0.0" } else { &published.address };
+        Some(Url { tls: url.tls, host: host.to_owned(), port: published.port })
+    })
 }
 
 /// Returns the name that the member's server certificate should be valid for.

@@ -7,8 +7,8 @@ use time::OffsetDateTime;
 use crate::knowledge::Knowledge;
 use crate::observe::certificates;
 use crate::observe::inventory::{
-    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, HostFacts, MemberFacts, NextStart,
-    RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM,
+    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, HostFacts, LaunchFacts, MemberFacts,
+    NextStart, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM,
 };
 use crate::observe::member::{
     AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, resolve, version_of,
@@ -36,6 +36,7 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
     let mut host = HostFacts {
         pod: None,
         etcd_manifests: output.etcd_manifests.clone(),
+        launch: LaunchFacts { launchers: output.launch.launchers(), ..LaunchFacts::default() },
         hostname: output.hostname.clone(),
         arch: arch(&output.machine),
         os: output.os.clone(),

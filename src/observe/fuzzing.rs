@@ -88,6 +88,13 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
     for exec in [properties.exec_start(), systemd::parse_busctl_exec(exec)].into_iter().flatten() {
         command_line(&systemd::expanded(&exec.args, &environment), &environment);
     }
+    // The same text as a wrapper script.
+    for words in super::shell_script::expanded_commands(file, &environment, &[]) {
+        if let Some(run) = super::run_command::RunCommand::parse(&words) {
+            assert!(run.image_at < words.len() && run.arguments_at.is_none_or(|at| at <= words.len()));
+            let _ = (run.mounts(), run.ports());
+        }
+    }
 }
 
 /// Parses a command line and an environment.

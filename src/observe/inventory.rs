@@ -3,6 +3,7 @@
 mod container;
 mod data_dir;
 mod failure;
+mod launch;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
@@ -14,6 +15,8 @@ pub use container::{ContainerFacts, Engine, Mount, PodFacts};
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 pub(crate) use failure::Unobserved;
 pub use failure::{Failure, FailureKind};
+pub(crate) use launch::{ComposeFacts, LaunchProblem, Launcher};
+pub use launch::{LaunchFacts, PublishedPort};
 
 use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
@@ -156,6 +159,9 @@ pub struct HostFacts {
     /// The static pods on the host that run etcd.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub etcd_manifests: Vec<String>,
+    /// How Docker and podman start etcd on the host. Not stored.
+    #[serde(skip)]
+    pub launch: LaunchFacts,
     /// The names and cluster tokens of other members with data in the `process` runtime's directory, if the declared
     /// member is absent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

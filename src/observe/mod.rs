@@ -20,6 +20,7 @@ mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 pub mod inventory;
+mod launch;
 pub(crate) mod manifest;
 mod member;
 mod observation;
@@ -29,8 +30,10 @@ mod probe;
 mod probe_output;
 mod records;
 mod restart;
+pub(crate) mod run_command;
 pub(crate) mod runtimes;
 pub mod settings;
+pub(crate) mod shell_script;
 mod specifiers;
 pub(crate) mod systemd;
 #[cfg(test)]

@@ -20,6 +20,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("probe/manifest.sh"),
     include_str!("probe/image.sh"),
     include_str!("probe/pod.sh"),
+    include_str!("probe/compose.sh"),
+    include_str!("probe/container.sh"),
     include_str!("probe/data.sh"),
     include_str!("probe/files.sh"),
     include_str!("probe/exit.sh"),

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{Device, Elsewhere};
+use crate::observe::launch::LaunchRecords;
 use crate::observe::records::Record;
 use crate::observe::runtimes::PodRecords;
 use crate::observe::systemd;
@@ -33,6 +34,7 @@ pub struct ProbeOutput {
     pub unit: Option<Unit>,
     pub managed: Option<Managed>,
     pub pod: PodRecords,
+    pub launch: LaunchRecords,
     pub etcd_manifests: Vec<String>,
     /// The name and token of other members with data in the same directory, if the declared member is absent.
     pub beside: Vec<(String, String)>,
@@ -368,6 +370,7 @@ impl ProbeOutput {
             }
             "etcd-manifest" => self.etcd_manifests.push(record.text.clone()),
             key if key.starts_with("manifest") => self.pod.apply(record),
+            key if key.starts_with("launch-") => self.launch.apply(record),
             "more-processes" => self.more_processes = true,
             "unit" => self.unit.get_or_insert_default().properties = systemd::Properties::parse(&text()),
             "exec" => self.unit.get_or_insert_default().exec = systemd::parse_busctl_exec(&text()),

@@ -33,12 +33,23 @@ pub enum SettingsKind {
     ConfigFile,
     /// The manifest of a static pod.
     Manifest,
+    /// A unit, a drop-in or a Quadlet file that starts a container.
+    ContainerUnit,
+    /// A script that starts a container.
+    ContainerScript,
+    /// A Compose file.
+    Compose,
 }
 
 impl SettingsKind {
     /// Whether the file also names the member's image. That name is masked in its text and in its edits.
     pub(crate) fn names_image(self) -> bool {
-        matches!(self, Self::Manifest)
+        self == Self::Manifest || self.starts_container()
+    }
+
+    /// Whether the file has Docker or podman start the member.
+    pub(crate) fn starts_container(self) -> bool {
+        matches!(self, Self::ContainerUnit | Self::ContainerScript | Self::Compose)
     }
 }
 

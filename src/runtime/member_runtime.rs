@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
+use super::container::ContainerMember;
 use super::image::ImageInstaller;
 use super::process::ProcessMember;
 use super::static_pod::PodMember;
@@ -88,6 +89,9 @@ pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn Memb
         Service::Systemd { unit } => Box::new(SystemdMember { host, site, unit }),
         Service::Process { dir } => Box::new(ProcessMember { host, site, dir }),
         Service::StaticPod { image } => Box::new(PodMember { site, installer: ImageInstaller { host, image } }),
+        Service::Container { container } => {
+            Box::new(ContainerMember { site, container, installer: ImageInstaller { host, image: &container.image } })
+        }
     }
 }
 
@@ -96,5 +100,6 @@ pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
         Runtime::Systemd(systemd) => systemd,
         Runtime::Process(process) => process,
         Runtime::StaticPod(pod) => pod,
+        Runtime::Container(container) => container,
     }
 }

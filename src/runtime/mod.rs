@@ -9,6 +9,7 @@
 //! replaces a file or directory that it cannot identify.
 
 mod binary;
+mod container;
 mod copy_progress;
 mod create;
 mod create_spec;
@@ -46,6 +47,7 @@ pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
     find_kept, keep_binary, prepare_swap, swap_back, swap_binary,
 };
+pub use container::ContainerSite;
 pub use copy_progress::CopyProgress;
 pub use create::{create, remove_created};
 pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate, member_args};

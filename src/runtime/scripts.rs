@@ -71,6 +71,10 @@ scripts! {
     STAGE_IMAGE = "stage the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];
     SAVE_IMAGE = "record the old image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "lib-save.sh", "save-image.sh"];
     READ_DEFINITION = "read the member's files", ["lib-common.sh", "../../observe/probe/manifest.sh", "read-definition.sh"];
+    STOP_CONTAINER = "stop", ["lib-common.sh", "lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "stop-container.sh"];
+    START_CONTAINER = "start", ["lib-common.sh", "lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "start-container.sh"];
+    NOW_CONTAINER = "check the member", ["lib-common.sh", "lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "status-container.sh"];
+    LOG_CONTAINER = "read the log", ["lib-common.sh", "lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "log-container.sh"];
     STOP_POD = "stop", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "stop-pod.sh"];
     START_POD = "start", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "start-pod.sh"];
     END_ONCE_POD = "remove the temporary manifest", ["lib-common.sh", "../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "end-once-pod.sh"];

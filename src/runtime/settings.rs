@@ -70,7 +70,8 @@ pub(super) async fn apply_edit(
     let kept = keep.map(|keep| check_path("saved file", &keep.path)).transpose()?.unwrap_or_default();
     let reserve = reserve.map(|path| check_path("saved file", path)).transpose()?.unwrap_or_default();
     let reload = match edit.kind {
-        SettingsKind::Unit => "yes",
+        SettingsKind::Unit | SettingsKind::ContainerUnit => "yes",
+        SettingsKind::ContainerScript | SettingsKind::Compose => "no",
         SettingsKind::DropIn => "ours",
         SettingsKind::Arguments | SettingsKind::Environment | SettingsKind::ConfigFile | SettingsKind::Manifest => "no",
     };

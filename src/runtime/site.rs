@@ -29,6 +29,8 @@ pub enum Service {
     Process { dir: String },
     /// The kubelet. The site's `binary` is the manifest.
     StaticPod { image: super::ImageSite },
+    /// Docker or podman.
+    Container { container: super::ContainerSite },
 }
 
 /// Returns the directory in which quorate stores releases on a host.

@@ -9,6 +9,7 @@ use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::observe::manifest::Manifest;
 use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
+use crate::settings::container::ContainerFile;
 use crate::settings::decide::{Context, Decision, Setting, by_live_names, decide};
 use crate::settings::environment::{Changes, Variable};
 use crate::settings::from_variables::{self, variable};
@@ -236,6 +237,11 @@ impl Rewriter<'_> {
             }
             return true;
         }
+        if self.facts.container.as_ref().is_some_and(|container| container.file_kind.starts_container()) {
+            let is_added = self.add_to_container_environment(&name, &value).is_some();
+            environment.extend(is_added.then_some((name, value)));
+            return is_added;
+        }
         let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit)));
         let Some(&file) = self.of_kind(SettingsKind::Environment).last() else { return false };
         let is_added = command.is_ok_and(|command| command.is_behind_shell() && !from_variables::uses(&command, &name))
@@ -244,6 +250,25 @@ impl Rewriter<'_> {
                 .is_ok();
         environment.extend(is_added.then_some((name, value)));
         is_added
+    }
+
+    /// The file that starts the member's container, if it has one.
+    fn container_file(&self) -> Option<(usize, Result<ContainerFile<'_>, String>)> {
+        let index = self.texts.iter().position(|file| file.kind.starts_container())?;
+        let service = self.facts.container.as_ref()?.name.as_deref().unwrap_or_default();
+        Some((index, ContainerFile::read(&self.texts[index], service)))
+    }
+
+    /// Adds a variable next to the last of etcd's variables, unless the container gets its options as arguments.
+    fn add_to_container_environment(&mut self, name: &str, value: &str) -> Option<()> {
+        let (file, _) = self.variables().into_iter().rfind(|(_, variable)| variable.name.starts_with("ETCD_"))?;
+        let text = match self.container_file() {
+            _ if !self.words.is_empty() => return None,
+            Some((index, own)) if index == file => own.ok()?.add_variable(name, value),
+            // The engines read quotes in such a file literally.
+            _ => environment::add_variable(&self.texts[file].text, name, unit::is_safe(value).then_some(value)?),
+        };
+        self.commit(file, text.ok()?).ok()
     }
 
     /// Adds an option to the config file if there is one, because that overrides everything else. Otherwise adds it to
@@ -263,6 +288,9 @@ impl Rewriter<'_> {
         } else if let [index] = self.of_kind(SettingsKind::Manifest)[..] {
             let text =
                 Manifest::parse(&self.texts[index].text).and_then(|own| own.with_options(std::slice::from_ref(&word)));
+            text.and_then(|text| self.commit(index, text)).map(|()| args.push(word))
+        } else if let Some((index, own)) = self.container_file() {
+            let text = own.and_then(|own| own.add_argument(&word));
             text.and_then(|text| self.commit(index, text)).map(|()| args.push(word))
         } else {
             self.add_to_unit(&word).map(|()| args.insert(0, word))
@@ -333,6 +361,14 @@ impl Rewriter<'_> {
             let changes = command_line::words(&words, &self.by_name(&words, settings, decisions)?, self.knowledge);
             let each = words.chunks(1).zip(changes.chunks(1)).map(|(word, change)| command_line::applied(word, change));
             let text = manifest.with_args(each.collect())?;
+            return self.commit(index, text);
+        }
+        if let Some((index, own)) = self.container_file() {
+            let own = own?;
+            let words = own.arguments();
+            let changes = command_line::words(&words, &self.by_name(&words, settings, decisions)?, self.knowledge);
+            let each = words.chunks(1).zip(changes.chunks(1)).map(|(word, change)| command_line::applied(word, change));
+            let text = own.with_arguments(each.collect())?;
             return self.commit(index, text);
         }
         if let [index] = self.of_kind(SettingsKind::Arguments)[..] {
@@ -425,6 +461,9 @@ impl Rewriter<'_> {
             let from_file = environment::variables(&self.texts[file].text).unwrap_or_default();
             all.extend(from_file.into_iter().map(|variable| (file, variable)));
         }
+        if let Some((file, Ok(own))) = self.container_file() {
+            all.extend(own.variables().into_iter().map(|variable| (file, variable)));
+        }
         all
     }
 
@@ -445,8 +484,13 @@ impl Rewriter<'_> {
         }
         for (file, changes) in changes {
             let SettingsFile { kind, text, .. } = &self.texts[file];
-            let text = match kind {
-                SettingsKind::Unit => unit_variables::edited(text, &changes),
+            let needs_quotes = changes.values().flatten().any(|(_, value)| !unit::is_safe(value));
+            let text = match (kind, self.container_file()) {
+                (SettingsKind::Unit, _) => unit_variables::edited(text, &changes),
+                (_, Some((index, own))) if index == file => own.and_then(|own| own.with_variables(&changes)),
+                _ if needs_quotes && self.facts.container.is_some() => {
+                    Err("the value needs quotes, which a container's environment file does not have".to_owned())
+                }
                 _ => environment::edited(text, &changes),
             };
             self.commit(file, text?)?;

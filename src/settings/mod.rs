@@ -11,6 +11,7 @@
 mod command_line;
 mod config_file;
 mod config_value;
+mod container;
 mod decide;
 mod drop_in;
 mod environment;

@@ -78,6 +78,11 @@ impl Command {
         self.program.program_name().starts_with("etcd")
     }
 
+    /// The program and its arguments.
+    pub fn with_program(self) -> Vec<Token> {
+        [vec![self.program], self.words].concat()
+    }
+
     pub fn is_behind_shell(&self) -> bool {
         self.line.first() != Some(&self.program)
     }

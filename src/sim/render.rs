@@ -241,6 +241,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
     HostFacts {
         pod: None,
         etcd_manifests: Vec::new(),
+        launch: Default::default(),
         client_certificate: None,
         hostname: format!("db{no}"),
         arch: ARCH.to_owned(),

@@ -16,6 +16,7 @@ impl Runtime {
         match self {
             Self::Systemd(systemd) => systemd.store_dir.clone(),
             Self::StaticPod(pod) => pod.store_dir.clone(),
+            Self::Container(container) => container.store_dir.clone(),
             Self::Process(Process { dir }) => format!("{}/.quorate", dir.trim_end_matches('/')),
         }
     }
@@ -28,6 +29,9 @@ impl Runtime {
         match self {
             Self::Systemd(systemd) => ("/run/quorate".to_owned(), systemd.unit.clone()),
             Self::Process(_) => (self.store(), "members".to_owned()),
+            Self::Container(container) => {
+                ("/run/quorate".to_owned(), container.unit.clone().unwrap_or_else(|| "compose".to_owned()))
+            }
             Self::StaticPod(pod) => {
                 let name = pod.manifest.rsplit('/').next().unwrap_or_default();
                 ("/run/quorate".to_owned(), name.replace(|c: char| !c.is_ascii_alphanumeric() && c != '.', "-"))
@@ -41,14 +45,14 @@ impl Runtime {
         match self {
             Self::Systemd(systemd) => systemd.ownership == Ownership::Managed,
             Self::Process(_) => true,
-            Self::StaticPod(_) => false,
+            Self::StaticPod(_) | Self::Container(_) => false,
         }
     }
 
     /// Whether a member keeps running when the files that set its options are edited.
     pub(crate) fn edits_without_restart(&self) -> bool {
         match self {
-            Self::Systemd(_) | Self::Process(_) => true,
+            Self::Systemd(_) | Self::Process(_) | Self::Container(_) => true,
             Self::StaticPod(_) => false,
         }
     }
@@ -56,7 +60,7 @@ impl Runtime {
     /// Whether a host is expected to run only one etcd, which may then use the standard ports on loopback.
     pub(crate) fn has_dedicated_hosts(&self) -> bool {
         match self {
-            Self::Systemd(_) | Self::StaticPod(_) => true,
+            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) => true,
             Self::Process(_) => false,
         }
     }
@@ -65,14 +69,14 @@ impl Runtime {
     pub(crate) fn service_account(&self) -> Option<&str> {
         match self {
             Self::Systemd(systemd) => Some(&systemd.user),
-            Self::Process(_) | Self::StaticPod(_) => None,
+            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) => None,
         }
     }
 
     /// The data directory of a created member whose block does not set one.
     pub(crate) fn default_data_dir(&self, member: &MemberName) -> String {
         match self {
-            Self::Systemd(_) | Self::StaticPod(_) => DEFAULT_DATA_DIR.to_owned(),
+            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) => DEFAULT_DATA_DIR.to_owned(),
             Self::Process(process) => format!("{}/{member}/data", process.dir.trim_end_matches('/')),
         }
     }
@@ -83,7 +87,7 @@ impl Runtime {
             Self::Systemd(systemd) => {
                 self.is_managed().then(|| format!("{}/etcd", systemd.bin_dir.trim_end_matches('/')))
             }
-            Self::Process(_) | Self::StaticPod(_) => None,
+            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) => None,
         }
     }
 
@@ -91,7 +95,15 @@ impl Runtime {
     pub(crate) fn uses_images(&self) -> bool {
         match self {
             Self::Systemd(_) | Self::Process(_) => false,
-            Self::StaticPod(_) => true,
+            Self::StaticPod(_) | Self::Container(_) => true,
+        }
+    }
+
+    /// Whether members can be added, removed and started with other bootstrap options.
+    pub(crate) fn changes_membership(&self) -> bool {
+        match self {
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) => true,
+            Self::Container(_) => false,
         }
     }
 
@@ -106,14 +118,14 @@ impl Runtime {
             Self::Systemd(_) => true,
             // Each member has its own copy.
             Self::Process(_) => false,
-            Self::StaticPod(_) => false,
+            Self::StaticPod(_) | Self::Container(_) => false,
         }
     }
 
     /// Whether an etcd that runs `exe` may belong to a cluster that keeps its releases in the same [`store`](Self::store).
     pub(crate) fn may_share_store_with(&self, exe: &Path) -> bool {
         match self {
-            Self::Systemd(_) | Self::StaticPod(_) => true,
+            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) => true,
             // A binary that runs from the store itself is already known to be in use.
             Self::Process(process) => exe.starts_with(&process.dir) && !exe.starts_with(self.store()),
         }

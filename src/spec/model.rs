@@ -124,6 +124,7 @@ pub enum Runtime {
     Systemd(Systemd),
     Process(Process),
     StaticPod(StaticPod),
+    Container(Container),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,6 +179,34 @@ pub struct StaticPod {
 
 impl StaticPod {
     pub(crate) const KUBEADM_MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
+}
+
+/// A container of Docker or podman on each host. At least one of `unit` and `compose_file` is set.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Container {
+    /// The unit that starts the container. A member can override it.
+    pub unit: Option<String>,
+    /// The Compose file that defines the container.
+    pub compose_file: Option<String>,
+    /// The service in that file. Defaults to the only one that runs etcd.
+    pub service: Option<String>,
+    /// The directory for the programs of staged and old images.
+    pub store_dir: String,
+}
+
+impl Container {
+    /// The unit as an adopted one, so that it gets the same checks.
+    pub(crate) fn as_systemd(&self) -> Option<Systemd> {
+        let (unit, store_dir) = (self.unit.clone()?, self.store_dir.clone());
+        Some(Systemd { unit, ownership: Ownership::Adopted, bin_dir: String::new(), user: String::new(), store_dir })
+    }
+
+    /// The file that is expected to define the container, before its host is observed.
+    pub(crate) fn definition_path(&self) -> String {
+        let unit = || format!("/etc/systemd/system/{}", self.unit.as_deref().unwrap_or_default());
+        self.compose_file.clone().unwrap_or_else(unit)
+    }
 }
 
 /// A declared image. `version` is a placeholder in its name, as in [`UrlSource::url`].
@@ -282,6 +311,9 @@ impl Cluster {
         match (&self.runtime, own_unit) {
             (Runtime::Systemd(systemd), Some(unit)) => {
                 Runtime::Systemd(Systemd { unit: unit.clone(), ..systemd.clone() })
+            }
+            (Runtime::Container(container), Some(unit)) => {
+                Runtime::Container(Container { unit: Some(unit.clone()), ..container.clone() })
             }
             (runtime, _) => runtime.clone(),
         }

@@ -1,13 +1,14 @@
 # shellcheck shell=bash
 # Shared helpers for tests of members in containers, which work on an imported spec. Source it after tests/specs/lib.sh.
 
-# import_lab NAME [OPTION...]: imports the lab's cluster from h1 into $SPEC, and turns soak off.
+# import_lab NAME [OPTION...]: imports the lab's cluster from h1 into $SPEC, with no soak and with rewriting of settings.
 import_lab() {
   SPEC=$WORK/$1
   mkdir "$SPEC"
   run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" "${@:2}" 10.77.0.11
   assert_contains "$OUT" "reports no changes."
-  add_to_cluster 'rollout { soak = "0s" }'
+  grep -q '^  rollout {$' "$SPEC/cluster.hcl" || add_to_cluster 'rollout {\n    settings = "rewrite"\n  }'
+  sed -i 's/^  rollout {$/&\n    soak = "0s"/' "$SPEC/cluster.hcl"
 }
 
 # add_to_cluster LINE: adds a line at the end of the cluster block.
@@ -34,3 +35,19 @@ plan_refused() {
   run_expect 1 quorate plan
   for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
 }
+
+# definitions HOST: prints the owner, mode and text of the files that may start the host's container, and any file
+# that quorate has left next to them.
+# shellcheck disable=SC2016 # the host expands these
+definitions() {
+  on_host "$1" 'find /etc/etcd.env /etc/.etcd* /etc/systemd/system /usr/local/bin /opt/etcd -maxdepth 1 -type f 2>/dev/null | sort |
+    while read -r file; do stat -c "%n %U:%G %a" "$file" && cat "$file"; done'
+}
+save_definitions() { definitions "$1" >"$WORK/$1.definitions"; }
+# changed_lines HOST: prints the lines that differ from the saved ones, without indentation.
+changed_lines() { definitions "$1" | { diff "$WORK/$1.definitions" - || true; } | sed -n 's/^\([<>]\)[[:space:]]*/\1 /p'; }
+assert_same_definitions() { assert_eq "$(changed_lines "$1")" "" "changes on $1"; }
+
+lab_etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
+etcd_pids() { each_lab_host on_host_first 'pgrep -f ^/usr/local/bin/etcd'; }
+on_host_first() { on_host "$2" "$1"; }

@@ -43,6 +43,12 @@ pub struct ContainerFacts {
     /// The kind of the file that names the image.
     pub file_kind: SettingsKind,
     pub mounts: Vec<Mount>,
+    /// The container's name, or its Compose service.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// `None` if the container uses the host's network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ports: Option<Vec<super::PublishedPort>>,
 }
 
 impl ContainerFacts {

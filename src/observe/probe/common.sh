@@ -7,6 +7,7 @@
 #   MODE    systemd: NAME is a unit and OBJECT is its D-Bus path
 #           process: NAME is a member and DIR is the directory of the process runtime
 #           pod:     NAME is the manifest of a static pod
+#           container: NAME and OBJECT are as for systemd, and DIR is a Compose file; - stands for none
 #           look:    inspects only the ITEM arguments; NAME, OBJECT and DIR are the member's account, group and
 #                    supplementary groups, or - for those of the probing account
 #   STORE   the directory of staged releases: STORE/VERSION/etcd

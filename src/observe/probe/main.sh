@@ -147,10 +147,12 @@ main() {
     case $mode in
         systemd) report_unit; report_etcd_manifests ;;
         pod) report_pod ;;
+        container) report_launch ;;
         process) report_managed ;;
     esac
     if [ "$mode" != look ]; then
         report_processes
+        case $mode in systemd | container) report_containers ;; esac
         report_store
         report_lock
         # Starting a member for the first time requires knowing which ports are in use.

@@ -1,5 +1,6 @@
 //! The runtime-specific part of an observation: how a member is found, and what the facts about its service mean.
 
+mod container;
 mod process;
 mod static_pod;
 mod systemd;
@@ -33,6 +34,7 @@ pub(super) fn observer(runtime: &Runtime) -> &dyn RuntimeObserver {
         Runtime::Systemd(systemd) => systemd,
         Runtime::Process(process) => process,
         Runtime::StaticPod(pod) => pod,
+        Runtime::Container(container) => container,
     }
 }
 
@@ -89,6 +91,7 @@ impl HostFacts {
         match (&self.unit, &self.managed) {
             (Some(unit), _) => Some(unit),
             (None, Some(process)) => Some(process),
+            (None, None) if self.pod.is_none() => Some(self.launch.compose.as_ref()?),
             (None, None) => Some(self.pod.as_ref()?),
         }
     }
@@ -97,6 +100,7 @@ impl HostFacts {
         match (&mut self.unit, &mut self.managed) {
             (Some(unit), _) => Some(unit),
             (None, Some(process)) => Some(process),
+            (None, None) if self.pod.is_none() => Some(self.launch.compose.as_mut()?),
             (None, None) => Some(self.pod.as_mut()?),
         }
     }

@@ -80,6 +80,8 @@ fn find_pod(output: &ProbeOutput, path: &str) -> Result<Setup, String> {
         image: image.to_owned(),
         file_kind: SettingsKind::Manifest,
         mounts: manifest.mounts(),
+        name: None,
+        ports: None,
     };
     // The kubelet applies every change at once, so the process has the values that only the kubelet knows.
     let is_literal = !next.args.iter().any(|arg| arg.contains("$("));

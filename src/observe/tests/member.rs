@@ -1,5 +1,7 @@
 //! Tests the facts that are derived from probe output.
 
+mod containers;
+
 use std::collections::BTreeMap;
 
 use base64::Engine as _;

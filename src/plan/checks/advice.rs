@@ -10,9 +10,9 @@ const REWRITE: &str = "settings = \"rewrite\"";
 /// For a host where quorate's commands do not run as root.
 pub const BECOME_ROOT: &str = "run as root on the host: set `become = \"sudo\"` in the `connection` block";
 
-/// The hint for a member that runs in a container, which quorate cannot adopt.
-pub const IN_A_CONTAINER: &str = "quorate upgrades only members that systemd runs directly on the host. For a member in a container, change the \
-     image in its unit, compose file or static pod manifest";
+/// The hint for a member in a container that the declared runtime does not start.
+pub const IN_A_CONTAINER: &str = "have a systemd unit, a Compose file or a static pod manifest start the container, \
+     and declare it with runtime \"container\" or runtime \"static_pod\"";
 
 /// Returns the hint for a member whose process was found but whose configuration could not be read.
 pub fn for_unreadable_member(host: &HostFacts) -> Option<String> {

@@ -57,7 +57,8 @@ pub fn with_variable(
 }
 
 fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
-    let service = member.host()?.service()?;
+    // A unit's variables do not reach a container.
+    let service = member.host()?.service().filter(|_| member.facts().is_some_and(|facts| facts.container.is_none()))?;
     // A wrong value may come from an environment file, which overrides any drop-in.
     let is_set = at_start(member.facts()?).options.iter().any(|set| set.name == OPTION);
     if is_set || !arch.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
@@ -103,8 +104,10 @@ fn refuse(member: &SurveyedMember<'_>, (version, arch): (&Version, &str), altern
     let Some(host) = member.host() else { return };
     let by_wrapper = member.facts().is_some_and(|facts| facts.started_by_other);
     let fix = match host.service() {
-        Some(service) => service.set_variable_hint(&format!("{ARCH_VARIABLE}={arch}"), by_wrapper),
-        None => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
+        Some(service) if service.unit_name().is_none() || member.facts().is_none_or(|it| it.container.is_none()) => {
+            service.set_variable_hint(&format!("{ARCH_VARIABLE}={arch}"), by_wrapper)
+        }
+        _ => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
     };
     let words = RefusalText {
         seen: format!("the member would start without {ARCH_VARIABLE}={arch}"),

@@ -33,6 +33,23 @@ pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName
     findings.refusals
 }
 
+/// Refuses every change, for a runtime that cannot make any. A member whose container was not recognized only seems to be new.
+pub fn refuse_fixed_membership(changes: &Changes<'_>, findings: &mut Findings) {
+    for change in &changes.all {
+        if crate::plan::runtimes::refuse_launch_problem(&change.member, findings) {
+            continue;
+        }
+        let text = RefusalText {
+            seen: format!("{} would be added, removed or replaced", change.name()),
+            must: "quorate does not change the member list of a cluster in Docker or podman containers".to_owned(),
+            fix: "use `etcdctl member add` or `etcdctl member remove`, start or stop the container yourself, and make the \
+                  `member` blocks match"
+                .to_owned(),
+        };
+        findings.refuse(PlanRule::ContainerMembership, Some(change.member.view), text, None);
+    }
+}
+
 /// Runs all checks. `cluster` and `kept` describe only the members that do not change.
 pub fn check(
     cluster: &Cluster,

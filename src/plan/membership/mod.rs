@@ -70,6 +70,10 @@ enum Purpose {
 
 fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
+    if !input.cluster.runtime.changes_membership() {
+        checks::refuse_fixed_membership(changes, &mut findings);
+        return Err(findings.refusals);
+    }
     let (kept_cluster, kept_inventory) = projection::kept(input, changes);
     let kept = Survey::from_inventory(&kept_inventory);
     checks::check(&kept_cluster, &kept, changes, purpose, input.knowledge, &mut findings);

@@ -175,6 +175,8 @@ plan_rules! {
     WayBackByAddingAgain => recovery::WAY_BACK_BY_ADDING_AGAIN,
     WayDownKnown => versions::WAY_DOWN_KNOWN,
     WritesLost => recovery::WRITES_LOST,
+    ContainerMembership => pods::CONTAINER_MEMBERSHIP,
+    ContainerReplaceable => pods::CONTAINER_REPLACEABLE,
     KubeadmConfig => pods::KUBEADM_CONFIG,
     KubeletRunning => pods::KUBELET_RUNNING,
     OneManifest => pods::ONE_MANIFEST,

@@ -3,6 +3,20 @@
 use super::check;
 use crate::units::Rule;
 
+pub(super) const CONTAINER_MEMBERSHIP: Rule = check(
+    "container-membership",
+    "The member list of a cluster in Docker or podman containers is not changed.",
+    "A new member needs its own unit or Compose file, volumes and ports, which quorate does not write.",
+    "Change the member list with etcdctl, start or stop the container yourself, and then update the `member` blocks.",
+);
+
+pub(super) const CONTAINER_REPLACEABLE: Rule = check(
+    "container-replaceable",
+    "One file must name the member's image in full, and a new container must get the mounts of the old one.",
+    "Quorate changes the version by replacing that name, and the unit or Compose then creates a new container.",
+    "Change the unit, script or Compose file as the refusal describes.",
+);
+
 pub(super) const KUBEADM_CONFIG: Rule = check(
     "kubeadm-config",
     "A warning that kubeadm does not know of a change to etcd's manifest.",

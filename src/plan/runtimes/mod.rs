@@ -1,8 +1,11 @@
 //! The runtime-specific part of planning.
 
+mod container;
 mod process;
 pub(super) mod static_pod;
 mod systemd;
+
+pub(super) use container::refuse_launch_problem;
 
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::HostFacts;
@@ -33,5 +36,6 @@ pub(super) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
         Runtime::Systemd(systemd) => systemd,
         Runtime::Process(process) => process,
         Runtime::StaticPod(pod) => pod,
+        Runtime::Container(container) => container,
     }
 }

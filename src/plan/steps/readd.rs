@@ -151,7 +151,7 @@ pub fn operations(settings: Option<&SettingsChange>, ready_timeout: Span) -> Vec
 pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     let before = findings.refusals.len();
     for member in &survey.members {
-        refuse_discovery_options(member, findings);
+        check_can_rejoin(member, findings);
     }
     if findings.refusals.len() == before {
         findings.pass(
@@ -165,8 +165,16 @@ pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-fn refuse_discovery_options(member: &SurveyedMember<'_>, findings: &mut Findings) {
+fn check_can_rejoin(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
+    if facts.container.as_ref().is_some_and(|container| container.file_kind.starts_container()) {
+        let text = RefusalText {
+            seen: format!("{} runs in a container, which quorate cannot re-add", member.view.name),
+            must: "a member must be able to rejoin the cluster, which is how this rung is rolled back".to_owned(),
+            fix: "change the image by hand for this one version".to_owned(),
+        };
+        findings.refuse(PlanRule::ContainerMembership, Some(member.view), text, None);
+    }
     for option in DISCOVERY_OPTIONS {
         let set = facts.option(option).filter(|set| !set.value.is_empty());
         let Some(set) = set else { continue };
@@ -192,7 +200,7 @@ pub fn check_rollback(survey: &Survey<'_>, readded: &[&MemberName], to: &Version
         return;
     }
     for member in survey.members.iter().filter(|member| readded.contains(&&member.view.name)) {
-        refuse_discovery_options(member, findings);
+        check_can_rejoin(member, findings);
     }
     let is_down = |member: &&SurveyedMember<'_>| member.etcd().is_none_or(|etcd| etcd.unhealthy.is_some());
     let down: Vec<MemberName> = survey

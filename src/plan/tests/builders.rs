@@ -84,6 +84,7 @@ fn host(number: usize, running: &str) -> HostFacts {
     HostFacts {
         pod: None,
         etcd_manifests: Vec::new(),
+        launch: Default::default(),
         client_certificate: None,
         hostname: format!("db{number}"),
         arch: "amd64".to_owned(),

@@ -1,6 +1,7 @@
 //! Tests that edited files have exactly the intended options, and that nothing else in them changes.
 
 mod config_file;
+mod containers;
 mod layouts;
 mod real;
 mod units;

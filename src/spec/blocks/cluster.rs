@@ -241,11 +241,12 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
         }
     }
     match runtime {
-        Runtime::Systemd(systemd) => check_one_member_per_host(members, &systemd.unit, cx),
+        Runtime::Systemd(systemd) => check_one_member_per_host(members, Some(&systemd.unit), "systemd", cx),
         // An empty directory means that the runtime block is invalid, which was already reported.
         Runtime::Process(process) if process.dir.is_empty() => {}
         Runtime::Process(_) => reject_units(members, "process", cx),
         Runtime::StaticPod(_) => reject_units(members, "static_pod", cx),
+        Runtime::Container(container) => check_one_member_per_host(members, container.unit.as_deref(), "container", cx),
     }
 }
 
@@ -343,7 +344,7 @@ fn reject_units(members: &[member::DecodedMember], runtime: &str, cx: &mut Cx) {
 
 /// Checks that each systemd host has only one member, regardless of unit names. Locks, the release store and the search
 /// for other etcd instances rely on this.
-fn check_one_member_per_host(members: &[member::DecodedMember], unit: &str, cx: &mut Cx) {
+fn check_one_member_per_host(members: &[member::DecodedMember], unit: Option<&str>, runtime: &str, cx: &mut Cx) {
     let mut hosts: BTreeMap<String, &member::DecodedMember> = BTreeMap::new();
     for decoded in members {
         let host = match &decoded.member.connection {
@@ -358,15 +359,14 @@ fn check_one_member_per_host(members: &[member::DecodedMember], unit: &str, cx: 
         let is_shared = decoded.client_endpoint == other.client_endpoint && decoded.client_site == decoded.address_site;
         let already_reported = is_shared || name == other_name;
         if !already_reported {
-            let unit_of = |member: &Member| member.unit.as_deref().unwrap_or(unit).to_owned();
-            let (own, others) = (unit_of(&decoded.member), unit_of(&other.member));
-            let units_phrase = if own == others {
-                format!("both run as unit {own}")
-            } else {
-                format!("run as units {others} and {own}")
+            let unit_of = |member: &Member| member.unit.as_deref().or(unit).map(str::to_owned);
+            let units_phrase = match (unit_of(&decoded.member), unit_of(&other.member)) {
+                (Some(own), Some(others)) if own == others => format!("both run as unit {own}"),
+                (Some(own), Some(others)) => format!("run as units {others} and {own}"),
+                _ => "both run".to_owned(),
             };
             let detail = format!(
-                "Members {other_name} and {name} would {units_phrase} on {host}. The systemd runtime supports only \
+                "Members {other_name} and {name} would {units_phrase} on {host}. The {runtime} runtime supports only \
                      one member per host."
             );
             cx.reports.error(SpecRule::Hosts, decoded.address_site, "Two members on one host", detail);

@@ -5,6 +5,7 @@ mod client;
 mod cluster;
 mod cluster_group;
 mod connection;
+mod container;
 mod drift;
 pub mod for_each;
 mod image;

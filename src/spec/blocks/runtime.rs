@@ -8,11 +8,11 @@ use super::super::rule::SpecRule;
 use super::super::section::{Placed, Schema, Section};
 use super::super::source::FileId;
 use super::super::text;
-use super::{paths, static_pod};
+use super::{container, paths, static_pod};
 
 pub const SYSTEMD: Schema = Schema { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
 const PROCESS: Schema = Schema { attributes: &["dir"], blocks: &[] };
-const UNIT: &str = "etcd.service";
+pub const UNIT: &str = "etcd.service";
 const BIN_DIR: &str = "/usr/local/bin";
 const USER: &str = "etcd";
 const MAX_UNIT_LEN: usize = 255;
@@ -42,14 +42,16 @@ pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtim
         [kind] if kind.as_str() == "systemd" => systemd(&section, cx),
         [kind] if kind.as_str() == "process" => process(&section, all_local, cx),
         [kind] if kind.as_str() == "static_pod" => static_pod::read(&section, cx),
+        [kind] if kind.as_str() == "container" => container::read(&section, cx),
         [kind] => {
             let detail = format!(
-                "The runtime type {} is not supported. Use \"systemd\", \"process\" or \"static_pod\".",
+                "The runtime type {} is not supported. Use \"systemd\", \"process\", \"static_pod\" or \"container\".",
                 text::quoted(kind.as_str())
             );
             cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported runtime type", detail);
             // Check the body too, because it may have more errors.
-            match text::did_you_mean(kind.as_str(), ["systemd", "process", "static_pod"]) {
+            match text::did_you_mean(kind.as_str(), ["systemd", "process", "static_pod", "container"]) {
+                Some("container") => container::read(&section, cx),
                 Some("static_pod") => static_pod::read(&section, cx),
                 Some("systemd") => systemd(&section, cx),
                 Some(_) => process(&section, all_local, cx),

@@ -32,6 +32,15 @@ impl UsedEndpoint {
             }
             Runtime::Process(_) => (String::new(), false),
             Runtime::StaticPod(pod) => (pod.manifest.clone(), true),
+            Runtime::Container(container) => (
+                read.member
+                    .unit
+                    .as_ref()
+                    .or(container.unit.as_ref())
+                    .cloned()
+                    .unwrap_or_else(|| container.definition_path()),
+                true,
+            ),
         };
         Self {
             member: read.member.name.clone(),

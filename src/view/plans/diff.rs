@@ -170,6 +170,9 @@ fn changed_options(change: &SettingsChange) -> Vec<String> {
             SettingsKind::Manifest => line.trim_start().starts_with("- ") && line.contains("--"),
             SettingsKind::Unit | SettingsKind::DropIn => !line.contains("ETCD_") || line.contains("ExecStart"),
             SettingsKind::Environment => !line.starts_with("ETCD_") || line.contains("--"),
+            SettingsKind::ContainerUnit | SettingsKind::ContainerScript | SettingsKind::Compose => {
+                !line.contains("ETCD_")
+            }
             SettingsKind::ConfigFile => false,
         };
         let is_shown = |line: &&String| !(line.trim().is_empty() || args_differ && is_command_line(line));

@@ -13,7 +13,7 @@ use super::{Purpose, joining, only, plan_changes, steps};
 use crate::knowledge::Feature;
 use crate::observe::inventory::{Inventory, Observed};
 use crate::observe::wal::LogEnd;
-use crate::plan::checks::findings::Findings;
+use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::safe_start::is_forced;
 use crate::plan::model::{Action, Gate, Kind, MembershipChange, Plan, Refusal, Step, StepId, Undo};
@@ -49,6 +49,15 @@ pub(crate) fn wanted_releases(input: &Input<'_>, request: &Request) -> BTreeSet<
 /// Returns the plan, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
+    if !input.cluster.runtime.changes_membership() {
+        let text = RefusalText {
+            seen: "the members run in Docker or podman containers".to_owned(),
+            must: "a recovery adds members again, which quorate does not do with such containers".to_owned(),
+            fix: "restore a backup with `quorate restore BACKUP`".to_owned(),
+        };
+        findings.refuse(PlanRule::ContainerMembership, None, text, None);
+        return Err(findings.refusals);
+    }
     let start = Start::find(input, request, &mut findings)?;
     let rejoining = Input { cluster: &start.cluster, inventory: &start.inventory, cut_off: true, ..*input };
     let survey = Survey::from_inventory(&start.inventory);

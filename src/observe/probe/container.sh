@@ -1,0 +1,127 @@
+# Reports how Docker or podman runs etcd.
+
+# Sets $cgroup_engine, $cgroup_container and $cgroup_unit from the cgroups of a process.
+read_cgroups() { # PID
+    cgroup_engine='' cgroup_container='' cgroup_unit=''
+    while IFS= read -r line; do
+        case $line in
+            *libpod-conmon-* | *kubepods*) ;;
+            *libpod-*) cgroup_engine=podman cgroup_container=${line##*libpod-} ;;
+            */docker[/-]*) cgroup_engine=docker cgroup_container=${line##*/docker[/-]} ;;
+            *:name=systemd:*.service | 0::*.service) cgroup_unit=${line##*/} ;;
+        esac
+    done 2>/dev/null <"/proc/$1/cgroup"
+    cgroup_container=${cgroup_container#payload-}
+    cgroup_container=${cgroup_container%%[!0-9a-f]*}
+}
+
+# Sets $found to a value in $inspected.
+inspected_value() { # KEY
+    found=$nl$inspected$nl
+    found=${found#*"$nl$1="}
+    found=${found%%"$nl"*}
+}
+
+# Docker's containers are not in the cgroup of the unit that starts them, but an attached client is. Adds the unit of
+# that client to $inspected.
+find_attached_unit() {
+    inspected_value name && container_name=${found#/}
+    inspected_value image && container_image=$found
+    inspected_value compose-dir && project_dir=$found
+    for client in $exes; do
+        case $client in *'/exe -> '*/docker | *'/exe -> '*/docker-compose | *'/exe -> '*'/docker (deleted)') ;; *) continue ;; esac
+        client=${client%%/exe -> *}
+        client=${client##*/proc/}
+        words=$nl$(tr '\0' '\n' 2>/dev/null <"/proc/$client/cmdline" | sed 's/^--name=/--name\
+/')$nl
+        case $project_dir:$words in
+            :*"${nl}run$nl"*"--name$nl$container_name$nl"* | :*"${nl}start$nl"*"$container_name$nl"*) ;;
+            :*"${nl}run$nl"*"--name$nl"*) continue ;;
+            :*"${nl}run$nl$container_image$nl"* | :*"${nl}run$nl"*"$nl$container_image$nl"*) ;;
+            /*:*"$project_dir/"*"${nl}up$nl"*) ;;
+            /*:*"${nl}up$nl"*) [ "$(readlink "/proc/$client/cwd")" = "$project_dir" ] || continue ;;
+            *) continue ;;
+        esac
+        read_cgroups "$client"
+        [ -z "$cgroup_unit" ] || inspected=$inspected${nl}unit=$cgroup_unit
+    done
+}
+
+# Reports the container of each etcd process.
+report_containers() {
+    for pid in $reported_pids; do
+        read_cgroups "$pid"
+        [ "${#cgroup_container}" = 64 ] || continue
+        inspected=$(timeout 10 "$cgroup_engine" container inspect --format "name={{.Name}}
+image={{.Config.Image}}
+mounts={{json .Mounts}}
+unit={{index .Config.Labels \"PODMAN_SYSTEMD_UNIT\"}}
+compose-files={{index .Config.Labels \"$compose_label.project.config_files\"}}
+compose-dir={{index .Config.Labels \"$compose_label.project.working_dir\"}}
+compose-service={{index .Config.Labels \"$compose_label.service\"}}" "$cgroup_container" 2>/dev/null) || continue
+        if [ "$cgroup_engine" = docker ]; then find_attached_unit; fi
+        emit_text "launch-container $pid" "$inspected"
+    done
+}
+
+# Reports a file that may start the container, and queues the environment files that it names.
+report_launch_file() { # PATH
+    [ -f "$1" ] && [ -r "$1" ] || return 0
+    head -c "$max" "$1" | encode "launch-file $1"
+    # shellcheck disable=SC2013 # a line each
+    for word in $(grep -aoE -e "--env-file[= ]+[\"']?/[^ \"'\\]+" "$1"); do want env "/${word#*/}"; done
+    launch_files=$launch_files$1$nl
+}
+
+# Reports where the named volumes are. Their mount options are left out, because they can contain a password.
+report_volumes() { # ENGINE
+    command -v "$1" >/dev/null 2>&1 || return 0
+    volumes=$(timeout 10 "$1" volume ls -q 2>/dev/null | grep -vE '^[0-9a-f]{64}$' | head -n 256)
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    [ -z "$volumes" ] || emit_text "launch-volumes $1" "$(timeout 10 "$1" volume inspect --format \
+        '{{.Name}}|{{.Driver}}|{{index .Options "type"}}|{{index .Options "device"}}|{{.Mountpoint}}' $volumes 2>/dev/null)"
+}
+
+report_compose() { # FILE
+    if ! find_compose_project "$1" ''; then
+        emit_text launch-compose-error "$compose_error"
+        return 0
+    fi
+    for file in $(printf '%s\n' "$compose_files" | tr , '\n'); do report_launch_file "$file"; done
+    emit launch-compose-dir "$compose_dir"
+    # Warnings, such as of an obsolete `version`, go to standard error even on success.
+    if config=$(compose 20 --profile '*' config --format json 2>/dev/null); then
+        printf '%s\n' "$config" | head -c "$((4 * max))" | encode launch-compose
+        case $config in *'"type": "volume"'*) report_volumes docker ;; esac
+    else
+        emit_text launch-compose-error "$(compose 20 config --quiet --format json 2>&1 | tail -n 1)"
+    fi
+}
+
+# The container runtime. $name is the unit and $dir is the Compose file. Either may be a dash.
+report_launch() {
+    launch_files=
+    [ "$name" = - ] || report_unit
+    if [ "$dir" != - ]; then
+        report_compose "$dir"
+        return 0
+    fi
+    [ -n "$unit_files" ] || return 0
+    # A unit that Quadlet generates is edited in its source.
+    source_path=$(systemctl show --no-pager -p SourcePath -- "$name" 2>/dev/null)
+    case $source_path in SourcePath=/*) report_launch_file "${source_path#*=}" ;; esac
+    for file in $unit_files; do report_launch_file "$file"; done
+    # The script is the program, or the first argument of a shell.
+    for file in $exec_words; do
+        case $file in */sh | */bash | */dash) continue ;; esac
+        [ ! -f "$file" ] || [ "$(head -c 4 "$file" | tr -d '\0' | cut -c 2-4)" = ELF ] || report_launch_file "$file"
+        break
+    done
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    if grep -aqsE -e "(-v|--volume|source|src)[= ]+[\"']?[^/\"' ]" /dev/null $launch_files; then
+        for engine_name in docker podman; do
+            # shellcheck disable=SC2086
+            ! grep -aqsF "$engine_name" /dev/null $launch_files || report_volumes "$engine_name"
+        done
+    fi
+}

@@ -1,0 +1,65 @@
+# Starts the container, and waits until etcd runs in it or it has failed. Further arguments: SECONDS LINES.
+main() {
+    seconds=$1 lines=$2 since=$(timestamp)
+    now
+    start_time=$now
+    if [ -n "$unit" ]; then start_by_unit; else start_by_compose; fi
+    until find_container_process "$data"; do
+        now
+        if [ "$code" != 0 ] || [ "$((now - start_time))" -ge "$((seconds * 100))" ] || ! is_starting; then report_death; fi
+        short_sleep 1
+    done
+    if [ -n "$unit" ]; then
+        report_unit
+        start_dependents "$unit"
+    fi
+    emit ready yes
+    report_container_process "$pid" no "$image_file"
+    finish ok
+}
+
+start_by_unit() {
+    # Earlier failures count toward the unit's start limit.
+    systemctl reset-failed -- "$unit" >/dev/null 2>&1
+    output=$(with_timeout "$seconds" systemctl start -- "$unit" 2>&1)
+    code=$?
+    unit_props "$unit"
+}
+
+# Compose creates a new container if the image or an option has changed. The host already has the image.
+start_by_compose() {
+    [ -n "$name" ] || refuse missing "the member's service in $compose_file is unknown"
+    find_compose_project "$compose_file" "$name" || refuse failed "$compose_error"
+    code=0 output=''
+    find_container_process "$data" || output=$(compose "$seconds" up --detach --no-deps --no-build --pull never "$name" 2>&1) || code=$?
+    [ "$code" != 0 ] || output=
+}
+
+is_starting() {
+    if [ -z "$unit" ]; then
+        find_container && inspect_container && [ "$container_status" = running ]
+        return
+    fi
+    unit_props "$unit"
+    case $prop_active:$prop_sub:${prop_restarts:-0} in
+        # The unit's command has left the container to the engine.
+        active:exited:0) ! find_container || { inspect_container && [ "$container_status" = running ]; } ;;
+        active:*:0 | activating:start*:0) ;;
+        *) return 1 ;;
+    esac
+}
+
+report_death() {
+    emit died 0
+    printf '%s\n' "$output" | tail -n 3 | emit_lines said
+    [ -z "$unit" ] || report_unit
+    if [ -z "$compose_file" ] && [ "$prop_sub" != exited ]; then
+        sync_journal
+        journalctl -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null
+    elif find_container && inspect_container; then
+        report_container_exit >&3
+        "$engine" logs --since "$since" -- "$container" 2>&1
+    fi | newest_lines "$lines" | emit_lines log
+    finish ok
+}
+main "$@" </dev/null 3>&1

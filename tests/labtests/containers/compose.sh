@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Runs every command on a cluster under Docker Compose, with named volumes and published ports on two hosts, and the
+# host's network and an environment map on the third. One host has its own project name and another service.
+# suite: full
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/containers.sh
+. "$TESTS/specs/containers.sh"
+# shellcheck source=tests/specs/container-life.sh
+. "$TESTS/specs/container-life.sh"
+
+start_lab 3 --containers
+lab_install containers 3.5.33 compose,compose,compose-env --set enable-v2=false
+"$TESTS/lab/registry" 3.6.14 pause
+on_host h3 'cd /opt/etcd && docker compose down && printf "  other:\n    image: 10.77.0.1:5000/pause:3.10.1\n" >>compose.yaml &&
+  docker compose -p custom up -d' 2>/dev/null
+other_pid=$(on_host h3 pgrep -x pause)
+wait_for 20 "the cluster is healthy again" lab_etcdctl endpoint health
+import_lab compose
+assert_contains "$(cat "$SPEC/cluster.hcl")" 'compose_file = "/opt/etcd/compose.yaml" service = "etcd"'
+
+log "another service with the member's image"
+on_host h3 "sed -i 's|pause:3.10.1|etcd:3.5.33-0|' /opt/etcd/compose.yaml"
+declare_version 3.6.14
+plan_refused container-replaceable "the service other also runs"
+declare_version 3.5.33
+on_host h3 "sed -i '\$s|etcd:3.5.33-0|pause:3.10.1|' /opt/etcd/compose.yaml"
+
+container_life
+assert_eq "$(on_host h3 pgrep -x pause)" "$other_pid" "the process of the other service"
+assert_eq "$(on_host h3 "docker ps -a --format '{{.Names}}'" | sort | xargs)" "custom-etcd-1 custom-other-1" "the containers of h3"

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Imports a Docker cluster in kubespray's layout, and upgrades it from preloaded images under a writing client. Only the
+# image's tag and an option that 3.6 drops change on the hosts.
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/containers.sh
+. "$TESTS/specs/containers.sh"
+
+start_lab 3 --containers
+lab_install containers 3.5.33 kubespray --preload 3.6.14 --set enable-v2=false
+each_lab_host save_definitions
+import_lab kubespray
+assert_contains "$(cat "$SPEC/cluster.hcl")" 'runtime "container" { unit = "etcd.service" }'
+
+start_writer upgrade "$ENDPOINTS"
+change_version 3.6.14
+stop_writer upgrade
+lab_at_version 3.6.14
+for host in h1 h2 h3; do
+  assert_eq "$(changed_lines "$host")" '< ETCD_ENABLE_V2=false
+< 10.77.0.1:5000/etcd:3.5.33-0 \
+> 10.77.0.1:5000/etcd:3.6.14-0 '\\ "changes on $host"
+done
+run_expect 0 quorate drift
