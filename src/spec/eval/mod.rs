@@ -287,6 +287,7 @@ impl Evaluator<'_, '_> {
         let mut sites = Vec::new();
         let mut failed = false;
         let mut any_secret = false;
+        let keeps_marks = functions::KEEP_MARKS.contains(&call.name.name.as_str()) && !call.args.expand_final();
         let last = call.args.len().saturating_sub(1);
         for (index, argument) in call.args.iter().enumerate() {
             let site = self.site(argument);
@@ -294,7 +295,8 @@ impl Evaluator<'_, '_> {
                 failed = true;
                 continue;
             };
-            let (value, secret) = self.unmark(site, value)?;
+            let (value, secret) =
+                if keeps_marks && !value.has_secret_keys() { (value, false) } else { self.unmark(site, value)? };
             any_secret |= secret;
             match value {
                 Value::List(items, _) | Value::Set(items) if index == last && call.args.expand_final() => {

@@ -35,6 +35,10 @@ pub const SPECIAL_FORMS: [&str; 4] = ["try", "can", "nonsensitive", "templatefil
 /// The functions that do not go through the collection in their first argument, or only on their first call with it.
 const LOOKUPS: [&str; 5] = ["contains", "element", "index", "length", "lookup"];
 
+/// The functions that move the elements of a collection without looking at them. Each element keeps its own sensitive
+/// mark, so that one sensitive output does not make `keys(module.x)` sensitive.
+pub const KEEP_MARKS: [&str; 8] = ["concat", "element", "keys", "length", "lookup", "merge", "reverse", "values"];
+
 /// A function's name, arity and implementation.
 pub struct Function {
     pub name: &'static str,

@@ -240,6 +240,22 @@ fn spaces_in_a_header_are_named_as_the_cause() {
 }
 
 #[test]
+fn one_sensitive_element_does_not_mark_the_others() {
+    let (map, list) = (r#"{ a = "x", b = sensitive("hunter2") }"#, r#"["x", sensitive("hunter2")]"#);
+    for (plain, secret) in [
+        (format!("values({map})[0]"), format!("values({map})[1]")),
+        (format!("lookup({map}, \"a\", 1)"), format!("lookup({map}, \"b\", 1)")),
+        (format!("merge({map}, {{}}).a"), format!("merge(sensitive({map}), {{}}).a")),
+        (format!("concat({list}, [1])[0]"), format!("concat({list}, [1])[1]")),
+        (format!("element(reverse({list}), 1)"), format!("element({list}, sensitive(0))")),
+        (format!("keys({{ x = {list} }})[0]"), format!("length(toset({list}))")),
+    ] {
+        assert_eq!(setting(&plain).cluster().settings["x"], "x", "{plain}");
+        assert_only_error(&setting(&secret), "Sensitive value not allowed");
+    }
+}
+
+#[test]
 fn templates_keep_secrets_and_report_their_own_lines() {
     let template = |variables: &str| setting(&format!("templatefile(\"t\", {variables})")).file("t", "a\n${x}");
     assert_only_error(&template("{ y = 1 }"), "t:2:3: Unknown name");
