@@ -58,7 +58,7 @@ pub fn copy_service(
     check_is_complete(facts)?;
     let declared = changed_options(facts, spec);
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
-    let rewrite = settings::rewrite(facts, (Some(model.version), &spec.version), &wanted, knowledge);
+    let rewrite = settings::rewrite(&editable(facts), (Some(model.version), &spec.version), &wanted, knowledge);
     if let Some(unfit) = rewrite.unfit.first() {
         return Err(Obstacle::Fixed { option: unfit.option.clone(), why: unfit.why.clone() });
     }
@@ -138,6 +138,24 @@ fn check_is_complete(facts: &MemberFacts) -> Result<(), Obstacle> {
         && !is_unassigned
         && (environment_files <= read || used.all(|name| matches!(name, "" | "MAINPID") || assigns(name)));
     if is_complete { Ok(()) } else { Err(Obstacle::Unread) }
+}
+
+/// Returns the facts with files that can be edited in place: the copy of a packaged unit is the host's own, and the name
+/// is spelled out, because a specifier such as %H need not expand to the new member's name.
+fn editable(facts: &MemberFacts) -> MemberFacts {
+    let mut copy = facts.clone();
+    let name = facts.option("name").map_or("", |option| option.value.as_str());
+    for (index, file) in copy.files.iter_mut().enumerate().filter(|(_, file)| file.kind == SettingsKind::Unit) {
+        if index == 0 {
+            file.path = format!("{UNIT_DIR}/{}", file.path.rsplit('/').next().unwrap_or_default());
+        }
+        for prefix in ["ETCD_NAME=", "--name=", "--name "] {
+            for specifier in ["%H", "%l", "%m", "%i", "%I"] {
+                file.text = file.text.replace(&format!("{prefix}{specifier}"), &format!("{prefix}{name}"));
+            }
+        }
+    }
+    copy
 }
 
 /// Returns the options in which the new member differs from the model.

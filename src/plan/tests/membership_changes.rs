@@ -224,7 +224,10 @@ fn packaged() -> Situation {
 fn a_new_member_gets_the_files_of_a_packaged_one() {
     let plan = packaged().changed(&[]);
     let create = plan.creation_of(&name("m4")).unwrap();
-    assert_eq!(create.unit_file.as_deref(), Some(PACKAGED_UNIT), "{:?}", plan.warnings);
+    let unit = create.unit_file.as_deref().unwrap();
+    for part in ["ETCD_NAME=m4", "EnvironmentFile=-/etc/default/%H", "$DAEMON_ARGS"] {
+        assert!(unit.contains(part), "{part} in {unit}: {:?}", plan.warnings);
+    }
     let files = &create.spec.copied.as_ref().unwrap().files;
     assert!(files.iter().all(|file| !file.path.ends_with("all.conf")), "{files:?}");
     let variables = &files.iter().find(|file| file.path == "/etc/default/m4").unwrap().text;

@@ -64,6 +64,7 @@ clear_hosts
 
 log "an instance of a template unit, with flags"
 lab_etcd 3.5.33 --unit etcd@HOST.service --hosts "h1 h2 h3"
+on_host h1 'sed -i s/--name=h1/--name=%i/ /etc/systemd/system/etcd@.service && systemctl daemon-reload'
 use_lab_spec template adopt 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
 declare_host h4
 sed -i 's/member "\(h.\)" { address = \(.*\) }/member "\1" {\n    address = \2\n    unit    = "etcd@\1.service"\n  }/' "$SPEC/cluster.hcl"
