@@ -209,7 +209,7 @@ cluster "p" {
     let cluster = fixture.cluster();
     let unit_of = |member: &Member| match cluster.runtime_of(&member.name) {
         Runtime::Systemd(systemd) => (systemd.unit, systemd.ownership),
-        Runtime::Process(_) => panic!("unexpected runtime"),
+        _ => panic!("unexpected runtime"),
     };
     let units: Vec<_> = cluster.members.iter().map(unit_of).collect();
     let expected = ["etcd@m1.service", "etcd@m2.service", "etcd-main.service"];
