@@ -31,6 +31,7 @@ mod legacy;
 pub mod observe;
 pub mod plan;
 pub mod runtime;
+pub mod s3;
 pub mod session;
 pub mod settings;
 #[cfg(any(test, feature = "sim"))]

@@ -4,6 +4,7 @@
 use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::BackupError;
 
@@ -15,6 +16,7 @@ const MAX_ID_LEN: usize = 100;
 const PART: &str = "part";
 
 /// A backup directory in progress. It is removed on drop unless it was kept.
+#[derive(Debug, PartialEq, Eq)]
 pub(super) struct PartDir {
     path: PathBuf,
     destination: PathBuf,
@@ -36,6 +38,12 @@ impl PartDir {
         }
         create_private(&path)?;
         Ok(Self { path, destination })
+    }
+
+    /// Creates a directory that is never kept.
+    pub(super) fn temporary(dir: &Path) -> Result<Self, BackupError> {
+        static COUNT: AtomicU64 = AtomicU64::new(0);
+        Self::create(dir, &format!("plain-{}", COUNT.fetch_add(1, Ordering::Relaxed)))
     }
 
     pub(super) fn path(&self) -> &Path {

@@ -57,6 +57,14 @@ pub enum BackupError {
     Assembly { member: MemberName, version: Version, reason: String, log: String },
     #[error("gave up after {attempts} attempts: each time, the cluster {meanwhile}")]
     TooBusy { attempts: u32, meanwhile: &'static str },
+    #[error(transparent)]
+    Store(#[from] crate::s3::S3Error),
+    #[error("cannot read an age identity from {origin}: {reason}")]
+    Identity { origin: String, reason: String },
+    #[error("{path} is encrypted to {recipients}, and no identity was given")]
+    NoIdentity { path: PathBuf, recipients: String },
+    #[error("{path} is not encrypted to any of the given identities")]
+    WrongIdentity { path: PathBuf },
 }
 
 impl Hinted for BackupError {
@@ -64,6 +72,12 @@ impl Hinted for BackupError {
         let hint: &str = match self {
             Self::Etcd(error) => return error.hints(),
             Self::Host(error) => return error.hints(),
+            Self::Store(error) => return error.hints(),
+            Self::Identity { .. } => "use a file that age-keygen wrote, without a passphrase",
+            Self::NoIdentity { .. } => {
+                "pass the private key with -identity=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY"
+            }
+            Self::WrongIdentity { .. } => "use the private key of one of the recipients in the backup's manifest.json",
             Self::File { .. } => "check that the backup directory exists, is writable and has enough disk space",
             Self::Damaged { .. } => {
                 "use another backup (see `quorate backup list`), and find out what changed this one"
@@ -97,6 +111,12 @@ impl BackupError {
             EtcdError::Denied { .. } => Self::AuthInTrial { said: error.advised().seen },
             other => Self::Etcd(other),
         }
+    }
+
+    pub(super) fn no_identity(backup: &super::StoredBackup) -> Self {
+        let recipients = backup.manifest.encryption.iter().flat_map(|encryption| &encryption.recipients);
+        let recipients: Vec<String> = recipients.map(|key| crate::etcd::quote_untrusted(key.as_bytes())).collect();
+        Self::NoIdentity { path: backup.path.clone(), recipients: recipients.join(", ") }
     }
 
     pub(super) fn file(path: impl Into<PathBuf>, error: &std::io::Error) -> Self {

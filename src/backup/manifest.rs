@@ -18,12 +18,12 @@ use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, R
 
 pub(super) const FILE: &str = "manifest.json";
 /// The manifest's checksum file, in the format of `sha256sum`. Older backups have none.
-const CHECKSUM_FILE: &str = "manifest.json.sha256";
+pub(super) const CHECKSUM_FILE: &str = "manifest.json.sha256";
 pub(super) const SNAPSHOT: &str = "snapshot.db";
 pub(super) const V2_ARCHIVE: &str = "v2.tar.gz";
 const FORMAT: u32 = 1;
 /// The maximum size of a manifest.
-const MAX_MANIFEST_SIZE: u64 = 1024 * 1024;
+pub(super) const MAX_MANIFEST_SIZE: u64 = 1024 * 1024;
 
 /// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
 /// the only way to roll back across several rungs.
@@ -61,6 +61,52 @@ pub struct Manifest {
     pub v3: Option<V3Content>,
     pub v2: Option<V2Content>,
     pub checks: Vec<Check>,
+    /// Set if the files are encrypted. `v3` and `v2` then describe the plaintext.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<Encryption>,
+}
+
+/// How a backup is encrypted with age. Each file's name has the suffix `.age`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Encryption {
+    /// The public keys. Any one of their private keys decrypts the backup.
+    pub recipients: Vec<String>,
+    pub v3: Option<EncryptedFile>,
+    pub v2: Option<EncryptedFile>,
+}
+
+/// The ciphertext of a file, which can be verified without a key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct EncryptedFile {
+    pub size: Bytes,
+    pub sha256: Sha256,
+}
+
+/// One data file of a backup.
+pub(super) struct Part {
+    /// The name of the plain file, which `size` and `sha256` also describe.
+    pub name: &'static str,
+    pub size: Bytes,
+    pub sha256: Sha256,
+    /// Whether the file ends with `sha256`, which then covers the rest. Only the v3 snapshot does.
+    pub has_trailer: bool,
+    pub encrypted: Option<EncryptedFile>,
+}
+
+impl Part {
+    pub fn encrypted_name(&self) -> String {
+        format!("{}.age", self.name)
+    }
+
+    pub fn stored_name(&self) -> String {
+        if self.encrypted.is_some() { self.encrypted_name() } else { self.name.to_owned() }
+    }
+
+    pub fn stored_size(&self) -> Bytes {
+        self.encrypted.as_ref().map_or(self.size, |file| file.size)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,16 +149,22 @@ impl std::fmt::Display for Check {
 }
 
 impl StoredBackup {
-    /// Checks that the backup's files exist and have their recorded sizes, without reading them.
-    fn check_file_sizes(&self) -> Result<(), BackupError> {
-        let parts = [
-            (SNAPSHOT, self.manifest.v3.as_ref().map(|part| part.size)),
-            (V2_ARCHIVE, self.manifest.v2.as_ref().map(|part| part.size)),
-        ];
-        for (name, size) in parts {
-            let Some(size) = size else { continue };
-            let path = self.path.join(name);
-            let found = path.metadata().map_err(|error| BackupError::damaged(&path, &error))?.len();
+    /// Checks that this is the backup `id`, and that its files have their recorded sizes, without reading them.
+    pub(super) fn check_is(
+        &self,
+        id: &str,
+        size_of: impl Fn(&str) -> Result<u64, BackupError>,
+    ) -> Result<(), BackupError> {
+        if self.manifest.id != id {
+            let owner = crate::etcd::quote_untrusted(self.manifest.id.as_bytes());
+            return Err(BackupError::Damaged {
+                path: self.path.clone(),
+                reason: format!("its manifest belongs to backup {owner}"),
+            });
+        }
+        for part in self.manifest.parts() {
+            let (name, size) = (part.stored_name(), part.stored_size());
+            let (path, found) = (self.path.join(&name), size_of(&name)?);
             if found != size.0 {
                 let reason = format!("damaged: {found} bytes, but {} were written", size.0);
                 return Err(BackupError::Damaged { path, reason });
@@ -133,14 +185,28 @@ impl Manifest {
         Bytes(v3 + self.v2.as_ref().map_or(0, |part| part.size.0))
     }
 
-    pub(super) async fn write(&self, dir: &Path) -> Result<(), BackupError> {
-        let path = dir.join(FILE);
-        let file_error = |error: std::io::Error| BackupError::file(&path, &error);
-        let mut text = serde_json::to_vec_pretty(self).map_err(|error| file_error(error.into()))?;
+    pub(super) fn parts(&self) -> Vec<Part> {
+        let (v3, v2) = self.encryption.clone().map(|encryption| (encryption.v3, encryption.v2)).unwrap_or_default();
+        let part =
+            |name, size, sha256, encrypted| Part { name, size, sha256, has_trailer: name == SNAPSHOT, encrypted };
+        let v3 = self.v3.as_ref().map(|content| part(SNAPSHOT, content.size, content.sha256, v3));
+        let v2 = self.v2.as_ref().map(|content| part(V2_ARCHIVE, content.size, content.sha256, v2));
+        v3.into_iter().chain(v2).collect()
+    }
+
+    /// Returns the names and contents of the checksum file and the manifest, in the order to write them.
+    pub(super) fn files(&self) -> [(&'static str, Vec<u8>); 2] {
+        // Strings and numbers always serialize.
+        let mut text = serde_json::to_vec_pretty(self).unwrap_or_default();
         text.push(b'\n');
-        write_synced(&path, &text).await?;
-        let sum = format!("{}  {FILE}\n", Sha256::of(&text));
-        write_synced(&dir.join(CHECKSUM_FILE), sum.as_bytes()).await
+        [(CHECKSUM_FILE, format!("{}  {FILE}\n", Sha256::of(&text)).into_bytes()), (FILE, text)]
+    }
+
+    pub(super) async fn write(&self, dir: &Path) -> Result<(), BackupError> {
+        for (name, text) in self.files() {
+            write_synced(&dir.join(name), &text).await?;
+        }
+        Ok(())
     }
 
     pub(super) fn read(dir: &Path) -> Result<Self, BackupError> {
@@ -151,20 +217,26 @@ impl Manifest {
             return Err(file_error(format!("{size} bytes is too large for a manifest")));
         }
         let text = std::fs::read(&path).map_err(|error| file_error(error.to_string()))?;
-        verify_checksum(&text, &dir.join(CHECKSUM_FILE)).map_err(&file_error)?;
+        Self::parse(&text, read_checksum(&dir.join(CHECKSUM_FILE)).map_err(file_error)?.as_deref(), dir)
+    }
+
+    /// Parses the manifest of the backup at `dir`, given the content of its checksum file, if it has one.
+    pub(super) fn parse(text: &[u8], checksum: Option<&[u8]>, dir: &Path) -> Result<Self, BackupError> {
+        let file_error = |reason: String| BackupError::Damaged { path: dir.join(FILE), reason };
+        checksum.map_or(Ok(()), |line| verify_checksum(text, line, &dir.join(CHECKSUM_FILE))).map_err(file_error)?;
         #[derive(Deserialize)]
         struct Head {
             format: u32,
         }
         let head: Head =
-            serde_json::from_slice(&text).map_err(|error| file_error(format!("not a manifest: {error}")))?;
+            serde_json::from_slice(text).map_err(|error| file_error(format!("not a manifest: {error}")))?;
         if head.format != FORMAT {
             return Err(file_error(format!(
                 "format {}, but this version of quorate reads format {FORMAT}",
                 head.format
             )));
         }
-        serde_json::from_slice(&text).map_err(|error| file_error(format!("not a manifest: {error}")))
+        serde_json::from_slice(text).map_err(|error| file_error(format!("not a manifest: {error}")))
     }
 }
 
@@ -175,17 +247,19 @@ async fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
     file.sync_all().await.map_err(file_error)
 }
 
-/// Verifies a manifest against its checksum file. The backup's files are verified against the manifest, so it must be
-/// intact itself.
-fn verify_checksum(text: &[u8], sum: &Path) -> Result<(), String> {
-    let name = sum.display();
+fn read_checksum(sum: &Path) -> Result<Option<Vec<u8>>, String> {
     let mut line = Vec::new();
     match std::fs::File::open(sum).and_then(|file| file.take(MAX_CHECKSUM_FILE_SIZE).read_to_end(&mut line)) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(format!("its digest cannot be read: {name}: {error}")),
-        Ok(_) => {}
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(format!("its digest cannot be read: {}: {error}", sum.display())),
+        Ok(_) => Ok(Some(line)),
     }
-    let line = String::from_utf8_lossy(&line);
+}
+
+/// Verifies a manifest against its checksum file. The backup's files are verified against the manifest, so it must be
+/// intact itself.
+fn verify_checksum(text: &[u8], line: &[u8], sum: &Path) -> Result<(), String> {
+    let (name, line) = (sum.display(), String::from_utf8_lossy(line));
     let actual = Sha256::of(text);
     match line.split_whitespace().next().and_then(|word| word.parse::<Sha256>().ok()) {
         None => Err(format!("{name} contains no digest")),
@@ -196,7 +270,7 @@ fn verify_checksum(text: &[u8], sum: &Path) -> Result<(), String> {
     }
 }
 
-/// A backup on disk.
+/// A stored backup. The path of one in a bucket is its URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredBackup {
     pub path: PathBuf,
@@ -220,6 +294,12 @@ pub struct Broken {
 }
 
 impl Listing {
+    pub(super) fn sort(&mut self) {
+        self.complete.sort_by(|one, other| {
+            (&one.manifest.taken_at, &one.manifest.id).cmp(&(&other.manifest.taken_at, &other.manifest.id))
+        });
+    }
+
     /// Returns the complete backup with this ID, if any, or the error if that backup is broken.
     pub fn find(self, id: &str) -> Result<Option<StoredBackup>, BackupError> {
         if let Some(broken) = self.broken.into_iter().find(|broken| broken.id == id) {
@@ -250,21 +330,18 @@ pub fn list(dir: &Path) -> Result<Listing, BackupError> {
             Err(error) => listing.broken.push(Broken { id, error }),
         }
     }
-    listing.complete.sort_by(|one, other| {
-        (&one.manifest.taken_at, &one.manifest.id).cmp(&(&other.manifest.taken_at, &other.manifest.id))
-    });
+    listing.sort();
     Ok(listing)
 }
 
 /// Reads the backup in a directory with this name.
 fn read_backup(path: PathBuf, id: &str) -> Result<StoredBackup, BackupError> {
     let manifest = Manifest::read(&path)?;
-    if manifest.id != id {
-        let reason = format!("its manifest belongs to backup {}", crate::etcd::quote_untrusted(manifest.id.as_bytes()));
-        return Err(BackupError::Damaged { path, reason });
-    }
     let backup = StoredBackup { path, manifest };
-    backup.check_file_sizes()?;
+    backup.check_is(id, |name| {
+        let path = backup.path.join(name);
+        Ok(path.metadata().map_err(|error| BackupError::damaged(&path, &error))?.len())
+    })?;
     Ok(backup)
 }
 
@@ -356,6 +433,11 @@ pub fn prune(
 
 /// Reads the files of a stored backup and verifies them against its manifest.
 pub async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
+    let dir = backup.path.parent().unwrap_or(&backup.path);
+    super::Repository::in_dir(dir).verify(backup, &super::Identities::default()).await
+}
+
+pub(super) async fn verify_plain(backup: &StoredBackup) -> Result<(), BackupError> {
     if let Some(v3) = &backup.manifest.v3 {
         snapshot::verify(&backup.path.join(SNAPSHOT), Some(v3.sha256)).await?;
     }
@@ -421,6 +503,7 @@ mod tests {
             v3: None,
             v2: None,
             checks: vec![Check { what: "hash".to_owned(), result: "as sent".to_owned() }],
+            encryption: None,
         }
     }
 

@@ -4,7 +4,8 @@
 //! The input is a [`Request`]: an open host and an etcd client for the source member, what to back up, and where the
 //! tools are. The output is a directory `DIR/ID` on the controller with `snapshot.db` and/or `v2.tar.gz`, and a
 //! `manifest.json` that records what was taken and which checks were made. The directory gets its final name only after
-//! all checks have passed, so a failure or crash leaves nothing that could be mistaken for a backup.
+//! all checks have passed, so a failure or crash leaves nothing that could be mistaken for a backup. A
+//! `Repository` adds buckets and encryption.
 //!
 //! The comparisons are valid while the cluster accepts writes: the v3 key space is compared at one revision, and the v2
 //! key space by the rules of [`v2_compare`]. This module never stops, changes or restores the cluster itself.
@@ -16,11 +17,14 @@
 
 mod archive;
 mod assemble;
+mod bucket;
+mod copy;
 mod directory;
 mod error;
 mod examine;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+mod identities;
 mod manifest;
 mod network;
 mod open;
@@ -28,6 +32,7 @@ mod pack;
 pub mod packed_set;
 mod relay;
 mod removed;
+mod repository;
 mod snapshot_file;
 mod take;
 mod test_restore;
@@ -50,16 +55,17 @@ pub use assemble::{Assembled, Assembly, assemble};
 pub use directory::{orphans, remove_orphan};
 pub use error::BackupError;
 pub use examine::{Examined, ExaminedV3, examine};
+pub(crate) use identities::Identities;
 pub use manifest::{
-    Broken, Check, Listing, Manifest, Pruning, StoredBackup, V2Content, V3Content, decide_pruning, find, has_manifest,
-    list, prune, verify_stored,
+    Broken, Check, EncryptedFile, Encryption, Listing, Manifest, Pruning, StoredBackup, V2Content, V3Content,
+    decide_pruning, find, has_manifest, list, prune, verify_stored,
 };
 pub(crate) use open::open_path;
 pub use open::{BackupFile, Opened, open};
 pub use pack::Packed;
 pub use relay::relay_if_asked;
 pub use removed::removed_members;
-pub(crate) use take::take_with_follower;
+pub(crate) use repository::{PlainCopy, Repository};
 pub use take::{Taken, take};
 pub use unfinished::{begin_restore, end_restore, unfinished_restore};
 pub(crate) use v3_compare::LiveMember;
@@ -172,6 +178,11 @@ pub enum Progress {
     /// Comparing the copy with the live cluster. `within` is the timeout of each request.
     Comparing {
         within: Duration,
+    },
+    /// Encrypting or uploading the verified backup.
+    Storing {
+        done: Bytes,
+        of: Bytes,
     },
 }
 

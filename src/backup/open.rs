@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::manifest::{self, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE};
-use super::{BackupError, snapshot_file, verify_stored};
+use super::manifest::{self, Listing, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE};
+use super::{BackupError, PlainCopy, snapshot_file, verify_stored};
 use crate::units::{Bytes, Sha256};
 
 /// A backup whose files match its manifest.
@@ -12,6 +12,8 @@ pub struct Opened {
     pub kept: StoredBackup,
     pub snapshot: Option<BackupFile>,
     pub v2_archive: Option<BackupFile>,
+    /// Holds the files, if the backup is in a bucket or encrypted.
+    pub(crate) plain: Option<PlainCopy>,
 }
 
 /// One file of a backup, with the digest of its entire content.
@@ -35,7 +37,7 @@ pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
         return open_path(path).await;
     }
-    open_stored(locate(dir, which)?).await
+    open_stored(choose(manifest::list(dir)?, dir, which)?).await
 }
 
 /// Opens a backup directory or a snapshot file.
@@ -53,7 +55,10 @@ pub(crate) async fn open_path(path: &Path) -> Result<Opened, BackupError> {
     open_stored(StoredBackup { path, manifest }).await
 }
 
-async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupError> {
+pub(super) async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupError> {
+    if kept.manifest.encryption.is_some() {
+        return Err(BackupError::no_identity(&kept));
+    }
     verify_stored(&kept).await?;
     let file = async |name: &str, exists: bool| {
         if !exists {
@@ -69,11 +74,10 @@ async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupError> {
         let reason = "its manifest lists nothing to restore".to_owned();
         return Err(BackupError::Damaged { path: kept.path, reason });
     }
-    Ok(Opened { kept, snapshot, v2_archive })
+    Ok(Opened { kept, snapshot, v2_archive, plain: None })
 }
 
-fn locate(dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {
-    let listing = manifest::list(dir)?;
+pub(super) fn choose(listing: Listing, dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {
     let ids: Vec<String> = listing.complete.iter().map(|kept| kept.manifest.id.clone()).collect();
     listing.find(which)?.ok_or_else(|| BackupError::NoSuch {
         which: which.chars().take(100).flat_map(char::escape_debug).collect(),

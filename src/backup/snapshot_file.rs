@@ -47,12 +47,14 @@ pub(super) async fn open(path: &Path) -> Result<Opened, BackupError> {
         v3: Some(V3Content { size: facts.size, sha256: facts.sha256, revision, keys: None }),
         v2: None,
         checks: Vec::new(),
+        encryption: None,
     };
     let (size, sha256) = manifest::file_digest(path).await?;
     Ok(Opened {
         kept: StoredBackup { path: path.to_owned(), manifest },
         snapshot: Some(BackupFile { path: path.to_owned(), size, sha256 }),
         v2_archive: None,
+        plain: None,
     })
 }
 

@@ -86,6 +86,7 @@ pub(crate) async fn take_with_follower(
         v3: parts.v3,
         v2: parts.v2,
         checks: parts.checks,
+        encryption: None,
     };
     manifest.write(part.path()).await?;
     let path = part.keep()?;

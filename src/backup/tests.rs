@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::task::JoinHandle;
 
+use super::take::take_with_follower;
 use super::*;
 use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::SnapshotFileError;

@@ -9,9 +9,9 @@ use std::path::Path;
 use super::BackupError;
 use super::directory::{PRIVATE_FILE, sync_dir};
 
-const NAME: &str = "being-restored.json";
+pub(super) const NAME: &str = "being-restored.json";
 /// The maximum number of bytes that are read from the marker file.
-const MAX_MARKER_SIZE: u64 = 4096;
+pub(super) const MAX_MARKER_SIZE: u64 = 4096;
 
 /// Writes the marker file before the first effect of a restore. `who` identifies the run in one line.
 pub fn begin_restore(backup: &Path, who: &str) -> Result<(), BackupError> {

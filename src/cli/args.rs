@@ -93,6 +93,8 @@ pub enum Command {
     Report(ReportArgs),
     /// Remove files that quorate no longer needs from the hosts.
     Clean(CleanArgs),
+    /// Manage the state.
+    State(super::state::StateArgs),
     /// Remove a stale lock left by another machine.
     Unlock(UnlockArgs),
     /// Explain a rule, gate, etcd fact, option or rung.
@@ -336,9 +338,12 @@ const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
 
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// A backup ID, a backup directory, or a file from `etcdctl snapshot save`.
+    /// A backup ID, a backup directory or s3:// URL, or a file from `etcdctl snapshot save`.
     #[arg(value_name = "BACKUP")]
     pub backup: String,
+    /// A file with an age identity that decrypts the backup. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    pub identity: Vec<PathBuf>,
     /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Recommended for Kubernetes.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP))]
     pub bump_revision: Option<u64>,
@@ -464,9 +469,12 @@ pub struct RecordsArgs {
 
 #[derive(Debug, Args)]
 pub struct BackupVerifyArgs {
-    /// A backup ID, `all`, a backup directory, or a file from `etcdctl snapshot save`.
+    /// A backup ID, `all`, a backup directory or s3:// URL, or a file from `etcdctl snapshot save`.
     #[arg(value_name = "ID")]
     pub id: String,
+    /// A file with an age identity that decrypts the backup. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    pub identity: Vec<PathBuf>,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -649,6 +657,9 @@ impl Parsed {
             },
             Command::Report(args) => args.json.json,
             Command::Clean(args) => args.json.json,
+            Command::State(super::state::StateArgs { what: super::state::StateCommand::Migrate(args) }) => {
+                args.json.json
+            }
             Command::Unlock(args) => args.json.json,
             Command::Explain(args) => args.json.json,
             Command::Version(args) => args.json.json,

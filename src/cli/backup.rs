@@ -9,10 +9,11 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Signals, failure_of};
 use super::{again, report};
-use crate::backup::{StoredBackup, open_path, verify_stored};
+use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
 use crate::execute::event::Event;
 use crate::journal::Ending;
-use crate::session::{BrokenBackup, CommandRule};
+use crate::session::{BrokenBackup, CommandRule, SessionError};
+use crate::units::Bytes;
 use crate::view::{
     BackupSummary, KeptBackup, PruneReport, Verified, backup_json, backup_list_json, backup_list_text, backups_text,
     json_line, prune_json, prune_text, unexpected_text, verified_json, verified_text,
@@ -83,7 +84,7 @@ pub fn list(context: &Context) -> Result<Exit, Failure> {
 
 pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failure> {
     let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).exists());
-    let verified = if is_path { vec![verify_path(&args.id)?] } else { verify_stored_backups(args, context)? };
+    let verified = if is_path { vec![verify_path(args, context)?] } else { verify_stored_backups(args, context)? };
     let screen = &context.screen;
     screen.out.write(&match screen.format {
         Format::Json => json_line(&verified_json(&verified)),
@@ -92,21 +93,51 @@ pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failur
     Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
 }
 
-/// Verifies a snapshot file or a backup directory. This needs no spec.
-fn verify_path(path: &str) -> Result<Verified, Failure> {
-    let (size, problem) = match super::runtime()?.block_on(open_path(Path::new(path))) {
-        Ok(opened) => (opened.kept.manifest.size(), None),
-        Err(error) => (crate::units::Bytes(0), Some(error.to_string())),
+/// Verifies a snapshot file, a backup directory or a backup's URL. Only the URL needs a spec, for the store's endpoint.
+fn verify_path(args: &BackupVerifyArgs, context: &Context) -> Result<Verified, Failure> {
+    let path = Path::new(&args.id);
+    let clusters = if path.starts_with("s3://") { session::open_records(context)?.clusters } else { Vec::new() };
+    let read = match Repository::locate(path, clusters.iter().find_map(|cluster| cluster.s3_service())) {
+        Ok(Some(found)) => return Ok(Verified { id: args.id.clone(), ..verify_each(args, &[found])?.remove(0) }),
+        Ok(None) => super::runtime()?.block_on(open_path(path)).map(|opened| opened.kept.manifest.size()),
+        Err(error @ BackupError::Store(_)) => return Err(not_verified(error)),
+        Err(error) => Err(error),
     };
-    Ok(Verified { id: path.to_owned(), size, problem })
+    let (size, problem) = read.map_or_else(|error| (Bytes(0), Some(error.to_string())), |size| (size, None));
+    Ok(Verified { id: args.id.clone(), size, problem, decrypted: None })
+}
+
+fn verify_each(args: &BackupVerifyArgs, backups: &[(Repository, StoredBackup)]) -> Result<Vec<Verified>, Failure> {
+    let files: Vec<_> = args.identity.iter().map(|path| super::specs::expand_home(path)).collect();
+    let is_encrypted = |kept: &StoredBackup| kept.manifest.encryption.is_some();
+    let needs_identity = backups.iter().any(|(_, kept)| is_encrypted(kept));
+    let identities =
+        if needs_identity { Identities::load(&files).map_err(not_verified)? } else { Identities::default() };
+    let runtime = super::runtime()?;
+    let verify = |(repository, kept): &(Repository, StoredBackup)| {
+        let problem = match runtime.block_on(repository.verify(kept, &identities)) {
+            // An outage says nothing about the backup.
+            Err(BackupError::Store(error)) if !error.is_about_object() => return Err(not_verified(error.into())),
+            verified => verified.err().map(|error| error.to_string()),
+        };
+        let decrypted = is_encrypted(kept).then(|| !identities.is_empty() && problem.is_none());
+        Ok(Verified { id: kept.manifest.id.clone(), size: kept.manifest.size(), problem, decrypted })
+    };
+    backups.iter().map(verify).collect()
+}
+
+fn not_verified(error: BackupError) -> Failure {
+    failure_of(SessionError::Backup(error))
 }
 
 fn verify_stored_backups(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
     let mut chosen = Vec::new();
     let mut broken = Vec::new();
-    for cluster_backups in session::open_records(context)?.backups().map_err(failure_of)? {
+    let records = session::open_records(context)?;
+    for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
         let is_selected = |id: &str| args.id == ALL || id == args.id;
-        chosen.extend(cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id)));
+        let selected = cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id));
+        chosen.extend(selected.map(|kept| (Repository::of(&cluster.backup), kept)));
         broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
     }
     broken.sort();
@@ -118,16 +149,10 @@ fn verify_stored_backups(args: &BackupVerifyArgs, context: &Context) -> Result<V
             todo: vec!["run `quorate backup list` to list the backups, or pass the path of a snapshot file".to_owned()],
         });
     }
-    let mut verified = super::runtime()?.block_on(async {
-        let mut verified = Vec::new();
-        for kept in &chosen {
-            let problem = verify_stored(kept).await.err().map(|error| error.to_string());
-            verified.push(Verified { id: kept.manifest.id.clone(), size: kept.manifest.size(), problem });
-        }
-        verified
-    });
+    let mut verified = verify_each(args, &chosen)?;
     // A backup whose manifest cannot be read also fails verification.
-    let to_failed = |one: BrokenBackup| Verified { id: one.id, size: crate::units::Bytes(0), problem: Some(one.why) };
+    let to_failed =
+        |one: BrokenBackup| Verified { id: one.id, size: Bytes(0), problem: Some(one.why), decrypted: None };
     verified.extend(broken.into_iter().map(to_failed));
     Ok(verified)
 }

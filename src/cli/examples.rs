@@ -204,6 +204,11 @@ const EXAMPLES: &[(&str, &[Example])] = &[
             example("quorate clean", "Remove unneeded files after approval."),
         ],
     ),
+    ("state", &[example("quorate state migrate", "Copy the local state to the spec's S3 state.")]),
+    (
+        "state migrate",
+        &[example("quorate state migrate -from=/srv/old/.quorate", "Copy the state in another directory.")],
+    ),
     ("unlock", &[example("quorate unlock", "Show who holds the lock, and remove it after confirmation.")]),
     (
         "explain",

@@ -37,6 +37,7 @@ mod runs;
 pub mod session;
 mod show;
 mod specs;
+mod state;
 mod status;
 mod typed;
 mod unlock;
@@ -167,6 +168,9 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
         },
         Command::Report(args) => run_on_spec(for_runs(&args.declared)?, |context| report::run(args, context)),
         Command::Clean(args) => run_on_spec(with_values(&args.declared)?, |context| clean::run(args, context)),
+        Command::State(state::StateArgs { what: state::StateCommand::Migrate(args) }) => {
+            run_on_spec(with_values(&args.declared)?, |context| state::migrate(args, context))
+        }
         Command::Unlock(args) => run_on_spec(with_values(&args.declared)?, |context| unlock::run(args, context)),
         Command::Explain(args) => explain::run(args, screen),
         Command::Completion(args) => Ok(completion::run(args, screen)),

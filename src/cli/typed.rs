@@ -31,7 +31,7 @@ const FOREIGN_OPTIONS: [(&str, &str); 10] = [
 ];
 
 /// Commands that users know from other tools, each with a hint about quorate's equivalent.
-const FOREIGN_COMMANDS: [(&str, &str); 8] = [
+const FOREIGN_COMMANDS: &[(&str, &str)] = &[
     ("start", "run `quorate apply` to start members that are down"),
     (
         "init",
@@ -46,11 +46,6 @@ const FOREIGN_COMMANDS: [(&str, &str); 8] = [
     ),
     ("refresh", "every plan observes the live cluster; run `quorate status` to see its state"),
     ("output", "run `quorate status -json` for addresses, versions and other details"),
-    (
-        "state",
-        "run `quorate runs` or `quorate backup list` to see stored records; the cluster's state is always observed \
-         live",
-    ),
     ("snapshot", "run `quorate backup` to take and verify a snapshot"),
 ];
 

@@ -9,27 +9,52 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::session;
 use crate::session::{CommandRule, is_here};
-use crate::state::{Holder, LockSeen};
+use crate::state::{Holder, LockSeen, State};
 use crate::view::{json_line, unlock_json, unlock_text};
 
 pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
     let records = session::open_records(context)?;
-    let lock = records.state.lock_status()?;
+    // Other specs may share the store.
+    let state = match records.clusters.as_slice() {
+        [only] if records.state.is_shared() => records.state.for_cluster(&only.name),
+        _ => records.state,
+    };
+    let mut locks = state.locks()?;
+    if locks.is_empty() {
+        locks.push((state.clone(), LockSeen::Free));
+    }
+    // Stale locks first, because a running holder ends the command.
+    locks.sort_by_key(|(_, lock)| matches!(lock, LockSeen::Held(_)));
+    if args.force && state.is_shared() && locks.len() > 1 {
+        let message =
+            format!("{} clusters are locked, and -force would also stop the runs that are active", locks.len());
+        let todo = vec!["select one with -cluster=NAME; `quorate runs` shows the active runs".to_owned()];
+        return Err(Failure::Ruled { rule: CommandRule::StateLock, message, todo });
+    }
+    locks.iter().try_for_each(|(state, lock)| unlock(args, context, state, lock))?;
+    Ok(Exit::Success)
+}
+
+fn unlock(args: &UnlockArgs, context: &Context, state: &State, lock: &LockSeen) -> Result<(), Failure> {
     let screen = &context.screen;
     if screen.format == Format::Human {
-        screen.out.write(&unlock_text(&lock, OffsetDateTime::now_utc(), screen.style()));
+        screen.out.write(&unlock_text(lock, OffsetDateTime::now_utc(), screen.style()));
     }
     let mut unlocked = false;
-    match &lock {
+    match lock {
         LockSeen::Free => {}
-        LockSeen::Held(_) => return Err(holder_running()),
-        // The file system's locks do not work.
-        LockSeen::Left(holder) if is_here(holder) && holder.is_running() => return Err(holder_running()),
-        LockSeen::Left(holder) => {
-            if !args.force && !is_here(holder) {
+        LockSeen::Held(None) => return Err(holder_running()),
+        // Only a shared state cannot tell whether a holder is running. One that is stops before its next effect.
+        LockSeen::Held(_) if !state.is_shared() => return Err(holder_running()),
+        // Also if the file system's locks do not work.
+        LockSeen::Held(Some(holder)) | LockSeen::Left(holder) if is_here(holder) && holder.is_running() => {
+            return Err(holder_running());
+        }
+        LockSeen::Held(Some(holder)) | LockSeen::Left(holder) => {
+            if !args.force && (!is_here(holder) || matches!(lock, LockSeen::Held(_))) {
                 ask(context, holder)?;
             }
-            if !records.state.clear_lock(holder)? {
+            if !state.clear_lock(holder)? {
                 return Err(Failure::ruled(
                     CommandRule::StateLock,
                     "another process took the lock in the meantime: nothing was changed",
@@ -39,11 +64,11 @@ pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
         }
     }
     match screen.format {
-        Format::Json => screen.out.write(&json_line(&unlock_json(&lock, unlocked))),
+        Format::Json => screen.out.write(&json_line(&unlock_json(lock, unlocked))),
         Format::Human if unlocked => screen.out.write("Unlocked.\n"),
         Format::Human => {}
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn ask(context: &Context, holder: &Holder) -> Result<(), Failure> {

@@ -31,7 +31,11 @@ pub fn prompt_for_unset(mut context: Context) -> Result<Context, Failure> {
 
 /// Skips the prompts if the default state directory exists, because its runs can be shown without the values.
 pub fn prompt_for_unset_unless_state_exists(context: Context) -> Result<Context, Failure> {
-    if default_state_dir(&context.dir).is_dir() { Ok(context) } else { prompt_for_unset(context) }
+    if crate::state::State::is_local_in(&default_state_dir(&context.dir)) {
+        Ok(context)
+    } else {
+        prompt_for_unset(context)
+    }
 }
 
 fn read_answer() -> Option<String> {

@@ -179,7 +179,15 @@ impl<'a> Driver<'a> {
                         }
                         continue;
                     }
-                    self.write(Entry::Intent { step: step.id, effect: effect.clone() })?;
+                    match self.write(Entry::Intent { step: step.id, effect: effect.clone() }) {
+                        // A shared state renews its lock with each intent.
+                        Err(ExecuteError::State(error)) if !lock_lost && error.is_lost_lock() => {
+                            lock_lost = true;
+                            self.write(Entry::LockLost { reason: error.to_string() })?;
+                            continue;
+                        }
+                        written => written?,
+                    }
                     let started = self.world.clock.stopwatch();
                     let result = self.perform(step, &effect, stop, &mut stop_written).await;
                     self.write(Entry::Outcome { step: step.id, effect, result, took_ms: millis(started.elapsed()) })?;

@@ -97,7 +97,10 @@ pub(crate) trait Observer: Send + Sync {
 
 /// A backup that was taken and verified.
 pub(crate) struct StoredBackup {
+    /// Where its plain files are.
     pub dir: PathBuf,
+    /// Keeps those files, if the backup is in a bucket or encrypted.
+    pub _plain: Option<crate::backup::PlainCopy>,
     /// For the journal.
     pub detail: Detail,
     /// Why older backups could not be removed.

@@ -135,6 +135,7 @@ fn report_progress(
     let (what, done, total, timeout) = match progress {
         Progress::Snapshot { done, of: removed_names } => ("snapshot", done, Some(removed_names), None),
         Progress::V2 { done, within } => ("v2 backup", done, None, Some(within)),
+        Progress::Storing { done, of } => ("storing the backup", done, Some(of), None),
         Progress::Unpacking => ("unpacking the v2 backup for the test restore", Bytes(0), None, None),
         Progress::Restoring { within } => ("test restore", Bytes(0), None, Some(within)),
         Progress::Starting { within } => ("starting the restored copy", Bytes(0), None, Some(within)),
@@ -147,7 +148,7 @@ fn report_progress(
     let stall_ms = if matches!(progress, Progress::Snapshot { .. }) { client() } else { None };
     let Ok(mut last_reported) = last_reported.lock() else { return };
     let mark = done.0 / PROGRESS_INTERVAL;
-    let is_transfer = matches!(progress, Progress::Snapshot { .. } | Progress::V2 { .. });
+    let is_transfer = matches!(progress, Progress::Snapshot { .. } | Progress::V2 { .. } | Progress::Storing { .. });
     if is_transfer && *last_reported == mark && Some(done) != total {
         return;
     }

@@ -115,7 +115,14 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             pre_releases: PreReleases::Refuse,
             availability: Availability::default(),
         },
-        backup: BackupPolicy { dir: "/srv/prod/.quorate/backups".into(), keep: 7, verify: Verify::Restore },
+        shared_state: None,
+        backup: BackupPolicy {
+            dir: "/srv/prod/.quorate/backups".into(),
+            s3: None,
+            encrypt_to: Vec::new(),
+            keep: 7,
+            verify: Verify::Restore,
+        },
         rollback_points: RollbackPoints { enabled: Toggle::On, max_size: Bytes::mebi(20 * 1024) },
     }
 }

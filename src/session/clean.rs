@@ -161,7 +161,8 @@ impl Session {
     fn controller_leftovers(&self) -> Result<Vec<FoundLeftover>, SessionError> {
         let scratch = self.state.scratch_dir()?;
         let entries = fs::read_dir(&scratch).into_iter().flatten().flatten().map(|entry| (entry.path(), "scratch"));
-        let incomplete = backup::orphans(&self.cluster.backup.dir).into_iter().map(|path| (path, "half of a backup"));
+        let incomplete =
+            backup::Repository::of(&self.cluster.backup).orphans().into_iter().map(|path| (path, "half of a backup"));
         let found = entries.chain(incomplete).map(|(path, kind)| FoundLeftover {
             place: Place::Controller,
             size: size_of(&path),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
-use crate::backup;
+use crate::backup::Repository;
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, NewestBackup, RunOutcome};
 use crate::journal::{Ending, Entry, stop_signal};
@@ -121,7 +121,7 @@ impl Session {
 
     fn load_memory(&self) -> Memory {
         let newest_backup =
-            backup::list(&self.cluster.backup.dir).map_err(|error| error.advised().pack()).map(|listing| {
+            Repository::of(&self.cluster.backup).list().map_err(|error| error.advised().pack()).map(|listing| {
                 let own = listing.complete.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
                 let newest = own.max_by(|one, other| one.manifest.taken_at.cmp(&other.manifest.taken_at));
                 newest.map(|kept| NewestBackup { id: kept.manifest.id, taken_at: kept.manifest.taken_at })

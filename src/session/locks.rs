@@ -31,6 +31,7 @@ impl Session {
     }
 
     fn lock(&mut self, command: &str, run: Option<String>) -> Result<(), SessionError> {
+        self.state.check_migrated(&self.cluster.name)?;
         let lock = self.state.lock(this_process(command, run.as_deref()))?;
         // Safe now, because no other process can be writing.
         self.state.repair_journals()?;

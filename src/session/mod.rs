@@ -18,6 +18,7 @@ mod import;
 mod locks;
 mod maintenance;
 mod membership;
+mod migrate;
 mod packages;
 mod passwords;
 mod plan;
@@ -47,6 +48,7 @@ pub use clean::{Cleaned, Cleaning, Place};
 pub use error::SessionError;
 pub use import::{Imported, import};
 pub use locks::{is_here, run_under_way, this_process};
+pub(crate) use migrate::Migrated;
 pub use plan::{Live, Planned};
 pub use records::{Backups, BrokenBackup, Recorded, kept_backups, restored_at, rungs_before, unexpected_lines};
 pub use rollback::RollbackPlanned;
@@ -75,6 +77,8 @@ pub struct Session {
     etcd_timeout: Span,
     /// The minor version at which a multi-version upgrade stops.
     until: Option<Minor>,
+    /// The files with the age identities that decrypt a backup.
+    pub(crate) identity_files: Vec<PathBuf>,
 }
 
 /// The etcd knowledge and the templates for new members: built in, optionally overlaid with the user's directory.
@@ -125,8 +129,9 @@ impl Session {
     /// Loads the spec and selects the named cluster, or the only one.
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
         let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
+        let declared = loaded.spec.clusters.len();
         let cluster = choose(loaded.spec.clusters, cluster)?;
-        let state = State::at(&loaded.spec.settings.state_dir);
+        let state = State::from_settings(&loaded.spec.settings).for_one_of(&cluster.name, declared);
         let modules = Modules::load(loaded.spec.settings.modules_dir.as_deref())?;
         let drift = loaded.spec.drift.get(&cluster.name).cloned().unwrap_or_default();
         let mut sensitive = loaded.sensitive;
@@ -141,12 +146,17 @@ impl Session {
             lock: None,
             etcd_timeout: plan::ETCD_DEADLINE,
             until: None,
+            identity_files: Vec::new(),
         })
     }
 
     /// Opens a session for a saved plan, using the plan's declared cluster instead of the spec.
     pub fn of_saved(plan: &Plan) -> Result<Self, SessionError> {
-        let state = State::at(&plan.state_dir);
+        let shared = plan.declared.shared_state.as_ref();
+        // With a shared state, the plan may come from a machine with other directories.
+        let is_elsewhere = shared.is_some() && !plan.state_dir.is_dir();
+        let here = default_state_dir(&std::env::current_dir().unwrap_or_default());
+        let state = State::new(if is_elsewhere { &here } else { &plan.state_dir }, shared).for_one_of(&plan.cluster, 1);
         let modules = Modules::load(plan.modules_dir.as_deref())?;
         Ok(Self {
             cluster: plan.declared.clone(),
@@ -158,6 +168,7 @@ impl Session {
             lock: None,
             etcd_timeout: plan::ETCD_DEADLINE,
             until: None,
+            identity_files: Vec::new(),
         })
     }
 }
@@ -181,7 +192,7 @@ impl Records {
         let Err(SessionError::Spec(found)) = &opened else { return opened };
         let is_harmless = |one: &Diagnostic| one.severity != Severity::Error || one.rule == SpecRule::VariableNotSet;
         let state_dir = default_state_dir(dir);
-        if cluster.is_some() || !found.0.iter().all(is_harmless) || !state_dir.is_dir() {
+        if cluster.is_some() || !found.0.iter().all(is_harmless) || !State::is_local_in(&state_dir) {
             return opened;
         }
         // Without a fully loaded spec, treat every value as sensitive.
@@ -200,12 +211,15 @@ impl Records {
 
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
         let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
-        let state = State::at(&loaded.spec.settings.state_dir);
+        let (mut state, declared) = (State::from_settings(&loaded.spec.settings), loaded.spec.clusters.len());
         let clusters = match cluster {
             Some(_) => vec![choose(loaded.spec.clusters, cluster)?],
             None => loaded.spec.clusters,
         };
         let named = cluster.and(clusters.first()).map(|cluster| cluster.name.clone());
+        if let Some(name) = &named {
+            state = state.for_one_of(name, declared);
+        }
         let mut sensitive = loaded.sensitive;
         sensitive.extend(clusters.iter().flat_map(|cluster| possibly_secret_variables(&inputs.given, cluster)));
         Ok(Self { state, clusters, named, warnings: loaded.warnings, sensitive })

@@ -93,6 +93,7 @@ impl Session {
         replace: &[MemberName],
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
+        self.state.check_migrated(&self.cluster.name)?;
         // Most hosts have the controller's platform, so read its cached release while connecting.
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
@@ -347,9 +348,15 @@ impl Session {
     /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any
     /// problem appears when it is used.
     fn local_disks(&self) -> Vec<PlaceHere> {
-        let backups = Some((Holds::Backups, self.cluster.backup.dir.clone()));
-        let test_restores = self.state.scratch_dir().ok().map(|dir| (Holds::Trials, dir));
-        backups.into_iter().chain(test_restores).filter_map(|(holds, path)| local_disk(holds, &path)).collect()
+        let (policy, scratch) = (&self.cluster.backup, self.state.scratch_dir().ok());
+        let stored = policy.s3.is_none().then(|| policy.dir.clone());
+        // A backup for a bucket or with encryption is first taken in the scratch directory.
+        let plain = scratch.clone().filter(|_| policy.s3.is_some() || !policy.encrypt_to.is_empty());
+        let backups = stored.into_iter().chain(plain).map(|dir| (Holds::Backups, dir));
+        backups
+            .chain(scratch.map(|dir| (Holds::Trials, dir)))
+            .filter_map(|(holds, path)| local_disk(holds, &path))
+            .collect()
     }
 }
 

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::backup::{self, Listing, Manifest, Pruning, StoredBackup};
+use crate::backup::{self, BackupError, Manifest, Pruning, Repository, StoredBackup};
 use crate::execute::event::UnexpectedLines;
 use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
 use crate::plan::model::Kind;
 use crate::plan::restore;
-use crate::session::{Records, Session, SessionError, knowledge_of, run_under_way};
+use crate::session::{Records, Session, SessionError, knowledge_of};
 use crate::spec::model::Cluster;
-use crate::state::{Holder, State, StateError, StoredRun};
+use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
 use crate::units::{ClusterName, Version};
 
 /// A stored run, or the reason that it cannot be read.
@@ -52,20 +52,23 @@ impl Records {
 
     /// Returns all runs of the selected clusters, oldest first.
     pub fn runs(&self) -> Result<Vec<Recorded>, SessionError> {
-        let under_way = run_under_way(&self.state)?;
+        let under_way = self.runs_under_way()?;
         let ids = self.state.run_ids()?;
-        let all = ids.into_iter().map(|id| Recorded {
-            run: self.state.run(&id),
-            is_under_way: under_way.as_deref() == Some(id.as_str()),
-            id,
-        });
+        self.state.prefetch_runs(&ids);
+        let all =
+            ids.into_iter().map(|id| Recorded { run: self.state.run(&id), is_under_way: under_way.contains(&id), id });
         Ok(all.filter(|recorded| self.is_selected(recorded)).collect())
     }
 
     pub fn run(&self, id: &str) -> Result<Recorded, SessionError> {
         let run = self.state.run(id)?;
-        let is_under_way = run_under_way(&self.state)?.as_deref() == Some(id);
+        let is_under_way = self.runs_under_way()?.contains(id);
         Ok(Recorded { id: id.to_owned(), run: Ok(run), is_under_way })
+    }
+
+    fn runs_under_way(&self) -> Result<BTreeSet<String>, SessionError> {
+        let run_of = |(_, lock)| if let LockSeen::Held(Some(holder)) = lock { holder.run } else { None };
+        Ok(self.state.locks()?.into_iter().filter_map(run_of).collect())
     }
 
     /// An unreadable run is included, because it could belong to any cluster.
@@ -78,7 +81,7 @@ impl Records {
     }
 
     pub fn backups(&self) -> Result<Vec<Backups>, SessionError> {
-        self.clusters.iter().map(|cluster| backups_of(&self.state, cluster)).collect()
+        self.clusters.iter().map(|cluster| backups_of(&self.state.for_cluster(&cluster.name), cluster)).collect()
     }
 }
 
@@ -88,8 +91,12 @@ pub fn kept_backups(run: &StoredRun) -> Vec<StoredBackup> {
         Entry::Outcome { result: EffectResult::Done { detail: Detail::Backup { id, dir, .. } }, .. } => Some((id, dir)),
         _ => None,
     });
-    let found = taken.filter_map(|(id, dir)| backup::find(Path::new(dir).parent()?, id).ok().flatten());
-    found.collect()
+    let beside = run.plan.as_ref().ok().and_then(|plan| plan.declared.backup.s3.as_ref());
+    let find = |(id, dir): (&String, &String)| match beside {
+        Some(_) => Some(Repository::locate(Path::new(dir), beside).ok()??.1),
+        None => backup::find(Path::new(dir).parent()?, id).ok()?,
+    };
+    taken.filter_map(find).collect()
 }
 
 /// Returns the version that the spec must declare to restore a backup from this run. If the run succeeded, this is the
@@ -137,7 +144,7 @@ impl Session {
     /// Returns what pruning would remove and keep.
     pub fn pruning(&self) -> Result<Pruning, SessionError> {
         let policy = &self.cluster.backup;
-        let listing = list(&policy.dir)?;
+        let listing = Repository::of(policy).list()?;
         let needed = needed_backups(&self.state, &self.cluster)?;
         Ok(backup::decide_pruning(listing, &self.cluster.name, policy.keep, &needed))
     }
@@ -146,22 +153,19 @@ impl Session {
     pub fn prune(&self) -> Result<(), SessionError> {
         let policy = &self.cluster.backup;
         let needed = needed_backups(&self.state, &self.cluster)?;
-        backup::prune(&policy.dir, &self.cluster.name, policy.keep, &needed).map(drop).map_err(SessionError::from)
+        self.lock.as_ref().map_or(Ok(()), |lock| lock.check())?;
+        Ok(Repository::of(policy).prune(&self.cluster.name, policy.keep, &needed).map(drop)?)
     }
 }
 
 fn backups_of(state: &State, cluster: &Cluster) -> Result<Backups, SessionError> {
-    let listing = list(&cluster.backup.dir)?;
+    let listing = Repository::of(&cluster.backup).list()?;
     Ok(Backups {
         cluster: cluster.name.clone(),
         complete: listing.complete.into_iter().filter(|kept| kept.manifest.cluster == cluster.name).collect(),
         broken: listing.broken.into_iter().map(|one| BrokenBackup { id: one.id, why: one.error.to_string() }).collect(),
         needed: needed_backups(state, cluster)?,
     })
-}
-
-fn list(dir: &Path) -> Result<Listing, SessionError> {
-    Ok(backup::list(dir)?)
 }
 
 /// Returns the backups that may still be needed, and why:
@@ -173,12 +177,17 @@ fn list(dir: &Path) -> Result<Listing, SessionError> {
 pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMap<String, String>, SessionError> {
     let mut needed = needed_runs_of(state, &cluster.name)?.why;
     let own: BTreeSet<String> = state.run_ids()?.into_iter().collect();
-    // Callers that need the directory report it if it is unreadable.
-    let taken = backup::list(&cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
+    let repository = Repository::of(&cluster.backup);
+    let taken = match repository.list() {
+        // The store may be back when the backups are pruned.
+        Err(error @ BackupError::Store(_)) => return Err(error.into()),
+        // Callers that need the directory report it if it is unreadable.
+        listed => listed.map(|listing| listing.complete).unwrap_or_default(),
+    };
+    for (id, record) in repository.unfinished_restores(&taken)? {
+        needed.entry(id).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
+    }
     for kept in taken {
-        if let Some(record) = backup::unfinished_restore(&kept.path) {
-            needed.entry(kept.manifest.id.clone()).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
-        }
         let Manifest { id, before: Some(version), .. } = kept.manifest else { continue };
         if !own.contains(&id) {
             let why = format!(

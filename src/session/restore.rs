@@ -3,7 +3,9 @@
 
 use std::path::Path;
 
-use crate::backup::{self, BackupError, Examined, Opened, StoredBackup, Tools, TrialListens, packed_set};
+use crate::backup::{
+    self, BackupError, Examined, Identities, Opened, Repository, StoredBackup, Tools, TrialListens, packed_set,
+};
 use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
@@ -11,7 +13,7 @@ use crate::execute::world::RestoreWorld;
 use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::login;
-use crate::plan::model::{Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+use crate::plan::model::{Kind, Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId};
 use crate::plan::restore::{Begin, RestoreInput, plan};
 use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input, declared_releases};
@@ -41,7 +43,7 @@ impl Session {
         bump_revision: Option<u64>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        let opened = self.open_backup(backup_ref).await?;
+        let opened = self.open_backup(backup_ref, events).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
         let source = |examined: &Examined, proof| RestoreSource {
             bump_revision,
@@ -80,25 +82,66 @@ impl Session {
 
     /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
     /// backup, an earlier run may have recorded its path.
-    async fn open_backup(&self, backup_ref: &str) -> Result<Opened, SessionError> {
-        let dir = &self.cluster.backup.dir;
-        if backup_ref.contains('/') || Path::new(backup_ref).is_file() || backup::find(dir, backup_ref)?.is_some() {
-            return backup::open(dir, backup_ref).await.map_err(SessionError::NotRestorable);
+    async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
+        let (repository, policy) = (Repository::of(&self.cluster.backup), &self.cluster.backup);
+        let path = Path::new(backup_ref);
+        if backup_ref.contains('/') || (path.exists() && !policy.dir.join(backup_ref).is_dir()) {
+            return self.open_at(path, events).await;
         }
+        let not_there = match repository.get(backup_ref) {
+            Ok(backup) => return self.fetch(&repository, backup, events).await,
+            Err(error) => SessionError::NotRestorable(error),
+        };
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
+            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && head.kind != Kind::Backup)?;
             let plan = self.state.run(run).ok()?.plan.ok()?;
-            let backup =
-                plan.restored_from().filter(|backup| backup.id == backup_ref && plan.cluster == self.cluster.name)?;
-            backup.path.exists().then(|| backup.path.clone())
+            let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
+            let is_elsewhere = backup.path != policy.dir.join(backup_ref);
+            (is_elsewhere && (backup.path.exists() || backup.path.starts_with("s3://"))).then(|| backup.path.clone())
         });
         if let Some(path) = recorded {
-            let opened = backup::open_path(&path).await.map_err(SessionError::NotRestorable)?;
+            let opened = self.open_at(&path, events).await?;
             // A nightly job may have overwritten a snapshot file.
             if opened.kept.manifest.id == backup_ref {
                 return Ok(opened);
             }
         }
-        backup::open(dir, backup_ref).await.map_err(SessionError::NotRestorable)
+        Err(not_there)
+    }
+
+    /// Opens a backup directory, the URL of a backup, or a snapshot file.
+    async fn open_at(&self, path: &Path, events: Events<'_>) -> Result<Opened, SessionError> {
+        match Repository::locate(path, self.cluster.s3_service()).map_err(SessionError::NotRestorable)? {
+            Some((repository, backup)) => self.fetch(&repository, backup, events).await,
+            None => backup::open_path(path).await.map_err(SessionError::NotRestorable),
+        }
+    }
+
+    async fn fetch(&self, from: &Repository, backup: StoredBackup, events: Events<'_>) -> Result<Opened, SessionError> {
+        let identities = match backup.manifest.encryption {
+            Some(_) => Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?,
+            None => Identities::default(),
+        };
+        let total = Some(backup.manifest.size());
+        let progress = |done| {
+            let what = "reading the backup".to_owned();
+            events(Event::Progress {
+                step: StepId(0),
+                member: None,
+                what,
+                done,
+                total,
+                bound_ms: None,
+                stall_ms: None,
+            });
+        };
+        from.open(backup, &identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
+    }
+
+    /// Returns the place of a backup, which need not be the spec's.
+    fn repository_of(&self, backup: &StoredBackup) -> Result<Repository, BackupError> {
+        let located = Repository::locate(&backup.path, self.cluster.s3_service())?;
+        Ok(located.map_or_else(|| Repository::in_dir(&backup.path), |(repository, _)| repository))
     }
 
     /// Executes a restore plan, and removes its packed data on success. A marker file protects the backup from pruning
@@ -114,7 +157,7 @@ impl Session {
         // A snapshot file belongs to the user: it gets no marker file, and is never pruned.
         let backup = Some(&restore.opened.kept).filter(|_| !restore.opened.is_snapshot_file());
         let holder = self.lock.as_ref().map(|lock| lock.holder.line()).unwrap_or_default();
-        if let Some(Err(error)) = backup.map(|backup| backup::begin_restore(&backup.path, &holder)) {
+        if let Some(Err(error)) = backup.map(|backup| self.repository_of(backup)?.begin_restore(backup, &holder)) {
             // Not fatal: a user who cannot write to the directory cannot prune it either.
             events(Event::Notice {
                 text: format!("cannot mark the backup as being restored: {error}", error = error.with_inline_hints()),
@@ -139,9 +182,11 @@ impl Session {
 
     /// Removes the restore markers, including those of earlier restores that were abandoned for this one.
     fn end_restores(&self, restored: Option<&StoredBackup>) -> Result<(), BackupError> {
-        let others = backup::list(&self.cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
-        let abandoned = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
-        abandoned.chain(restored).try_for_each(|kept| backup::end_restore(&kept.path))
+        let repository = Repository::of(&self.cluster.backup);
+        let others = repository.list().map(|listing| listing.complete).unwrap_or_default();
+        let mut abandoned = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
+        abandoned.try_for_each(|kept| repository.end_restore(kept))?;
+        restored.map_or(Ok(()), |kept| self.repository_of(kept)?.end_restore(kept))
     }
 
     fn decide_restore(

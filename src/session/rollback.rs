@@ -4,7 +4,7 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::backup::{self, Manifest, has_manifest};
+use crate::backup::{Manifest, Repository, has_manifest};
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::model::{Action, Kind, MemberAction, Operation, Plan, Refusal};
 use crate::plan::rollback::{
@@ -111,15 +111,20 @@ impl Session {
         let mut changes =
             changes(&self.cluster.name, changing_runs(&self.state, &self.cluster.name)?.map_while(read), left);
         for run in &mut changes {
-            // The backup may have been removed since.
-            run.backup.take_if(|backup| !has_manifest(Path::new(&backup.dir)));
+            // The backup may have been removed since, or migrated to a bucket.
+            run.backup = run.backup.take().and_then(|backup| {
+                match Repository::of(&self.cluster.backup).find(&backup.id).ok().flatten() {
+                    Some(found) => Some(BackupTaken { dir: found.path.display().to_string(), ..backup }),
+                    None => has_manifest(Path::new(&backup.dir)).then_some(backup),
+                }
+            });
         }
         Ok(changes)
     }
 
     /// Returns the newest backup of each etcd version. Unreadable backups are skipped.
     fn backups_by_version(&self) -> BTreeMap<Version, BackupTaken> {
-        let kept = backup::list(&self.cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
+        let kept = Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
         let own = kept.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
         own.map(|kept| {
             let (dir, revision) = (kept.path.display().to_string(), kept.manifest.v3.map(|v3| v3.revision));

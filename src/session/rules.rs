@@ -89,12 +89,12 @@ rules! {
         "Without an observation, there is nothing to report.",
         "Check that `ssh` can reach the hosts with the spec's user, port, key and `become` settings.";
     StateLock: "state-lock",
-        "Only one run at a time may use a state directory.",
+        "Only one run at a time may use a cluster's state.",
         "Two runs would write to the same journal, and neither record could be trusted.",
         "Wait for the other run to finish, or stop it. If the holder is on another machine, check that it has \
          exited, then run `quorate unlock`.";
     StateUsable: "state-usable",
-        "The state directory must be readable and writable, and have free disk space.",
+        "The state must be readable and writable. A directory needs free disk space, and a store needs conditional writes.",
         "Quorate makes no change that it cannot record.",
         "Check its owner, mode and disk space, or set a different `path` in the state block.";
     StepDone: "step-done",
@@ -130,10 +130,16 @@ pub(super) fn rule_for(error: &SessionError) -> Option<CommandRule> {
 
 fn state_rule(error: &StateError) -> CommandRule {
     match error {
-        StateError::Io { .. } => CommandRule::StateUsable,
+        StateError::Io { .. }
+        | StateError::Store(_)
+        | StateError::ConditionsIgnored { .. }
+        | StateError::NotMigrated { .. } => CommandRule::StateUsable,
         StateError::Journal { .. } => CommandRule::JournalSound,
         StateError::NoRun { .. } => CommandRule::IdKnown,
-        StateError::Locked { .. } | StateError::LockedElsewhere { .. } => CommandRule::StateLock,
+        StateError::Locked { .. }
+        | StateError::LockedElsewhere { .. }
+        | StateError::Leased { .. }
+        | StateError::LockLost { .. } => CommandRule::StateLock,
     }
 }
 

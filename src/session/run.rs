@@ -123,7 +123,11 @@ impl Session {
             release_dirs: live.found.releases.iter().map(by_version).collect(),
             scratch_dir: self.state.scratch_dir()?,
             restore: live.restore.clone(),
-            needed_backups: records::needed_backups(&self.state, &self.cluster)?,
+            // A run that takes no backup must work while their store is down.
+            needed_backups: match plan.backup_member() {
+                Some(_) => records::needed_backups(&self.state, &self.cluster)?,
+                None => BTreeMap::new(),
+            },
             locks: live.locks.held.clone(),
         })
     }

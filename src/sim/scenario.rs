@@ -272,7 +272,14 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             pre_releases: PreReleases::Refuse,
             availability: Availability::default(),
         },
-        backup: BackupPolicy { dir: "/srv/backups".into(), keep: 7, verify: Verify::Restore },
+        shared_state: None,
+        backup: BackupPolicy {
+            dir: "/srv/backups".into(),
+            s3: None,
+            encrypt_to: Vec::new(),
+            keep: 7,
+            verify: Verify::Restore,
+        },
         rollback_points: RollbackPoints {
             enabled: toggle(rng.percent(90)),
             max_size: if rng.percent(95) { Bytes::mebi(20 * 1024) } else { Bytes::mebi(100) },

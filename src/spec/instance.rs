@@ -93,7 +93,7 @@ impl<'a> Evaluation<'a> {
     fn read_clusters(&mut self, blocks: &Blocks, has_outputs: bool, cx: &mut Cx) -> BTreeMap<String, Option<Value>> {
         let (mut values, mut labels) = (BTreeMap::new(), BTreeMap::new());
         for (file, block) in blocks.of_type("cluster") {
-            let group = blocks::read_clusters(*file, block, &self.settings.state_dir, cx);
+            let group = blocks::read_clusters(*file, block, &self.settings, cx);
             self.is_partial |= group.is_partial;
             if let Some(label) = group.label {
                 let is_name = group.is_named_by_label();

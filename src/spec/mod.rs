@@ -22,6 +22,7 @@ mod instance;
 mod json;
 mod load;
 mod locals;
+mod location;
 mod mismatch;
 pub mod model;
 mod module_files;

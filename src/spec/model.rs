@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use super::location::{S3Location, SharedState};
 use crate::units::{Age, Bytes, ClusterName, MemberName, Minor, Sha256, Span, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
@@ -26,6 +27,8 @@ pub struct ToolSettings {
     /// The directory for runs, backups and downloads, set by `state "local" { path = … }`. Defaults to `.quorate` next
     /// to the spec.
     pub state_dir: PathBuf,
+    /// If set, it holds the records, and the directory only downloads and temporary files.
+    pub shared_state: Option<SharedState>,
     /// A user directory, laid out like `modules/`, that overrides the built-in modules.
     pub modules_dir: Option<PathBuf>,
 }
@@ -54,6 +57,9 @@ pub struct Cluster {
     pub rollout: Rollout,
     pub backup: BackupPolicy,
     pub rollback_points: RollbackPoints,
+    /// The store that holds its runs and its lock, unless the state is local.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_state: Option<SharedState>,
 }
 
 /// One `member` block, with the cluster's defaults applied.
@@ -640,8 +646,14 @@ pub enum OnFailure {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupPolicy {
-    /// An absolute path on the controller. Defaults to `backups/` in the state directory.
+    /// An absolute path on the controller, or the URL of `s3`. Defaults to `backups/` in the state.
     pub dir: PathBuf,
+    /// This cluster's folder, if the backups are in an S3-compatible store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub s3: Option<S3Location>,
+    /// The age recipients that new backups are encrypted to, if any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub encrypt_to: Vec<String>,
     /// The number of backups to keep for this cluster.
     pub keep: u32,
     pub verify: Verify,

@@ -4,16 +4,17 @@
 //! rather than in the middle of a step with a member down.
 
 use std::fs::{File, OpenOptions};
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{BufRead, BufReader, Read as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::state::runs::ends_with_newline;
+use crate::state::s3::SharedJournal;
 use crate::state::{StateError, sync_dir, timestamp};
 
 /// The maximum size of a journal that is read, far more than any run writes.
-const MAX_BYTES: u64 = 256 * 1024 * 1024;
+pub(super) const MAX_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The disk space to reserve. A run with a hundred members writes less.
 const RESERVED_BYTES: u64 = 4 * 1024 * 1024;
@@ -26,6 +27,7 @@ pub struct JournalFile {
     seq: u64,
     /// The total length of the complete lines, in bytes.
     length: u64,
+    shared: Option<SharedJournal>,
 }
 
 impl JournalFile {
@@ -38,7 +40,17 @@ impl JournalFile {
             .map_err(StateError::io(path, "cannot be created"))?;
         reserve_space(&file).map_err(StateError::io(path, "cannot be written"))?;
         path.parent().map_or(Ok(()), sync_dir).map_err(StateError::io(path, "cannot be synced to disk"))?;
-        Ok(Self { path: path.to_owned(), file, seq: 0, length: 0 })
+        Ok(Self { path: path.to_owned(), file, seq: 0, length: 0, shared: None })
+    }
+
+    pub(super) fn shared_through(mut self, shared: Option<SharedJournal>) -> Self {
+        self.shared = shared;
+        self
+    }
+
+    /// Returns why a shared state lacks the end of this journal, and the file that has it.
+    pub(crate) fn not_uploaded(&self) -> Option<(&str, &Path)> {
+        Some((self.shared.as_ref()?.problem()?, &self.path))
     }
 
     /// Appends an entry. If an effect or the end of the run follows from it, waits until the whole journal is on disk.
@@ -51,10 +63,13 @@ impl JournalFile {
         })?;
         text.push(b'\n');
         let sync = || if line.entry.needs_sync() { self.file.sync_data() } else { Ok(()) };
-        if let Err(error) = (&self.file).write_all(&text).and_then(|()| sync()) {
+        let written = (&self.file).write_all(&text).and_then(|()| sync());
+        let written = written.map_err(StateError::io(&self.path, "cannot be written"));
+        let share = |()| self.shared.as_mut().map_or(Ok(()), |shared| shared.appended(&line.entry, &self.path));
+        if let Err(error) = written.and_then(share) {
             // Remove the partial line so that it does not corrupt the next one. If this fails too, readers ignore it.
             let _ = self.file.set_len(self.length);
-            return Err(StateError::io(&self.path, "cannot be written")(error));
+            return Err(error);
         }
         self.length += text.len() as u64;
         self.seq = line.seq;
@@ -129,7 +144,10 @@ pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
         let reason = format!("too large for a journal ({size} bytes)");
         return Err(StateError::Journal { path: path.to_owned(), line: 1, reason });
     }
-    let mut reader = BufReader::new(file.take(MAX_BYTES));
+    parse_journal(BufReader::new(file.take(MAX_BYTES)), path)
+}
+
+pub(super) fn parse_journal(mut reader: impl BufRead, path: &Path) -> Result<ReadBack, StateError> {
     let mut lines: Vec<Line> = Vec::new();
     let mut raw = Vec::new();
     loop {
@@ -219,13 +237,13 @@ mod tests {
     fn a_line_that_cannot_be_written_is_an_error_and_leaves_no_half_line() {
         let (_dir, path) = written(0);
         let full = OpenOptions::new().append(true).open("/dev/full").unwrap();
-        let mut journal = JournalFile { path: path.clone(), file: full, seq: 1, length: 10 };
+        let mut journal = JournalFile { path: path.clone(), file: full, seq: 1, length: 10, shared: None };
         let error = journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).unwrap_err().advised().pack();
         assert!(error.contains("cannot be written") && error.contains("No space left"), "{error}");
         assert!(error.contains("do: "), "{error}");
         assert_eq!((journal.seq, journal.length), (1, 10));
         let read_only = OpenOptions::new().read(true).open(&path).unwrap();
-        let mut journal = JournalFile { path: path.clone(), file: read_only, seq: 1, length: 10 };
+        let mut journal = JournalFile { path: path.clone(), file: read_only, seq: 1, length: 10, shared: None };
         assert!(journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).is_err());
         assert!(JournalFile::create(&path).is_err(), "a journal is never overwritten");
         assert!(JournalFile::create(&path.join("below")).is_err());

@@ -1,5 +1,8 @@
 //! The state lock: an flock, which is released when its holder exits, even after kill -9. The file also holds a record
 //! of the holder, for display. A record without the flock was left by a holder that died.
+//!
+//! A command locks either the whole directory, or one cluster. The latter holds the directory's flock in shared mode,
+//! so the two exclude each other.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _};
@@ -11,9 +14,13 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
 use crate::state::holder::Holder;
+use crate::state::store::HeldLock;
 use crate::state::{State, StateError, make_private_dir};
+use crate::units::ClusterName;
 
 const NAME: &str = "lock";
+/// The folder with a lock file for each cluster.
+const CLUSTER_LOCKS: &str = "locks";
 
 /// A holder that was just killed may take a moment to exit.
 const MAX_ATTEMPTS: u32 = 10;
@@ -26,8 +33,7 @@ const MAX_BYTES: u64 = 8 * 1024;
 /// The held lock. Dropping it releases the lock.
 #[derive(Debug)]
 pub struct StateLock {
-    file: File,
-    path: PathBuf,
+    pub(super) held: Box<dyn HeldLock>,
     pub holder: Holder,
     /// The previous holder, if it died without releasing the lock.
     pub left_by: Option<Holder>,
@@ -44,35 +50,28 @@ pub enum LockSeen {
 }
 
 impl State {
-    /// Takes the lock. Fails if another process holds it, or if the record names a holder on another machine, because
+    /// Takes the lock. Fails if another process holds it, or if a local record names a holder on another machine, because
     /// not every file system shares locks between machines.
     pub fn lock(&self, holder: Holder) -> Result<StateLock, StateError> {
-        make_private_dir(self.dir())?;
-        let path = self.dir().join(NAME);
-        let file = open(&path)?;
-        if !try_flock(&file, &path)? {
-            return Err(StateError::Locked { path, holder: read(&file).map(Box::new) });
-        }
-        let left_by = read(&file);
-        if let Some(left) = left_by.as_ref().filter(|left| !left.is_of_machine(&holder.controller)) {
-            return Err(StateError::LockedElsewhere { path, holder: Box::new(left.clone()) });
-        }
-        write(&file, &path, &holder.line())?;
-        Ok(StateLock { file, path, holder, left_by })
+        self.store.lock(holder)
     }
 
     /// Returns the state of the lock without keeping it.
     pub fn lock_status(&self) -> Result<LockSeen, StateError> {
-        let path = self.dir().join(NAME);
-        if !path.exists() {
-            return Ok(LockSeen::Free);
+        self.store.lock_status()
+    }
+
+    /// Returns each lock that is not free, with the state that it belongs to.
+    pub(crate) fn locks(&self) -> Result<Vec<(Self, LockSeen)>, StateError> {
+        let clusters = if self.cluster.is_none() { self.store.locked_clusters()? } else { Vec::new() };
+        let mut locks = Vec::new();
+        for state in std::iter::once(self.clone()).chain(clusters.iter().map(|cluster| self.for_cluster(cluster))) {
+            let seen = state.lock_status()?;
+            if seen != LockSeen::Free {
+                locks.push((state, seen));
+            }
         }
-        // Open read-only, so that read access is enough.
-        let file = File::open(&path).map_err(StateError::io(&path, "cannot be opened"))?;
-        if !try_flock(&file, &path)? {
-            return Ok(LockSeen::Held(read(&file)));
-        }
-        Ok(read(&file).map_or(LockSeen::Free, LockSeen::Left))
+        Ok(locks)
     }
 
     #[doc(hidden)]
@@ -83,13 +82,7 @@ impl State {
 
     /// Removes a stale holder's record. Returns false if the lock is now held, or the record has changed.
     pub fn clear_lock(&self, expected: &Holder) -> Result<bool, StateError> {
-        let path = self.dir().join(NAME);
-        let file = open(&path)?;
-        if !try_flock(&file, &path)? || read(&file).as_ref() != Some(expected) {
-            return Ok(false);
-        }
-        write(&file, &path, "")?;
-        Ok(true)
+        self.store.clear_lock(expected)
     }
 }
 
@@ -100,11 +93,118 @@ impl StateLock {
             return Ok(());
         }
         let holder = Holder { run: Some(run.to_owned()), ..self.holder.clone() };
-        write(&self.file, &self.path, &holder.line())
+        self.held.record(&holder)
+    }
+
+    /// Fails if the lock has expired and was taken by another command.
+    pub(crate) fn check(&self) -> Result<(), StateError> {
+        self.held.check()
     }
 }
 
-impl Drop for StateLock {
+#[derive(Debug)]
+struct FileLock {
+    file: File,
+    path: PathBuf,
+    /// The directory's lock file, if `file` is that of a cluster.
+    _shared: Option<File>,
+}
+
+impl HeldLock for FileLock {
+    fn record(&self, holder: &Holder) -> Result<(), StateError> {
+        write(&self.file, &self.path, &holder.line())
+    }
+
+    fn check(&self) -> Result<(), StateError> {
+        Ok(())
+    }
+}
+
+pub(super) fn take(dir: &Path, cluster: Option<&ClusterName>, holder: Holder) -> Result<StateLock, StateError> {
+    let check_is_here = |path: &Path, left: Option<&Holder>| match left {
+        Some(left) if !left.is_of_machine(&holder.controller) => {
+            Err(StateError::LockedElsewhere { path: path.to_owned(), holder: Box::new(left.clone()) })
+        }
+        _ => Ok(()),
+    };
+    let acquire = |path: &Path, mode: FlockOperation| {
+        make_private_dir(path.parent().unwrap_or(dir))?;
+        let file = open(path)?;
+        if !try_flock(&file, path, mode)? {
+            let of_a_cluster = || cluster_records(dir).into_iter().map(|(_, holder)| holder).find(Holder::is_running);
+            let holder = read(&file).or_else(|| if cluster.is_none() { of_a_cluster() } else { None });
+            return Err(StateError::Locked { path: path.to_owned(), holder: holder.map(Box::new) });
+        }
+        let left_by = read(&file);
+        check_is_here(path, left_by.as_ref())?;
+        Ok((file, left_by))
+    };
+    let (whole, path) = (dir.join(NAME), path_of(dir, cluster));
+    let (mut shared, mut left_whole) = (None, None);
+    if cluster.is_some() {
+        let (file, left_by) = acquire(&whole, FlockOperation::NonBlockingLockShared)?;
+        if left_by.is_some() {
+            write(&file, &whole, "")?;
+        }
+        (shared, left_whole) = (Some(file), left_by);
+    }
+    let (file, left_by) = acquire(&path, FlockOperation::NonBlockingLockExclusive)?;
+    if cluster.is_none() {
+        for (other, left) in cluster_records(dir) {
+            check_is_here(&path_of(dir, Some(&other)), Some(&left))?;
+        }
+    }
+    write(&file, &path, &holder.line())?;
+    Ok(StateLock { held: Box::new(FileLock { file, path, _shared: shared }), holder, left_by: left_by.or(left_whole) })
+}
+
+/// Returns the cluster's lock, or if that is free, the directory's.
+pub(super) fn status(dir: &Path, cluster: Option<&ClusterName>) -> Result<LockSeen, StateError> {
+    for path in paths_of(dir, cluster) {
+        // Open read-only, so that read access is enough.
+        let file = File::open(&path).map_err(StateError::io(&path, "cannot be opened"))?;
+        if !try_flock(&file, &path, FlockOperation::NonBlockingLockShared)? {
+            return Ok(LockSeen::Held(read(&file)));
+        }
+        if let Some(left) = read(&file) {
+            return Ok(LockSeen::Left(left));
+        }
+    }
+    Ok(LockSeen::Free)
+}
+
+pub(super) fn clear(dir: &Path, cluster: Option<&ClusterName>, expected: &Holder) -> Result<bool, StateError> {
+    for path in paths_of(dir, cluster) {
+        let file = open(&path)?;
+        if try_flock(&file, &path, FlockOperation::NonBlockingLockExclusive)? && read(&file).as_ref() == Some(expected)
+        {
+            return write(&file, &path, "").map(|()| true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns the holders that the clusters' lock files name, whether they are running or not.
+pub(super) fn cluster_records(dir: &Path) -> Vec<(ClusterName, Holder)> {
+    let entries = std::fs::read_dir(dir.join(CLUSTER_LOCKS)).into_iter().flatten().flatten();
+    let record = |entry: std::fs::DirEntry| {
+        let cluster = entry.file_name().to_str()?.parse().ok()?;
+        Some((cluster, read(&File::open(entry.path()).ok()?)?))
+    };
+    entries.filter(|entry| entry.path().is_file()).filter_map(record).collect()
+}
+
+fn path_of(dir: &Path, cluster: Option<&ClusterName>) -> PathBuf {
+    cluster.map_or_else(|| dir.join(NAME), |cluster| dir.join(CLUSTER_LOCKS).join(cluster.as_str()))
+}
+
+/// Returns the existing lock files that cover a cluster, its own first.
+fn paths_of(dir: &Path, cluster: Option<&ClusterName>) -> impl Iterator<Item = PathBuf> + use<> {
+    let own = cluster.map(|cluster| path_of(dir, Some(cluster)));
+    own.into_iter().chain([dir.join(NAME)]).filter(|path| path.exists())
+}
+
+impl Drop for FileLock {
     fn drop(&mut self) {
         // If this fails, the next holder treats the record as stale, which is correct.
         let _ = write(&self.file, &self.path, "");
@@ -123,9 +223,9 @@ fn open(path: &Path) -> Result<File, StateError> {
 }
 
 /// Takes the flock. Returns false if another process holds it.
-fn try_flock(file: &File, path: &Path) -> Result<bool, StateError> {
+fn try_flock(file: &File, path: &Path, mode: FlockOperation) -> Result<bool, StateError> {
     for attempt in 1.. {
-        match flock(file, FlockOperation::NonBlockingLockExclusive) {
+        match flock(file, mode) {
             Ok(()) => return Ok(true),
             Err(Errno::INTR) => {}
             Err(Errno::WOULDBLOCK) if attempt >= MAX_ATTEMPTS => return Ok(false),
@@ -206,6 +306,26 @@ mod tests {
     }
 
     #[test]
+    fn clusters_are_locked_separately_but_exclude_the_whole_state() {
+        let (_dir, state) = state();
+        let [a, b] = ["a", "b"].map(|name| state.for_cluster(&name.parse().unwrap()));
+        let held_by = |error| match error {
+            StateError::Locked { holder: Some(holder), .. } => holder.who,
+            other => panic!("{other:?}"),
+        };
+        let of_a = a.lock(holder("alice")).unwrap();
+        assert_eq!(b.lock_status().unwrap(), LockSeen::Free);
+        drop(b.lock(holder("bob")).unwrap());
+        assert_eq!(held_by(a.lock(holder("bob")).unwrap_err()), "alice");
+        assert_eq!(held_by(state.lock(holder("bob")).unwrap_err()), "alice");
+        let locks: Vec<LockSeen> = state.locks().unwrap().into_iter().map(|(_, seen)| seen).collect();
+        assert_eq!(locks, [LockSeen::Held(Some(of_a.holder.clone()))]);
+        drop(of_a);
+        let _whole = state.lock(holder("carol")).unwrap();
+        assert_eq!(held_by(b.lock(holder("bob")).unwrap_err()), "carol");
+    }
+
+    #[test]
     fn a_stale_lock_is_taken_over() {
         let (_dir, state) = state();
         std::fs::write(state.dir().join(NAME), holder("alice").line() + "\n").unwrap();
@@ -235,6 +355,6 @@ mod tests {
         assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         std::fs::write(&path, vec![0xff; 100_000]).unwrap();
         let lock = state.lock(holder("alice")).unwrap();
-        assert_eq!(read(&lock.file), Some(lock.holder.clone()));
+        assert_eq!(read(&File::open(&path).unwrap()), Some(lock.holder.clone()));
     }
 }

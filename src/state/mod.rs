@@ -1,18 +1,23 @@
 //! The state that quorate keeps on the controller between runs: plans, journals, backups and downloads.
 //!
-//! It is a directory (mode 0700) next to the spec. Files have mode 0600 and are replaced atomically, except that
-//! journals are appended and fsynced line by line. This module only stores and reads them, and does not interpret
-//! journal entries.
+//! By default it is a directory (mode 0700) next to the spec. Files have mode 0600 and are replaced atomically, except
+//! that journals are appended and fsynced line by line. A shared state keeps the records and locks in an S3-compatible
+//! store, and only downloads and temporary files in the directory. Both implement `StateStore`.
 
 mod holder;
 mod journal_file;
+mod local;
 mod lock;
+mod migrate;
 mod runs;
+mod s3;
+mod store;
 
 use std::fs;
-use std::io::{self, Read as _};
+use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
@@ -23,8 +28,13 @@ pub use journal_file::{JournalFile, ReadBack, read_journal};
 pub use lock::{LockSeen, StateLock};
 pub use runs::{RunHead, StoredRun, ids_in};
 
+use self::local::LocalStore;
+use self::s3::{S3Store, SharedJournal};
+use self::store::StateStore;
 use crate::atomic_file::{self, Kind};
 use crate::plan::model::Plan;
+use crate::s3::S3Error;
+use crate::spec::model::{SharedState, ToolSettings};
 use crate::units::{ClusterName, Hinted};
 
 /// The timestamp format of IDs and directory names.
@@ -49,6 +59,25 @@ pub enum StateError {
         path.display()
     )]
     LockedElsewhere { path: PathBuf, holder: Box<Holder> },
+    #[error(transparent)]
+    Store(#[from] S3Error),
+    #[error("{}: the state is locked: {holder}", path.display())]
+    Leased { path: PathBuf, holder: Box<Holder>, expires_in: u64 },
+    #[error(
+        "{}: lost the lock on the state: {}",
+        path.display(),
+        to.as_ref().map_or_else(|| "it expired or was removed".to_owned(), |to| format!("it is now held by {to}"))
+    )]
+    LockLost { path: PathBuf, to: Option<Box<Holder>> },
+    #[error("{}: the store does not honor {header}, so its locks would not keep two runs apart", path.display())]
+    ConditionsIgnored { path: PathBuf, header: &'static str },
+    #[error(
+        "{} has {runs} {} of this cluster that {} lacks",
+        dir.display(),
+        if *runs == 1 { "run" } else { "runs" },
+        shared.display()
+    )]
+    NotMigrated { dir: PathBuf, runs: usize, shared: PathBuf },
 }
 
 impl Hinted for StateError {
@@ -66,12 +95,30 @@ impl Hinted for StateError {
             Self::LockedElsewhere { .. } => {
                 "check on that machine whether the process is still running; if it is not, run `quorate unlock`"
             }
+            Self::Store(error) => return error.hints(),
+            Self::Leased { expires_in, .. } => {
+                return vec![format!(
+                    "wait for that command to finish. If it was killed, its lock expires within {expires_in} s, or run \
+                     `quorate unlock`"
+                )];
+            }
+            Self::LockLost { .. } => "run the command again",
+            Self::ConditionsIgnored { .. } => {
+                "use a store with conditional writes (If-None-Match and If-Match), or upgrade this one. It can still \
+                 hold backups"
+            }
+            Self::NotMigrated { .. } => "run `quorate state migrate` to copy the local state to the store",
         };
         vec![hint.to_owned()]
     }
 }
 
 impl StateError {
+    /// Returns whether a run can no longer prove that it holds the lock, although it can still journal locally.
+    pub(crate) fn is_lost_lock(&self) -> bool {
+        matches!(self, Self::Store(_) | Self::LockLost { .. })
+    }
+
     fn io(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |reason| Self::Io {
@@ -86,16 +133,22 @@ impl StateError {
 
 const CACHE: &str = "cache";
 const SEEN_FILES: &str = "seen-files.json";
-/// The prefix of a baseline's file name, followed by the cluster name.
-const BASELINE_PREFIX: &str = "as-left-";
+/// The read limit for an object.
+const MAX_OBJECT_BYTES: u64 = 64 * 1024 * 1024;
 
 /// The read limit for a cached file. An entry takes about 250 bytes, and a host has at most 48.
 const MAX_CACHE_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// The state directory.
+/// The state of all clusters, or of one.
 #[derive(Debug, Clone)]
 pub struct State {
     dir: PathBuf,
+    /// The directory, which a shared state also has.
+    local: LocalStore,
+    store: Arc<dyn StateStore>,
+    is_shared: bool,
+    /// The cluster whose lock this state uses.
+    cluster: Option<ClusterName>,
 }
 
 /// The directory of one run.
@@ -103,15 +156,75 @@ pub struct State {
 pub struct Run {
     pub id: String,
     pub dir: PathBuf,
+    shared: Option<SharedJournal>,
 }
 
 impl State {
     /// Returns the state in a directory. The directory is created on the first write, so read-only commands need no
     /// write access.
     pub fn at(dir: &Path) -> Self {
-        Self { dir: dir.to_owned() }
+        Self::new(dir, None)
     }
 
+    /// Returns the state that a spec declares. Nothing is read or contacted yet.
+    pub(crate) fn from_settings(settings: &ToolSettings) -> Self {
+        Self::new(&settings.state_dir, settings.shared_state.as_ref())
+    }
+
+    pub(crate) fn new(dir: &Path, shared: Option<&SharedState>) -> Self {
+        let local = LocalStore::at(dir);
+        let store: Arc<dyn StateStore> = match shared {
+            Some(shared) => Arc::new(S3Store::new(shared, dir)),
+            None => Arc::new(local.clone()),
+        };
+        Self { dir: dir.to_owned(), local, store, is_shared: shared.is_some(), cluster: None }
+    }
+
+    /// Returns the state with one cluster's own lock and scratch directory, so that other clusters can be changed at
+    /// the same time.
+    pub(crate) fn for_cluster(&self, cluster: &ClusterName) -> Self {
+        Self { store: self.store.for_cluster(cluster), cluster: Some(cluster.clone()), ..self.clone() }
+    }
+
+    /// Like [`Self::for_cluster`], except that the only one of `declared` clusters locks a whole local state.
+    pub(crate) fn for_one_of(self, cluster: &ClusterName, declared: usize) -> Self {
+        if declared > 1 || self.is_shared { self.for_cluster(cluster) } else { self }
+    }
+
+    pub(crate) fn is_shared(&self) -> bool {
+        self.is_shared
+    }
+
+    /// Returns whether a directory is a local state, as opposed to missing or the local part of a shared one.
+    pub(crate) fn is_local_in(dir: &Path) -> bool {
+        dir.is_dir() && !dir.join(s3::LOCAL_FOLDER).exists()
+    }
+
+    /// Returns the directory or URL that holds the records.
+    pub(crate) fn location(&self) -> PathBuf {
+        self.store.location()
+    }
+
+    /// Reads an object, or returns `None` if it does not exist. A key is a relative path.
+    pub(crate) fn get_object(&self, key: &str) -> Result<Option<Vec<u8>>, StateError> {
+        self.store.get(key, MAX_OBJECT_BYTES)
+    }
+
+    /// Replaces an object atomically. This needs no lock.
+    pub(crate) fn put_object(&self, key: &str, bytes: &[u8]) -> Result<(), StateError> {
+        self.store.put(key, bytes)
+    }
+
+    pub(crate) fn delete_object(&self, key: &str) -> Result<(), StateError> {
+        self.store.delete(key)
+    }
+
+    /// Returns the keys of all objects below a folder, sorted.
+    pub(crate) fn list_objects(&self, folder: &str) -> Result<Vec<String>, StateError> {
+        self.store.list(folder)
+    }
+
+    /// Returns the directory on this machine.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
@@ -128,12 +241,12 @@ impl State {
 
     /// Returns what earlier observations cached about files on the hosts. Empty if it cannot be read.
     pub fn seen_files(&self) -> Vec<u8> {
-        self.read_cached(SEEN_FILES)
+        self.local.read_cached(SEEN_FILES)
     }
 
     /// Saves the file cache for the next observation. Losing it only costs time, and concurrent writes are safe.
     pub fn save_seen_files(&self, text: &[u8]) {
-        self.write_cached(SEEN_FILES, text);
+        self.local.write_cached(SEEN_FILES, text);
     }
 
     #[doc(hidden)]
@@ -144,7 +257,7 @@ impl State {
 
     /// Returns a cluster's drift baseline: its members' startup options as last approved. Empty if it cannot be read.
     pub fn baseline(&self, cluster: &ClusterName) -> Vec<u8> {
-        self.read_cached(&format!("{BASELINE_PREFIX}{cluster}.json"))
+        self.store.read_baseline(&baseline_key(cluster))
     }
 
     #[doc(hidden)]
@@ -155,32 +268,13 @@ impl State {
 
     /// Saves a cluster's drift baseline.
     pub fn save_baseline(&self, cluster: &ClusterName, text: &[u8]) {
-        self.write_cached(&format!("{BASELINE_PREFIX}{cluster}.json"), text);
+        self.store.write_baseline(&baseline_key(cluster), text);
     }
 
     #[doc(hidden)]
     #[deprecated = "renamed to `save_baseline`"]
     pub fn keep_as_left(&self, cluster: &ClusterName, text: &[u8]) {
         self.save_baseline(cluster, text)
-    }
-
-    fn read_cached(&self, name: &str) -> Vec<u8> {
-        let read = fs::File::open(self.dir.join(name)).and_then(|file| {
-            let mut text = Vec::new();
-            file.take(MAX_CACHE_FILE_BYTES).read_to_end(&mut text).map(|_| text)
-        });
-        read.unwrap_or_default()
-    }
-
-    /// Writes a file atomically. Errors are ignored, because read-only commands must work without a writable state.
-    fn write_cached(&self, name: &str, text: &[u8]) {
-        let write = || -> io::Result<()> {
-            private_dir(&self.dir)?;
-            atomic_file::write(&self.dir.join(name), text, Kind::Cache)
-        };
-        if let Err(error) = write() {
-            tracing::debug!(%error, name, "cannot write a cache file");
-        }
     }
 
     /// Returns the directory for short-lived SSH sockets. The code that connects creates it.
@@ -190,7 +284,7 @@ impl State {
 
     /// Returns the directory for test restores, which is emptied after each one.
     pub fn scratch_dir(&self) -> Result<PathBuf, StateError> {
-        self.private("scratch")
+        self.private(&self.cluster.as_ref().map_or_else(|| "scratch".to_owned(), |name| format!("scratch/{name}")))
     }
 
     /// Returns the directory that holds the data directories built from v2 backups, until they are installed on their
@@ -215,21 +309,19 @@ impl State {
 
     /// Like [`Self::begin_run`], with an ID that was allocated earlier so that the run's locks can name it.
     pub fn begin_run_as(&self, id: &str, plan: &Plan) -> Result<Run, StateError> {
-        let id = id.to_owned();
-        let dir = self.private("runs")?.join(&id);
-        fs::DirBuilder::new().mode(0o700).create(&dir).map_err(StateError::io(&dir, "cannot be created"))?;
         let text = serde_json::to_vec_pretty(plan).map_err(|error| StateError::Io {
-            path: dir.join("plan.json"),
+            path: self.location().join(runs::run_key(id, runs::PLAN)),
             action: "cannot be written",
             reason: io::Error::other(error),
             fix: "report this bug: a plan always serializes",
         })?;
-        write_private(&dir.join("plan.json"), &text)?;
-        sync_dir(&self.dir.join("runs")).map_err(StateError::io(&dir, "cannot be synced to disk"))?;
-        Ok(Run { id, dir })
+        self.store.begin_run(id, &RunHead { cluster: plan.cluster.clone(), kind: plan.kind }, &text)
     }
 
     fn private(&self, name: &str) -> Result<PathBuf, StateError> {
+        if self.is_shared {
+            make_private_dir(&self.dir.join(s3::LOCAL_FOLDER))?;
+        }
         let dir = self.dir.join(name);
         make_private_dir(&dir)?;
         Ok(dir)
@@ -238,8 +330,12 @@ impl State {
 
 impl Run {
     pub fn journal(&self) -> Result<JournalFile, StateError> {
-        JournalFile::create(&self.dir.join("journal.jsonl"))
+        Ok(JournalFile::create(&self.dir.join(runs::JOURNAL))?.shared_through(self.shared.clone()))
     }
+}
+
+fn baseline_key(cluster: &ClusterName) -> String {
+    format!("as-left-{cluster}.json")
 }
 
 /// Returns an ID that sorts by creation time, to the millisecond.

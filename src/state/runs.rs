@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{Read as _, Seek as _, SeekFrom};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -13,12 +12,13 @@ use serde::de::DeserializeOwned;
 use crate::journal::Entry;
 use crate::plan::model::{Kind, Plan, StepId};
 use crate::plan::summary::pace::StepTook;
-use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
+use crate::state::journal_file::ReadBack;
+use crate::state::store::StateStore as _;
 use crate::state::{State, StateError, write_private};
 use crate::units::ClusterName;
 
 /// The maximum size of a plan that is read. A plan for a hundred members is under one megabyte.
-const MAX_PLAN_BYTES: u64 = 64 * 1024 * 1024;
+pub(super) const MAX_PLAN_BYTES: u64 = 64 * 1024 * 1024;
 
 /// A stored run.
 #[derive(Debug)]
@@ -67,10 +67,13 @@ const MAX_ENTRIES: usize = 20_000;
 
 /// The prefix of a marker file in the runs directory, followed by the cluster name.
 const SERVED: &str = "served-";
+pub(super) const RUNS: &str = "runs";
 /// File names in a run's directory.
+pub(super) const PLAN: &str = "plan.json";
+pub(super) const JOURNAL: &str = "journal.jsonl";
 const LOGS: &str = "logs.json";
-const COMMAND: &str = "command.json";
-const REPORT: &str = "report.html";
+pub(super) const COMMAND: &str = "command.json";
+pub(super) const REPORT: &str = "report.html";
 
 /// The maximum size of the stored member logs. A run stores a few dozen lines per member.
 const MAX_LOG_BYTES: u64 = 4 * 1024 * 1024;
@@ -78,37 +81,15 @@ const MAX_LOG_BYTES: u64 = 4 * 1024 * 1024;
 impl State {
     /// Returns the IDs of all runs, oldest first.
     pub fn run_ids(&self) -> Result<Vec<String>, StateError> {
-        let dir = self.dir().join("runs");
-        let entries = match fs::read_dir(&dir) {
-            Ok(entries) => entries,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(StateError::io(&dir, "cannot be read")(error)),
-        };
-        let mut ids = Vec::new();
-        for entry in entries {
-            let entry = entry.map_err(StateError::io(&dir, "cannot be read"))?;
-            let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
-            match entry.file_name().into_string() {
-                Ok(name) if is_dir && is_id(&name) => ids.push(name),
-                _ => {}
-            }
-        }
-        ids.sort();
-        Ok(ids)
+        self.store.run_ids()
     }
 
     /// Reads a run. An untrustworthy one (corrupt, in another format, or a copy of another run's directory) is an error
     /// with its location.
     pub fn run(&self, id: &str) -> Result<StoredRun, StateError> {
-        let dir = self.run_dir(id)?;
-        let path = dir.join("journal.jsonl");
-        let journal = match read_journal(&path) {
-            // The run was killed before it wrote its first line.
-            Err(StateError::Io { reason, .. }) if reason.kind() == std::io::ErrorKind::NotFound => ReadBack::default(),
-            read => read?,
-        };
-        if let Some(first) = journal.lines.first() {
-            let invalid = |reason: String| StateError::Journal { path: path.clone(), line: 1, reason };
+        let stored = self.store.run(self.checked_id(id)?)?;
+        if let Some(first) = stored.journal.lines.first() {
+            let invalid = |reason: String| StateError::Journal { path: stored.dir.join(JOURNAL), line: 1, reason };
             match &first.entry {
                 Entry::RunStarted { run, .. } if run == id => {}
                 Entry::RunStarted { run, .. } => {
@@ -121,44 +102,42 @@ impl State {
                 }
             }
         }
-        Ok(StoredRun { id: id.to_owned(), plan: read_plan(&dir.join("plan.json")), dir, journal })
+        Ok(stored)
+    }
+
+    /// Announces that these runs are about to be read, so that a shared state can fetch them in parallel.
+    pub(crate) fn prefetch_runs(&self, ids: &[String]) {
+        self.store.prefetch_runs(ids);
     }
 
     /// Reads only enough of a run to decide whether to skip it. Returns `None` if it is unreadable.
     pub fn run_head(&self, id: &str) -> Option<RunHead> {
-        read_plan(&self.run_dir(id).ok()?.join("plan.json")).ok()
+        self.store.run_head(self.checked_id(id).ok()?)
     }
 
     /// Returns whether the cluster was ever seen serving. If that cannot be determined, assumes that it was.
     pub fn has_served(&self, cluster: &ClusterName) -> bool {
-        self.served_mark(cluster).try_exists().unwrap_or(true)
+        let key = served_key(cluster);
+        // The local marker of a shared state is from before the spec named the store.
+        !matches!(self.local.get(&key, MAX_LOG_BYTES), Ok(None))
+            || (self.is_shared && !matches!(self.get_object(&key), Ok(None)))
     }
 
     /// Records that the cluster has served. The marker lasts until the cluster is destroyed, or the runs directory is
     /// removed.
     pub fn mark_served(&self, cluster: &ClusterName) -> Result<(), StateError> {
-        let path = self.served_mark(cluster);
-        self.private("runs")?;
-        let made = fs::OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&path);
-        made.and_then(|file| file.sync_all()).map_err(StateError::io(&path, "cannot be written"))
+        self.put_object(&served_key(cluster), b"")
     }
 
     /// Removes the marker of [`Self::mark_served`], if there is one.
     pub(crate) fn unmark_served(&self, cluster: &ClusterName) -> Result<(), StateError> {
-        let path = self.served_mark(cluster);
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-            removed => removed.map_err(StateError::io(&path, "cannot be removed")),
-        }
-    }
-
-    fn served_mark(&self, cluster: &ClusterName) -> PathBuf {
-        self.dir().join("runs").join(format!("{SERVED}{cluster}"))
+        self.local.delete(&served_key(cluster))?;
+        self.delete_object(&served_key(cluster))
     }
 
     /// Saves the unexpected lines from the members' logs, which are not in the journal.
     pub fn keep_logs(&self, id: &str, logs: &[u8]) -> Result<(), StateError> {
-        write_private(&self.run_dir(id)?.join(LOGS), logs)
+        self.write_run_file(id, LOGS, logs)
     }
 
     /// Returns the saved log lines, or `None` if there are none or they exceed the size limit.
@@ -169,7 +148,7 @@ impl State {
     /// Saves the command that finishes a run, with its original options. The spec may need the same variables to
     /// declare the same cluster.
     pub fn keep_command(&self, id: &str, command: &[u8]) -> Result<(), StateError> {
-        write_private(&self.run_dir(id)?.join(COMMAND), command)
+        self.write_run_file(id, COMMAND, command)
     }
 
     /// Returns the saved command, if any.
@@ -178,40 +157,43 @@ impl State {
     }
 
     fn read_run_file(&self, id: &str, name: &str) -> Option<Vec<u8>> {
-        let mut text = Vec::new();
-        let file = fs::File::open(self.run_dir(id).ok()?.join(name)).ok()?;
-        file.take(MAX_LOG_BYTES + 1).read_to_end(&mut text).ok()?;
-        (text.len() as u64 <= MAX_LOG_BYTES).then_some(text)
+        self.store.get(&run_key(self.checked_id(id).ok()?, name), MAX_LOG_BYTES).ok()?
     }
 
-    /// Writes a run's report to its directory.
+    fn write_run_file(&self, id: &str, name: &str, bytes: &[u8]) -> Result<(), StateError> {
+        // This fails if the run does not exist.
+        self.store.local_run_dir(self.checked_id(id)?)?;
+        self.put_object(&run_key(id, name), bytes)
+    }
+
+    /// Writes a run's report to its directory on this machine.
     pub fn keep_report(&self, id: &str, html: &str) -> Result<PathBuf, StateError> {
-        let path = self.run_dir(id)?.join(REPORT);
+        let path = self.store.local_run_dir(self.checked_id(id)?)?.join(REPORT);
         write_private(&path, html.as_bytes())?;
         Ok(path)
     }
 
-    fn run_dir(&self, id: &str) -> Result<PathBuf, StateError> {
-        let dir = self.dir().join("runs").join(id);
-        if !is_id(id) || !dir.is_dir() {
-            return Err(StateError::NoRun { id: id.chars().take(80).collect(), dir: self.dir().join("runs") });
+    fn checked_id<'a>(&self, id: &'a str) -> Result<&'a str, StateError> {
+        if is_id(id) {
+            return Ok(id);
         }
-        Ok(dir)
+        Err(StateError::NoRun { id: id.chars().take(80).collect(), dir: self.location().join(RUNS) })
     }
 
-    /// Removes the torn last line of each journal, so that other programs can read it, and returns the IDs of the
-    /// repaired runs. Requires the lock, because an active run may be about to complete its line.
+    /// Removes the torn last line of each journal, so that other programs can read it, and uploads what a shared state
+    /// lacks. Returns the IDs of the repaired runs. Requires the lock, because an active run may be about to complete
+    /// its line.
     pub fn repair_journals(&self) -> Result<Vec<String>, StateError> {
-        let mut repaired = Vec::new();
-        for id in self.run_ids()? {
-            let path = self.dir().join("runs").join(&id).join("journal.jsonl");
-            // Skip anything that is not a regular file. Reading the run reports it.
-            if path.is_file() && cut_torn_tail(&path)? {
-                repaired.push(id);
-            }
-        }
-        Ok(repaired)
+        self.store.repair_journals()
     }
+}
+
+pub(super) fn run_key(id: &str, name: &str) -> String {
+    format!("{RUNS}/{id}/{name}")
+}
+
+fn served_key(cluster: &ClusterName) -> String {
+    format!("{RUNS}/{SERVED}{cluster}")
 }
 
 /// Returns the subdirectory names that could be IDs, newest first, for shell completion. Does not read or create them.
@@ -226,18 +208,22 @@ pub fn ids_in(run_dir: &Path) -> Vec<String> {
 }
 
 /// Returns whether a name can be a run ID. This also rules out names that would escape the directory.
-fn is_id(name: &str) -> bool {
+pub(super) fn is_id(name: &str) -> bool {
     !name.is_empty() && name.len() <= 64 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
 }
 
-fn read_plan<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
+pub(super) fn read_plan<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
     let mut text = Vec::new();
     if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
         return Err(format!("{}: not a regular file", path.display()));
     }
     let file = fs::File::open(path).map_err(|error| format!("{}: {error}", path.display()))?;
     file.take(MAX_PLAN_BYTES).read_to_end(&mut text).map_err(|error| format!("{}: {error}", path.display()))?;
-    serde_json::from_slice(&text)
+    parse_plan(&text, path)
+}
+
+pub(super) fn parse_plan<T: DeserializeOwned>(text: &[u8], path: &Path) -> Result<T, String> {
+    serde_json::from_slice(text)
         .map_err(|error| format!("{}: not a plan that this version of quorate can read: {error}", path.display()))
 }
 

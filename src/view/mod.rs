@@ -66,6 +66,7 @@ pub use records::maintenance::{
     clean_done_text, clean_json, clean_text, prune_json, prune_text, stale_lock_text, unlock_json, unlock_text,
     verified_json, verified_text,
 };
+pub(crate) use records::migrated::{migrated_json, migrated_text};
 pub use report::{ReportInput, ReportedBackup, report_html};
 pub use terminal::output::{Kind as TerminalKind, Output, Terminal};
 pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};

@@ -135,6 +135,8 @@ pub(crate) enum Output<'a> {
     Report { run: &'a str, path: String, bytes: usize },
     /// Leftover files on the hosts and the controller: `clean`.
     Clean { clean: &'a CleanReport },
+    /// What was copied from a local state to a shared one: `state migrate`.
+    StateMigrate { from: String, to: String, clusters: &'a [crate::session::Migrated] },
     /// The state lock and its holder: `unlock`.
     Unlock { state: LockState, holder: Option<&'a Holder>, unlocked: bool },
     /// Errors and warnings in the spec: `validate`, and any command given an invalid spec.

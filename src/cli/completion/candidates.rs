@@ -114,6 +114,7 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
         | Command::Output(_)
         | Command::Fmt(_)
         | Command::Clean(_)
+        | Command::State(_)
         | Command::Unlock(_)
         | Command::Completion(_)
         | Command::Man(_)

@@ -1,4 +1,4 @@
-//! Backups of a real cluster, stored in the directory that the spec names.
+//! Backups of a real cluster, stored where the spec says.
 
 use std::path::Path;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use time::OffsetDateTime;
 use tonic::async_trait;
 
 use crate::backup::{
-    Assembled, Assembly, LiveMember, Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part,
-    assemble, packed_set, removed_members, take_with_follower,
+    Assembled, Assembly, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens, V2Part, V3Compare,
+    V3Part, assemble, packed_set, removed_members,
 };
 use crate::execute::ExecuteError;
 use crate::execute::environment::{Backups, OpenBackup, StoredBackup};
@@ -69,7 +69,7 @@ impl Backups for World {
             progress,
         };
         let follower = follower(self, plan, action, request.source.cluster_id).await;
-        let taken = take_with_follower(&request, follower).await?;
+        let (taken, plain) = Repository::of(&self.cluster.backup).take(request, follower, &self.scratch_dir).await?;
         let manifest = taken.manifest;
         let detail = Detail::Backup {
             size: manifest.size(),
@@ -80,7 +80,8 @@ impl Backups for World {
         };
 
         Ok(StoredBackup {
-            dir: taken.path,
+            dir: plain.as_ref().map_or(taken.path, |plain| plain.dir.clone()),
+            _plain: plain,
             detail,
             prune_problem: taken.prune_problem.map(|problem| problem.with_inline_hints()),
         })

@@ -61,7 +61,14 @@ pub async fn execute(
     let mut journal = run.journal()?;
     let mut watcher = Watcher::begin(plan, world);
     let records = RunRecords { id: &run.id, started, journal: &mut journal, watcher: &mut watcher, events };
-    drive(plan, &environment, records, stop).await
+    let ending = drive(plan, &environment, records, stop).await;
+    if let Some((problem, file)) = journal.not_uploaded() {
+        let file = file.display();
+        let text =
+            format!("the end of the journal is only in {file}, until the next run from here uploads it: {problem}");
+        events(Event::Notice { text });
+    }
+    ending
 }
 
 fn handle(member: &MemberWorld) -> MemberHandle<'_> {

@@ -223,7 +223,14 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
             pre_releases: PreReleases::Refuse,
             availability: Availability::default(),
         },
-        backup: BackupPolicy { dir: PathBuf::from("/nowhere"), keep: 1, verify: Verify::Hash },
+        shared_state: None,
+        backup: BackupPolicy {
+            dir: PathBuf::from("/nowhere"),
+            s3: None,
+            encrypt_to: Vec::new(),
+            keep: 1,
+            verify: Verify::Hash,
+        },
         rollback_points: RollbackPoints { enabled: Toggle::Off, max_size: Bytes(0) },
     }
 }

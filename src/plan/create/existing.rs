@@ -157,23 +157,23 @@ pub fn refuse_recreation(input: &Input<'_>, survey: &Survey<'_>, findings: &mut 
         let subject = names_with_verb(&renamed, "has", "have");
         format!("{subject} data from this cluster next to the new members' directories (were the members renamed?)")
     } else if input.creation == Creation::Done {
-        format!("the runs in {} show that this cluster has served clients", input.state_dir.display())
+        format!("the runs in {} show that this cluster has served clients", state_location(input).display())
     } else if input.creation == Creation::Started {
         format!(
             "a run in {} was interrupted after it started the members, so they may have served clients",
-            input.state_dir.display()
+            state_location(input).display()
         )
     } else if input.creation == Creation::NotKnown
         && survey.members.iter().any(|member| matches!(member.standing, MemberState::NeverStarted { .. }))
     {
         format!(
             "the members already exist, and no run in {} shows that they never served clients",
-            input.state_dir.display()
+            state_location(input).display()
         )
     } else if input.creation == Creation::NotReadable {
         format!(
             "a run in {} is unreadable, so this cluster may have served clients",
-            input.state_dir.join("runs").display()
+            state_location(input).join("runs").display()
         )
     } else if !copied.is_empty() {
         format!("{} rollback points from an earlier run", names_with_verb(&copied, "has", "have"))
@@ -190,7 +190,7 @@ pub fn refuse_recreation(input: &Input<'_>, survey: &Survey<'_>, findings: &mut 
                 "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a \
                  new, empty cluster, choose another name, or move away {}/runs and everything that was created for \
                  the members",
-                input.state_dir.display()
+                state_location(input).display()
             ),
         },
         None,
@@ -207,7 +207,16 @@ pub fn add_start_over_hint(input: &Input<'_>, survey: &Survey<'_>, findings: &mu
         refusal.fix.push_str(&format!(
             "; if this new cluster has never served a client, correct the spec, stop the members' processes, move \
              away everything that was created for them and {}/runs, and apply again",
-            input.state_dir.display()
+            state_location(input).display()
         ));
     }
+}
+
+/// Returns the directory or URL that holds the cluster's runs.
+fn state_location(input: &Input<'_>) -> std::path::PathBuf {
+    input
+        .cluster
+        .shared_state
+        .as_ref()
+        .map_or_else(|| input.state_dir.to_owned(), |shared| shared.location.url().into())
 }

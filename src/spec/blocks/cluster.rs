@@ -1,10 +1,11 @@
 //! The `cluster` block: its attributes, and the checks that span its nested blocks.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use super::super::eval::Cx;
-use super::super::model::{Cluster, Connection, DriftPolicy, Member, Ownership, PreReleases, ReleaseSource, Runtime};
+use super::super::model::{
+    Cluster, Connection, DriftPolicy, Member, Ownership, PreReleases, ReleaseSource, Runtime, ToolSettings,
+};
 use super::super::rule::SpecRule;
 use super::super::schemes::{self, Misfit};
 use super::super::section::{Placed, Schema, Section, sentence, wrong_type};
@@ -31,10 +32,10 @@ pub struct DecodedCluster {
 }
 
 /// Decodes one cluster of a block. `name` is `None` if it is invalid or unknown.
-pub fn read(section: Section, name: Option<ClusterName>, state_dir: &Path, cx: &mut Cx) -> DecodedCluster {
+pub fn read(section: Section, name: Option<ClusterName>, tool: &ToolSettings, cx: &mut Cx) -> DecodedCluster {
     let file = section.file;
     let mut taken = Vec::new();
-    let cluster = read_body(&section, name.clone(), state_dir, &mut taken, cx);
+    let cluster = read_body(&section, name.clone(), tool, &mut taken, cx);
     let drift = section.block("drift", cx).map(|block| drift::read(file, block, cx)).unwrap_or_default();
     DecodedCluster { cluster, taken, drift, name, site: section.site }
 }
@@ -42,7 +43,7 @@ pub fn read(section: Section, name: Option<ClusterName>, state_dir: &Path, cx: &
 fn read_body(
     section: &Section,
     name: Option<ClusterName>,
-    state_dir: &Path,
+    tool: &ToolSettings,
     taken: &mut Vec<UsedEndpoint>,
     cx: &mut Cx,
 ) -> Option<Cluster> {
@@ -73,10 +74,12 @@ fn read_body(
         let settings_unknown = section.has("settings") && settings.is_empty();
         check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }
-    let backup = section.block("backup", cx).map(|block| policies::backup(file, block, state_dir, cx));
+    let backup = section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx));
     let points = section.block("rollback_points", cx).map(|block| policies::rollback_points(file, block, cx));
     let (absent, members): (Vec<_>, Vec<_>) = members.into_iter().partition(|read| read.is_absent);
     Some(Cluster {
+        backup: policies::for_cluster(backup.unwrap_or_else(|| policies::default_backup(tool)), name.as_ref()?),
+        shared_state: tool.shared_state.clone(),
         name: name?,
         version: version?,
         via,
@@ -87,7 +90,6 @@ fn read_body(
         client,
         settings,
         rollout,
-        backup: backup.unwrap_or_else(|| policies::default_backup(state_dir)),
         rollback_points: points.unwrap_or_else(policies::default_rollback_points),
     })
 }

@@ -1,11 +1,10 @@
 //! The clusters that one `cluster` block declares. With `for_each`, its label names the group, and each cluster is
 //! named after its key unless `name` is set.
 
-use std::path::Path;
-
 use hcl_edit::structure::Block;
 
 use super::super::eval::{Cx, Each};
+use super::super::model::ToolSettings;
 use super::super::rule::SpecRule;
 use super::super::section::{Section, sentence};
 use super::super::source::{FileId, Site};
@@ -47,13 +46,13 @@ impl Group<'_> {
     }
 }
 
-pub fn read<'a>(file: FileId, block: &'a Block, state_dir: &Path, cx: &mut Cx) -> Group<'a> {
+pub fn read<'a>(file: FileId, block: &'a Block, tool: &ToolSettings, cx: &mut Cx) -> Group<'a> {
     let section = Section::from_block(file, block, "cluster block", cx).with_schema(&SCHEMA);
     let label = section.name_label(block, "Cluster", "cluster \"prod\" { … }", cx);
     let one = |default_name: Option<&str>, cx: &mut Cx| {
         cx.budget.add_cluster();
         let name = name(&section, default_name, cx);
-        cluster::read(section, name, state_dir, cx)
+        cluster::read(section, name, tool, cx)
     };
     let (clusters, keys) = if section.has("for_each") {
         for_each::with(Each::Unknown, cx, |cx| section.expect(cx));

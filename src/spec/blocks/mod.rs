@@ -18,6 +18,7 @@ mod runtime;
 mod settings;
 mod shared;
 mod static_pod;
+mod store;
 mod tool;
 
 use super::section::Schema;
@@ -37,9 +38,9 @@ const CLUSTER_BLOCKS: [(&str, &Schema); 10] = [
 ];
 
 /// Attributes whose meaning differs from block to block.
-const AMBIGUOUS_ATTRIBUTES: [&str; 16] = [
-    "address", "ca", "cert", "dir", "enabled", "host", "keep", "key", "name", "password", "port", "settings", "sha256",
-    "to", "url", "verify",
+const AMBIGUOUS_ATTRIBUTES: [&str; 18] = [
+    "address", "ca", "cert", "dir", "enabled", "endpoint", "host", "keep", "key", "name", "password", "port", "region",
+    "settings", "sha256", "to", "url", "verify",
 ];
 
 /// Returns the headers of the blocks that accept this attribute.

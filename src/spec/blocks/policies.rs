@@ -6,16 +6,16 @@ use hcl_edit::structure::Block;
 
 use super::super::eval::Cx;
 use super::super::model::{
-    Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, RollbackPoints, Rollout, SettingsPolicy,
-    Toggle, Users, V2Content, Verify,
+    Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, RollbackPoints, Rollout, S3Location,
+    SettingsPolicy, Toggle, ToolSettings, Users, V2Content, Verify,
 };
 use super::super::rule::SpecRule;
 use super::super::section::{Placed, Schema, Section, wrong_type};
 use super::super::source::FileId;
 use super::super::text;
 use super::super::value::Value;
-use super::paths;
-use crate::units::{Bytes, Span};
+use super::{paths, store};
+use crate::units::{Bytes, ClusterName, Span};
 
 pub const ROLLOUT: Schema = Schema {
     attributes: &[
@@ -41,7 +41,8 @@ pub const ROLLOUT: Schema = Schema {
     blocks: &["slo"],
 };
 const SLO: Schema = Schema { attributes: &["max_stall"], blocks: &[] };
-pub const BACKUP: Schema = Schema { attributes: &["to", "keep", "verify"], blocks: &[] };
+pub const BACKUP: Schema =
+    Schema { attributes: &["to", "keep", "verify", "encrypt_to", "region", "endpoint"], blocks: &[] };
 pub const ROLLBACK_POINTS: Schema = Schema { attributes: &["enabled", "max_size"], blocks: &[] };
 /// The maximum probes per second per member: enough to detect a short stall without adding noticeable load.
 const MAX_PROBE_RATE: u64 = 20;
@@ -139,41 +140,78 @@ pub fn default_backup_dir(state_dir: &Path) -> PathBuf {
     state_dir.join(BACKUP_DIR)
 }
 
-pub fn default_backup(state_dir: &Path) -> BackupPolicy {
-    BackupPolicy { dir: default_backup_dir(state_dir), keep: DEFAULT_KEEP, verify: Verify::Restore }
-}
-
-pub fn backup(file: FileId, block: &Block, state_dir: &Path, cx: &mut Cx) -> BackupPolicy {
-    let section = Section::from_block(file, block, "backup block", cx).checked_against(&BACKUP, cx);
-    let defaults = default_backup(state_dir);
-    let keep = section.whole_number("keep", 1..=MAX_KEEP, cx).and_then(|keep| u32::try_from(keep.value).ok());
-    let verify = section.choice("verify", &[("restore", Verify::Restore), ("hash", Verify::Hash)], cx);
+/// Backups go where the state is, so that a job whose directory is discarded does not lose them.
+pub fn default_backup(tool: &ToolSettings) -> BackupPolicy {
     BackupPolicy {
-        dir: backup_dir(&section, cx).unwrap_or(defaults.dir),
-        keep: keep.unwrap_or(defaults.keep),
-        verify: verify.unwrap_or(defaults.verify),
+        dir: default_backup_dir(&tool.state_dir),
+        s3: tool.shared_state.as_ref().map(|shared| shared.location.child(BACKUP_DIR)),
+        encrypt_to: Vec::new(),
+        keep: DEFAULT_KEEP,
+        verify: Verify::Restore,
     }
 }
 
-fn backup_dir(section: &Section, cx: &mut Cx) -> Option<PathBuf> {
-    let Placed { value, site } = section.text("to", cx)?;
+/// Gives a cluster its own folder in a bucket, so that listing its backups does not read those of all the others.
+pub fn for_cluster(mut policy: BackupPolicy, cluster: &ClusterName) -> BackupPolicy {
+    if let Some(location) = &mut policy.s3 {
+        *location = location.child(cluster.as_str());
+        policy.dir = location.url().into();
+    }
+    policy
+}
+
+pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> BackupPolicy {
+    let section = Section::from_block(file, block, "backup block", cx).checked_against(&BACKUP, cx);
+    let mut policy = default_backup(tool);
+    let keep = section.whole_number("keep", 1..=MAX_KEEP, cx).and_then(|keep| u32::try_from(keep.value).ok());
+    let verify = section.choice("verify", &[("restore", Verify::Restore), ("hash", Verify::Hash)], cx);
+    let is_known = read_location(&section, &mut policy, cx);
+    let (region, endpoint) = store::service(&section, cx);
+    match &mut policy.s3 {
+        Some(location) => {
+            location.region = region.or(location.region.take());
+            location.endpoint = endpoint.or(location.endpoint.take());
+        }
+        None if is_known && (region.is_some() || endpoint.is_some()) => {
+            let name = if region.is_some() { "region" } else { "endpoint" };
+            let detail = "These backups are stored in a directory. Set to = \"s3://BUCKET/PREFIX\", or remove it.";
+            cx.reports.error(
+                SpecRule::NoEffect,
+                section.site_of_attribute(name),
+                format!("{name} has no effect"),
+                detail,
+            );
+        }
+        None => {}
+    }
+    BackupPolicy {
+        encrypt_to: store::recipients(&section, cx),
+        keep: keep.unwrap_or(policy.keep),
+        verify: verify.unwrap_or(policy.verify),
+        ..policy
+    }
+}
+
+/// Reads `to`. Returns false if it is set, but its value is invalid or unknown.
+fn read_location(section: &Section, policy: &mut BackupPolicy, cx: &mut Cx) -> bool {
+    let Some(Placed { value, site }) = section.text("to", cx) else { return !section.has("to") };
     let shown = text::quoted(&value);
     let directory = match value.strip_prefix("file://") {
         Some(path) if path.starts_with('/') => Ok(path),
         Some(_) => Err(format!("{shown} is not absolute. file:// must be followed by an absolute path.")),
         None if value.contains("://") => Err(format!(
-            "{shown} is not supported. Backups are stored in a directory on this machine, given as a path or a \
-                 file:// URL."
+            "{shown} is not supported. Use a directory on this machine, as a path or a file:// URL, or \
+             \"s3://BUCKET/PREFIX\"."
         )),
         None => Ok(value.as_str()),
     };
-    match directory.and_then(|directory| paths::resolve(directory, cx.dir, cx.home.as_deref())) {
-        Ok(path) => Some(path),
-        Err(reason) => {
-            cx.reports.error(SpecRule::Value, site, "Invalid backup location", reason);
-            None
-        }
-    }
+    let read = match S3Location::from_url(&value, policy.s3.as_ref()) {
+        Some(location) => location.map(|location| policy.s3 = Some(location)).map_err(str::to_owned),
+        None => directory
+            .and_then(|directory| paths::resolve(directory, cx.dir, cx.home.as_deref()))
+            .map(|dir| (policy.dir, policy.s3) = (dir, None)),
+    };
+    read.map_err(|reason| cx.reports.error(SpecRule::Value, site, "Invalid backup location", reason)).is_ok()
 }
 
 pub fn default_rollback_points() -> RollbackPoints {

@@ -10,7 +10,7 @@ use super::super::rule::SpecRule;
 use super::super::section::{Placed, Schema, Section};
 use super::super::source::{FileId, Site};
 use super::super::text;
-use super::paths;
+use super::{paths, store};
 
 const SCHEMA: Schema = Schema { attributes: &["required_version", "modules"], blocks: &["state"] };
 const STATE: Schema = Schema { attributes: &["path"], blocks: &[] };
@@ -24,7 +24,7 @@ pub fn default_state_dir(dir: &Path) -> PathBuf {
 }
 
 pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
-    let mut settings = ToolSettings { state_dir: default_state_dir(cx.dir), modules_dir: None };
+    let mut settings = ToolSettings { state_dir: default_state_dir(cx.dir), shared_state: None, modules_dir: None };
     for (index, (file, block)) in blocks.iter().enumerate() {
         let section = Section::from_block(*file, block, "quorate block", cx).with_schema(&SCHEMA);
         if index > 0 {
@@ -69,14 +69,15 @@ pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
 }
 
 fn read_state(file: FileId, block: &Block, settings: &mut ToolSettings, cx: &mut Cx) {
-    let section = Section::from_block(file, block, "state block", cx).with_schema(&STATE);
+    let is_shared = block.labels.first().is_some_and(|kind| kind.as_str() == "s3");
+    let schema = if is_shared { &store::STATE } else { &STATE };
+    let section = Section::from_block(file, block, "state block", cx).with_schema(schema);
     match block.labels.as_slice() {
         [kind] if kind.as_str() == "local" => {}
+        [_] if is_shared => settings.shared_state = store::shared_state(&section, cx),
         [kind] => {
-            let detail = format!(
-                "The state type {} is not supported. This version of quorate supports only \"local\".",
-                text::quoted(kind.as_str())
-            );
+            let detail =
+                format!("The state type {} is not supported. Use \"local\" or \"s3\".", text::quoted(kind.as_str()));
             cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported state type", detail);
             return;
         }

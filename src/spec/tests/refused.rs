@@ -270,7 +270,7 @@ fn unknown_blocks_and_attributes() {
         "clutser \"p\" {}\n",
         "resource \"a\" \"b\" {}\n",
         "version = \"3.2.32\"\n",
-        "quorate {\n  required_versoin = \">= 0.1\"\n  state \"s3\" {}\n}\nquorate \"x\" {}\n",
+        "quorate {\n  required_versoin = \">= 0.1\"\n  state \"gcs\" {}\n}\nquorate \"x\" {}\n",
     ];
     let mut shown = all(specs, Fixture::new);
     shown += &all(
@@ -433,7 +433,7 @@ fn blocks_with_invalid_values() {
         "  client {\n    ca = \"-----BEGIN EC PRIVATE KEY-----\\nx\"\n  }",
         "  client {\n    ca = file(\"none.pem\")\n  }",
         "  rollout {\n    soak = \"10\"\n    hold_before = \"no-retrun\"\n    on_failure = \"panic\"\n    ready_timeout = \"0\"\n    gate_timeout = 5\n    compare_hashes = \"yes\"\n    stop_timeout = \"8d\"\n  }",
-        "  backup {\n    to = \"s3://bucket\"\n    keep = 0\n    verify = \"hahs\"\n  }",
+        "  backup {\n    to = \"gs://bucket\"\n    keep = 0\n    verify = \"hahs\"\n  }",
         "  backup {\n    keep = 1.5\n    to = \"\"\n  }",
         "  rollback_points {\n    enabled = []\n    max_size = \"lots\"\n  }",
         "  drift {\n    certificates = \"a month\"\n    backup = \"4000d\"\n    compare_hashes = 1\n    backups = \"1d\"\n    ignore = \"all\"\n  }",

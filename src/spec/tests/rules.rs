@@ -25,7 +25,7 @@ fn violating_specs() -> Vec<(SpecRule, Fixture)> {
         (SpecRule::Missing, Fixture::new("cluster \"p\" {\n}\n")),
         (SpecRule::Duplicate, cluster_with("  member \"m1\" { address = \"10.0.0.12\" }")),
         (SpecRule::Type, cluster_with("  settings = \"x\"")),
-        (SpecRule::Value, cluster_with("  backup {\n    to = \"s3://bucket\"\n  }")),
+        (SpecRule::Value, cluster_with("  backup {\n    to = \"gs://bucket\"\n  }")),
         (SpecRule::Name, cluster_with("  member \"a b\" { address = \"10.0.0.12\" }")),
         (SpecRule::Hosts, cluster_with("  member \"m2\" { address = \"10.0.0.11\" }")),
         (SpecRule::Secret, variable("  sensitive = true").var("x", "hunter2")),

@@ -60,6 +60,9 @@ pub struct Verified {
     pub size: Bytes,
     /// The problem, if verification failed.
     pub problem: Option<String>,
+    /// For an encrypted backup, whether it was decrypted. Without an identity, only its ciphertext is verified.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub decrypted: Option<bool>,
 }
 
 #[must_use]
@@ -67,7 +70,14 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
     let mut page = Page::new(style);
     for one in verified {
         let (tone, word, text) = match &one.problem {
-            None => (Tone::Good, "good", format!("{}, {}: all checksums match", one.id, one.size)),
+            None => {
+                let checked = match one.decrypted {
+                    None => "all checksums match",
+                    Some(true) => "decrypted, and all checksums match",
+                    Some(false) => "the encrypted files are intact; pass -identity=FILE to also decrypt them",
+                };
+                (Tone::Good, "good", format!("{}, {}: {checked}", one.id, one.size))
+            }
             Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);

@@ -3,3 +3,4 @@
 pub(crate) mod backups;
 pub(crate) mod history;
 pub(crate) mod maintenance;
+pub(crate) mod migrated;

@@ -1,0 +1,257 @@
+//! Copies a backup's files between directories and buckets, verifying, encrypting and decrypting them on the way. Memory
+//! does not depend on their size. Everything here blocks, and is run by [`in_background`].
+
+use std::io::{self, Read, Write};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use sha2::Digest as _;
+
+use super::BackupError;
+use super::directory::PRIVATE_FILE;
+use super::identities::Identities;
+use super::manifest::{EncryptedFile, Encryption, Manifest, Part};
+use crate::s3::{Bucket, S3Error, Upload};
+use crate::units::{Bytes, Sha256};
+
+const CHUNK: usize = 256 * 1024;
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Where the files of one backup are.
+#[derive(Debug, Clone)]
+pub(super) enum Folder {
+    Dir(PathBuf),
+    Bucket(Bucket),
+}
+
+/// What a copy shares with the task that awaits it.
+#[derive(Default)]
+pub(super) struct Job {
+    done: AtomicU64,
+    is_cancelled: AtomicBool,
+}
+
+/// Runs a copy on its own thread, and reports the bytes done. Dropping the future ends the copy at its next chunk.
+pub(super) async fn in_background<T: Send + 'static>(
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+    work: impl FnOnce(&Job) -> Result<T, BackupError> + Send + 'static,
+) -> Result<T, BackupError> {
+    struct Cancel(Arc<Job>);
+    impl Drop for Cancel {
+        fn drop(&mut self) {
+            self.0.is_cancelled.store(true, Ordering::Relaxed);
+        }
+    }
+    let cancel = Cancel(Arc::default());
+    let job = cancel.0.clone();
+    let mut task = tokio::task::spawn_blocking(move || work(&job));
+    loop {
+        let ended = tokio::time::timeout(PROGRESS_INTERVAL, &mut task).await;
+        progress(Bytes(cancel.0.done.load(Ordering::Relaxed)));
+        if let Ok(ended) = ended {
+            return ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+        }
+    }
+}
+
+/// A file that is being written.
+pub(super) struct Sink {
+    path: PathBuf,
+    to: Target,
+}
+
+enum Target {
+    File(std::fs::File),
+    Upload(Box<Upload>),
+}
+
+impl Folder {
+    fn path(&self, name: &str) -> PathBuf {
+        match self {
+            Self::Dir(dir) => dir.join(name),
+            Self::Bucket(bucket) => bucket.url(name),
+        }
+    }
+
+    pub fn create(&self, name: &str) -> Result<Sink, BackupError> {
+        let path = self.path(name);
+        let to = match self {
+            Self::Dir(_) => {
+                let file = std::fs::File::options().write(true).create_new(true).mode(PRIVATE_FILE).open(&path);
+                Target::File(file.map_err(|error| BackupError::file(&path, &error))?)
+            }
+            Self::Bucket(bucket) => Target::Upload(Box::new(bucket.upload(name))),
+        };
+        Ok(Sink { path, to })
+    }
+
+    pub fn write_manifest(&self, manifest: &Manifest) -> Result<(), BackupError> {
+        for (name, text) in manifest.files() {
+            match self {
+                Self::Bucket(bucket) => bucket.put(name, text)?,
+                Self::Dir(_) => {
+                    let mut file = self.create(name)?;
+                    file.write_all(&text).map_err(|error| write_error(&file.path, error))?;
+                    file.finish()?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Sink {
+    pub fn path(&self) -> PathBuf {
+        self.path.clone()
+    }
+
+    pub fn finish(self) -> Result<(), BackupError> {
+        match self.to {
+            Target::File(file) => file.sync_all().map_err(|error| BackupError::file(&self.path, &error)),
+            Target::Upload(upload) => Ok(upload.finish()?),
+        }
+    }
+}
+
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match &mut self.to {
+            Target::File(file) => file.write(bytes),
+            Target::Upload(upload) => upload.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Digests what is written through it.
+struct Digesting<W> {
+    to: W,
+    hash: sha2::Sha256,
+    size: u64,
+}
+
+impl<W: Write> Write for Digesting<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.to.write(bytes)?;
+        self.hash.update(&bytes[..written]);
+        self.size += written as u64;
+        Ok(written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.to.flush()
+    }
+}
+
+/// One file of a backup.
+pub(super) struct Source<'a> {
+    pub folder: &'a Folder,
+    pub part: &'a Part,
+    pub job: &'a Job,
+}
+
+impl Source<'_> {
+    /// Writes the file to `to`, which is at `to_path`, and verifies it against the manifest. An encrypted file is decrypted
+    /// if there are identities. Returns the digest of what was written.
+    pub fn copy(&self, identities: &Identities, to: &mut dyn Write, to_path: PathBuf) -> Result<Sha256, BackupError> {
+        let (part, path) = (self.part, self.folder.path(&self.part.stored_name()));
+        let damaged =
+            |reason: String| BackupError::Damaged { path: path.clone(), reason: format!("damaged: {reason}") };
+        let read_error = |error: io::Error| match error.downcast::<S3Error>() {
+            Ok(error) => BackupError::Store(error),
+            Err(error) => damaged(error.to_string()),
+        };
+        let stored: Box<dyn Read> = match self.folder {
+            Folder::Dir(_) => {
+                Box::new(std::fs::File::open(&path).map_err(|error| BackupError::damaged(&path, &error))?)
+            }
+            Folder::Bucket(bucket) => Box::new(bucket.download(&part.stored_name(), part.stored_size().0)),
+        };
+        let (mut from, size, sha256, has_trailer) = match &part.encrypted {
+            None => (stored, part.size, part.sha256, part.has_trailer),
+            Some(file) if identities.is_empty() => (stored, file.size, file.sha256, false),
+            Some(_) => {
+                let plain = identities.decrypt(stored).map_err(|error| match error {
+                    age::DecryptError::NoMatchingKeys => BackupError::WrongIdentity { path: path.clone() },
+                    age::DecryptError::Io(error) => read_error(error),
+                    other => damaged(other.to_string()),
+                })?;
+                (Box::new(plain) as Box<dyn Read>, part.size, part.sha256, part.has_trailer)
+            }
+        };
+        let mut to = Digesting { to, hash: sha2::Sha256::new(), size: 0 };
+        let mut chunk = vec![0; CHUNK];
+        let mut pass = |limit: u64, to: &mut Digesting<&mut dyn Write>| {
+            let mut from = (&mut from).take(limit);
+            while !self.job.is_cancelled.load(Ordering::Relaxed) {
+                let read = from.read(&mut chunk).map_err(read_error)?;
+                if read == 0 {
+                    return Ok(Sha256(to.hash.clone().finalize().into()));
+                }
+                to.write_all(&chunk[..read]).map_err(|error| write_error(&to_path, error))?;
+                self.job.done.fetch_add(read as u64, Ordering::Relaxed);
+            }
+            Err(BackupError::file(&to_path, &io::ErrorKind::Interrupted.into()))
+        };
+        let trailer: &[u8] = if has_trailer { &sha256.0 } else { &[] };
+        let found = pass(size.0.saturating_sub(trailer.len() as u64), &mut to)?;
+        let expected_whole = Sha256(to.hash.clone().chain_update(trailer).finalize().into());
+        // One more byte finds a file that is too long, and makes age check that it has seen the last chunk.
+        let whole = pass(trailer.len() as u64 + 1, &mut to)?;
+        if to.size != size.0 {
+            return Err(damaged(format!("it does not have the {} bytes that were written", size.0)));
+        }
+        if found != sha256 {
+            return Err(damaged(format!("its SHA-256 is {found}, but {sha256} was written")));
+        }
+        if whole != expected_whole {
+            return Err(damaged("the digest at its end was changed".to_owned()));
+        }
+        Ok(whole)
+    }
+}
+
+fn write_error(path: &std::path::Path, error: io::Error) -> BackupError {
+    error.downcast::<S3Error>().map_or_else(|error| BackupError::file(path, &error), BackupError::Store)
+}
+
+/// Copies a backup's data, and encrypts it to `recipients` unless it already is encrypted. Returns the copy's manifest,
+/// which is not written yet.
+pub(super) fn copy_parts(
+    (from, to): (&Folder, &Folder),
+    manifest: &Manifest,
+    recipients: &[String],
+    job: &Job,
+) -> Result<Manifest, BackupError> {
+    let mut copied = manifest.clone();
+    for part in &manifest.parts() {
+        let source = Source { folder: from, part, job };
+        if recipients.is_empty() || part.encrypted.is_some() {
+            let mut sink = to.create(&part.stored_name())?;
+            let path = sink.path();
+            source.copy(&Identities::default(), &mut sink, path)?;
+            sink.finish()?;
+            continue;
+        }
+        let sink = to.create(&part.encrypted_name())?;
+        let path = sink.path();
+        let encryptor = crate::crypto::age_encryptor(recipients)
+            .map_err(|error| BackupError::File { path: path.clone(), reason: error.to_string() })?;
+        let digesting = Digesting { to: sink, hash: sha2::Sha256::new(), size: 0 };
+        let mut encrypting = encryptor.wrap_output(digesting).map_err(|error| write_error(&path, error))?;
+        source.copy(&Identities::default(), &mut encrypting, path.clone())?;
+        let Digesting { to: sink, hash, size } = encrypting.finish().map_err(|error| write_error(&path, error))?;
+        sink.finish()?;
+        let encryption =
+            copied.encryption.get_or_insert_with(|| Encryption { recipients: recipients.to_vec(), v3: None, v2: None });
+        let file = if part.has_trailer { &mut encryption.v3 } else { &mut encryption.v2 };
+        *file = Some(EncryptedFile { size: Bytes(size), sha256: Sha256(hash.finalize().into()) });
+    }
+    Ok(copied)
+}

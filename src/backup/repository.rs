@@ -1,0 +1,232 @@
+//! The place where a cluster's backups are kept: a directory or a bucket, with or without encryption.
+//!
+//! A test restore needs a plain local file. So a backup for a bucket or with encryption is first taken and verified in a
+//! private scratch directory, and a restore first fetches it into one.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::copy::{self, Folder, Source, in_background};
+use super::directory::{self, PartDir};
+use super::identities::Identities;
+use super::manifest::{self, Listing, Manifest, StoredBackup, decide_pruning};
+use super::open::{self, BackupFile, Opened};
+use super::v3_compare::LiveMember;
+use super::{BackupError, Progress, Request, Taken, bucket, take, unfinished};
+use crate::s3::Bucket;
+use crate::spec::model::{BackupPolicy, S3Location};
+use crate::units::{Bytes, ClusterName};
+
+#[derive(Debug, Clone)]
+pub(crate) struct Repository {
+    /// The directory, or the bucket's URL.
+    path: PathBuf,
+    bucket: Option<Bucket>,
+    /// For new backups. Each existing one has its own.
+    recipients: Vec<String>,
+}
+
+/// The plain local copy of a backup that is stored elsewhere or encrypted. It is removed when the last clone is dropped.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PlainCopy {
+    pub dir: PathBuf,
+    _scratch: Arc<PartDir>,
+}
+
+impl Repository {
+    pub fn of(policy: &BackupPolicy) -> Self {
+        let bucket = policy.s3.as_ref().map(Bucket::at);
+        Self { path: policy.dir.clone(), bucket, recipients: policy.encrypt_to.clone() }
+    }
+
+    pub fn in_dir(dir: &Path) -> Self {
+        Self { path: dir.to_owned(), bucket: None, recipients: Vec::new() }
+    }
+
+    /// Finds the backup at an `s3://` URL, in the same store as `beside`, or in a directory. Returns `None` for any other
+    /// path.
+    pub fn locate(path: &Path, beside: Option<&S3Location>) -> Result<Option<(Self, StoredBackup)>, BackupError> {
+        let no_path = |reason: &str| BackupError::NoPath { path: path.to_owned(), reason: reason.to_owned() };
+        if let Some(location) = path.to_str().and_then(|url| S3Location::from_url(url, beside)) {
+            let location = location.map_err(no_path)?;
+            let (parent, id) = location.prefix.rsplit_once('/').unwrap_or(("", &location.prefix));
+            let parent = S3Location { prefix: parent.to_owned(), ..location.clone() };
+            let found = Self { bucket: Some(Bucket::at(&parent)), ..Self::in_dir(Path::new(&parent.url())) };
+            let backup = found.list()?.find(id)?.ok_or_else(|| no_path("there is no backup at this URL"))?;
+            return Ok(Some((found, backup)));
+        }
+        if !path.is_dir() {
+            return Ok(None);
+        }
+        let path = std::path::absolute(path).map_err(|error| BackupError::file(path, &error))?;
+        let manifest = Manifest::read(&path)?;
+        Ok(Some((Self::in_dir(path.parent().unwrap_or(&path)), StoredBackup { path, manifest })))
+    }
+
+    pub fn list(&self) -> Result<Listing, BackupError> {
+        self.bucket.as_ref().map_or_else(|| manifest::list(&self.path), bucket::list)
+    }
+
+    /// Returns the complete backup with this ID, if any.
+    pub fn find(&self, id: &str) -> Result<Option<StoredBackup>, BackupError> {
+        Ok(self.list()?.complete.into_iter().find(|backup| backup.manifest.id == id))
+    }
+
+    /// Like [`Self::find`], with an error that says why the backup is broken, or which ones exist.
+    pub fn get(&self, id: &str) -> Result<StoredBackup, BackupError> {
+        open::choose(self.list()?, &self.path, id)
+    }
+
+    /// Takes and verifies a backup, stores it, and prunes older ones.
+    pub async fn take(
+        &self,
+        request: Request<'_>,
+        follower: Option<LiveMember<'_>>,
+        scratch: &Path,
+    ) -> Result<(Taken, Option<PlainCopy>), BackupError> {
+        if self.bucket.is_none() && self.recipients.is_empty() {
+            return Ok((take::take_with_follower(&request, follower).await?, None));
+        }
+        let scratch = Arc::new(PartDir::temporary(scratch)?);
+        let request = Request { dir: scratch.path(), ..request };
+        let Taken { path, manifest, .. } = take::take_with_follower(&request, follower).await?;
+        let of = manifest.size();
+        let plain = StoredBackup { path, manifest };
+        let stored = self.store(&plain, &|done| (request.progress)(Progress::Storing { done, of })).await?;
+        let (pruned, prune_problem) = match self.prune(request.cluster, request.keep, request.needed) {
+            Ok(pruned) => (pruned, None),
+            Err(problem) => (Vec::new(), Some(problem)),
+        };
+        let taken = Taken { path: stored.path, manifest: stored.manifest, pruned, prune_problem };
+        Ok((taken, Some(PlainCopy { dir: plain.path, _scratch: scratch.clone() })))
+    }
+
+    /// Copies a local backup here.
+    pub async fn store(
+        &self,
+        local: &StoredBackup,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<StoredBackup, BackupError> {
+        let (this, StoredBackup { path, manifest }) = (self.clone(), local.clone());
+        in_background(progress, move |job| {
+            let write = |to: Folder| -> Result<StoredBackup, BackupError> {
+                let copied = copy::copy_parts((&Folder::Dir(path), &to), &manifest, &this.recipients, job)?;
+                to.write_manifest(&copied)?;
+                Ok(StoredBackup { path: this.path.join(&manifest.id), manifest: copied })
+            };
+            if let Some(bucket) = &this.bucket {
+                return bucket::create(bucket, &manifest.id, |folder| write(Folder::Bucket(folder)));
+            }
+            let part = PartDir::create(&this.path, &manifest.id)?;
+            let stored = write(Folder::Dir(part.path().to_owned()))?;
+            part.keep().map(|_| stored)
+        })
+        .await
+    }
+
+    /// Removes the backups that [`decide_pruning`] selects, and returns their IDs.
+    pub fn prune(
+        &self,
+        cluster: &ClusterName,
+        keep: u32,
+        needed: &BTreeMap<String, String>,
+    ) -> Result<Vec<String>, BackupError> {
+        let Some(bucket) = &self.bucket else { return manifest::prune(&self.path, cluster, keep, needed) };
+        let mut removed = Vec::new();
+        for backup in decide_pruning(self.list()?, cluster, keep, needed).remove {
+            bucket::remove(bucket, &backup.manifest.id)?;
+            removed.push(backup.manifest.id);
+        }
+        bucket::sweep(bucket).map(|()| removed)
+    }
+
+    /// Reads a backup and verifies it against its manifest. Without identities, that covers only the ciphertext of an
+    /// encrypted one.
+    pub async fn verify(&self, backup: &StoredBackup, identities: &Identities) -> Result<(), BackupError> {
+        if self.is_plain_and_local(backup) {
+            return manifest::verify_plain(backup).await;
+        }
+        let (folder, parts, identities) = (self.folder(backup), backup.manifest.parts(), identities.clone());
+        in_background(&|_| (), move |job| {
+            let sources = parts.iter().map(|part| Source { folder: &folder, part, job });
+            sources
+                .map(|source| source.copy(&identities, &mut std::io::sink(), PathBuf::new()))
+                .try_for_each(|read| read.map(drop))
+        })
+        .await
+    }
+
+    /// Verifies a backup, and makes its data available as plain local files.
+    pub async fn open(
+        &self,
+        backup: StoredBackup,
+        identities: &Identities,
+        scratch: &Path,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<Opened, BackupError> {
+        if self.is_plain_and_local(&backup) || backup.manifest.parts().is_empty() {
+            return open::open_stored(backup).await;
+        }
+        if backup.manifest.encryption.is_some() && identities.is_empty() {
+            return Err(BackupError::no_identity(&backup));
+        }
+        let scratch = Arc::new(PartDir::temporary(scratch)?);
+        let (folder, identities) = (self.folder(&backup), identities.clone());
+        in_background(progress, move |job| {
+            let dir = scratch.path().to_owned();
+            let plain = Some(PlainCopy { dir: dir.clone(), _scratch: scratch });
+            let mut opened = Opened { kept: backup, snapshot: None, v2_archive: None, plain };
+            for part in &opened.kept.manifest.parts() {
+                let mut sink = Folder::Dir(dir.clone()).create(part.name)?;
+                let path = sink.path();
+                let sha256 = Source { folder: &folder, part, job }.copy(&identities, &mut sink, path.clone())?;
+                let file = if part.has_trailer { &mut opened.snapshot } else { &mut opened.v2_archive };
+                *file = Some(BackupFile { path, size: part.size, sha256 });
+            }
+            Ok(opened)
+        })
+        .await
+    }
+
+    /// Protects a backup from pruning until [`Self::end_restore`]. `who` identifies the run in one line.
+    pub fn begin_restore(&self, backup: &StoredBackup, who: &str) -> Result<(), BackupError> {
+        match self.folder(backup) {
+            Folder::Dir(dir) => unfinished::begin_restore(&dir, who),
+            Folder::Bucket(folder) => Ok(folder.put(unfinished::NAME, format!("{who}\n").into_bytes())?),
+        }
+    }
+
+    pub fn end_restore(&self, backup: &StoredBackup) -> Result<(), BackupError> {
+        match self.folder(backup) {
+            Folder::Dir(dir) => unfinished::end_restore(&dir),
+            Folder::Bucket(folder) => Ok(folder.delete(unfinished::NAME)?),
+        }
+    }
+
+    /// Returns who is restoring each of these backups that has an unfinished restore, by ID.
+    pub fn unfinished_restores(&self, backups: &[StoredBackup]) -> Result<BTreeMap<String, String>, BackupError> {
+        if let Some(bucket) = &self.bucket {
+            return bucket::unfinished_restores(bucket);
+        }
+        let marked =
+            |backup: &StoredBackup| Some((backup.manifest.id.clone(), unfinished::unfinished_restore(&backup.path)?));
+        Ok(backups.iter().filter_map(marked).collect())
+    }
+
+    /// Returns the local directories that killed backups left.
+    pub fn orphans(&self) -> Vec<PathBuf> {
+        if self.bucket.is_some() { Vec::new() } else { directory::orphans(&self.path) }
+    }
+
+    fn is_plain_and_local(&self, backup: &StoredBackup) -> bool {
+        self.bucket.is_none() && backup.manifest.encryption.is_none()
+    }
+
+    fn folder(&self, backup: &StoredBackup) -> Folder {
+        match &self.bucket {
+            Some(bucket) => Folder::Bucket(bucket.child(&backup.manifest.id)),
+            None => Folder::Dir(backup.path.clone()),
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Streams large objects in parts, so that memory does not grow with their size.
+
+use std::collections::VecDeque;
+use std::io::{self, Read, Write};
+
+use bytes::{Buf as _, Bytes};
+use object_store::{MultipartUpload, ObjectStoreExt as _};
+
+use super::client::Pending;
+use super::{Bucket, LONG_TIMEOUT, REQUEST_TIMEOUT, S3Error};
+
+/// S3 allows 10,000 parts, so the largest object has 78 GiB.
+const PART_BYTES: usize = 8 * 1024 * 1024;
+/// How many parts are in transit, besides the one being filled or read.
+const PARALLEL_PARTS: usize = 2;
+
+/// Writes one object, which appears only when [`Self::finish`] succeeds. An [`io::Error`] contains the [`S3Error`].
+pub(crate) struct Upload {
+    bucket: Bucket,
+    key: String,
+    part: Vec<u8>,
+    multipart: Option<Box<dyn MultipartUpload>>,
+    sending: VecDeque<Pending<()>>,
+}
+
+/// Reads one object. An [`io::Error`] contains the [`S3Error`].
+pub(crate) struct Download {
+    bucket: Bucket,
+    key: String,
+    size: u64,
+    /// The number of bytes that were requested so far.
+    requested: u64,
+    part: Bytes,
+    receiving: VecDeque<Pending<Bytes>>,
+}
+
+impl Bucket {
+    pub fn upload(&self, key: &str) -> Upload {
+        Upload {
+            bucket: self.clone(),
+            key: key.to_owned(),
+            part: Vec::new(),
+            multipart: None,
+            sending: VecDeque::new(),
+        }
+    }
+
+    /// Reads the first `size` bytes of an object.
+    pub fn download(&self, key: &str, size: u64) -> Download {
+        let (bucket, key) = (self.clone(), key.to_owned());
+        Download { bucket, key, size, requested: 0, part: Bytes::new(), receiving: VecDeque::new() }
+    }
+}
+
+impl Upload {
+    pub fn finish(mut self) -> Result<(), S3Error> {
+        self.send_part()?;
+        self.sending.drain(..).try_for_each(Pending::wait)?;
+        let Some(mut multipart) = self.multipart.take() else { return Ok(()) };
+        let complete = async move {
+            let completed = multipart.complete().await;
+            if completed.is_err() {
+                let _ = multipart.abort().await;
+            }
+            Ok(completed.map(drop)?)
+        };
+        self.bucket.start(&self.key, LONG_TIMEOUT, |_, _| complete)?.wait()
+    }
+
+    fn send_part(&mut self) -> Result<(), S3Error> {
+        let multipart = match &mut self.multipart {
+            Some(multipart) => multipart,
+            none => {
+                let begin = self.bucket.start(&self.key, REQUEST_TIMEOUT, |store, path| async move {
+                    Ok(store.put_multipart(&path).await?)
+                });
+                none.insert(begin?.wait()?)
+            }
+        };
+        if self.sending.len() >= PARALLEL_PARTS {
+            self.sending.pop_front().map_or(Ok(()), Pending::wait)?;
+        }
+        let sent = multipart.put_part(std::mem::take(&mut self.part).into());
+        self.sending.push_back(self.bucket.start(&self.key, LONG_TIMEOUT, |_, _| async move { Ok(sent.await?) })?);
+        Ok(())
+    }
+}
+
+impl Write for Upload {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.part.len() == PART_BYTES {
+            self.send_part().map_err(io::Error::other)?;
+        }
+        let space = PART_BYTES - self.part.len();
+        let taken = bytes.len().min(space);
+        self.part.reserve_exact(space);
+        self.part.extend_from_slice(&bytes[..taken]);
+        Ok(taken)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Drop for Upload {
+    /// Discards the parts of an unfinished upload, which the store would otherwise keep and charge for.
+    fn drop(&mut self) {
+        let Some(mut multipart) = self.multipart.take() else { return };
+        let abort = self.bucket.start(&self.key, REQUEST_TIMEOUT, |_, _| async move { Ok(multipart.abort().await?) });
+        if let Err(error) = abort.and_then(Pending::wait) {
+            tracing::debug!(%error, "cannot abort an upload");
+        }
+    }
+}
+
+impl Download {
+    /// Each part is a request of its own, so a broken connection repeats only that part.
+    fn next_part(&mut self) -> Result<Bytes, S3Error> {
+        while self.receiving.len() <= PARALLEL_PARTS && self.requested < self.size {
+            let range = self.requested..self.size.min(self.requested + PART_BYTES as u64);
+            self.requested = range.end;
+            self.receiving.push_back(self.bucket.start(&self.key, LONG_TIMEOUT, |store, path| async move {
+                Ok(store.get_range(&path, range).await?)
+            })?);
+        }
+        self.receiving.pop_front().map_or(Ok(Bytes::new()), Pending::wait)
+    }
+}
+
+impl Read for Download {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        if self.part.is_empty() {
+            // Free the old part first.
+            self.part = Bytes::new();
+            self.part = self.next_part().map_err(io::Error::other)?;
+        }
+        let length = into.len().min(self.part.len());
+        self.part.copy_to_slice(&mut into[..length]);
+        Ok(length)
+    }
+}

@@ -1,0 +1,94 @@
+//! The `state "s3"` block, and the S3 and encryption attributes of the `backup` block.
+
+use super::super::eval::Cx;
+use super::super::model::{S3Location, SharedState};
+use super::super::rule::SpecRule;
+use super::super::section::{Placed, Schema, Section, wrong_type};
+use super::super::text;
+use super::super::value::Value;
+use super::policies::timeout;
+use crate::crypto::{self, RecipientError};
+use crate::units::Span;
+
+pub const STATE: Schema =
+    Schema { attributes: &["bucket", "prefix", "region", "endpoint", "lock_ttl", "path"], blocks: &[] };
+const DEFAULT_LOCK_TTL: Span = Span::from_secs(60);
+/// A store's timestamps have whole seconds, and the lock is renewed several times in this time.
+const MIN_LOCK_TTL: Span = Span::from_secs(5);
+
+pub fn shared_state(section: &Section, cx: &mut Cx) -> Option<SharedState> {
+    section.require("bucket", "bucket = \"etcd-state\"", cx);
+    let bucket = checked(section, "bucket", cx, |name| S3Location::check_bucket(name).map(|()| name.to_owned()));
+    let prefix = checked(section, "prefix", cx, S3Location::parse_prefix).unwrap_or_default();
+    let (region, endpoint) = service(section, cx);
+    let lock_ttl = timeout(section, "lock_ttl", cx).unwrap_or(DEFAULT_LOCK_TTL);
+    if lock_ttl < MIN_LOCK_TTL {
+        let (site, detail) = (section.site_of_attribute("lock_ttl"), format!("It must be at least {MIN_LOCK_TTL}."));
+        cx.reports.error(SpecRule::Value, site, "lock_ttl is too short", detail);
+    }
+    Some(SharedState { location: S3Location { bucket: bucket?, prefix, region, endpoint }, lock_ttl })
+}
+
+/// Reads `region` and `endpoint`.
+pub fn service(section: &Section, cx: &mut Cx) -> (Option<String>, Option<String>) {
+    let region = checked(section, "region", cx, |region| {
+        let is_name = !region.is_empty() && region.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+        if is_name { Ok(region.to_owned()) } else { Err("Use a region name such as \"eu-west-1\".") }
+    });
+    let endpoint = checked(section, "endpoint", cx, |url| {
+        if S3Location::is_endpoint(url) {
+            return Ok(url.trim_end_matches('/').to_owned());
+        }
+        Err("Use a URL such as \"https://s3.example.com:9000\", without a user or a query. Credentials come from the \
+             environment.")
+    });
+    (region, endpoint)
+}
+
+fn checked(
+    section: &Section,
+    name: &str,
+    cx: &mut Cx,
+    check: impl FnOnce(&str) -> Result<String, &'static str>,
+) -> Option<String> {
+    let Placed { value, site } = section.text(name, cx)?;
+    check(&value).map_err(|why| cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), why)).ok()
+}
+
+/// Reads `encrypt_to`.
+pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
+    const NAME: &str = "encrypt_to";
+    let Some(Placed { value, site }) = section.plain_value(NAME, cx) else { return Vec::new() };
+    // A key that was read from a file ends with a newline.
+    let text_of = |item: &Value| if let Value::String(key) = item { Some(key.trim().to_owned()) } else { None };
+    let keys: Option<Vec<String>> = match &value {
+        Value::List(items, _) | Value::Set(items) => items.iter().map(text_of).collect(),
+        _ => None,
+    };
+    let mut texts = Vec::new();
+    value.collect_texts(&mut texts);
+    let words = texts.iter().flat_map(|text| text.split_whitespace());
+    let private: Vec<String> = words.filter(|word| crypto::has_age_identity(word)).map(str::to_owned).collect();
+    let detail = match keys.as_deref().map(crypto::age_encryptor) {
+        _ if !private.is_empty() => {
+            cx.secrets.extend(private);
+            "This is a private key. Use its public key, which `age-keygen -y FILE` prints.".to_owned()
+        }
+        Some(Ok(_)) => return keys.unwrap_or_default(),
+        Some(Err(RecipientError::Invalid(key))) => format!(
+            "{} is not an age recipient. Use a public key that age-keygen prints, which starts with \"age1\". SSH keys \
+             and plugins are not supported.",
+            text::quoted(&key)
+        ),
+        Some(Err(RecipientError::Empty)) => {
+            "The list is empty. Add a recipient, or set encrypt_to = null for backups without encryption.".to_owned()
+        }
+        Some(Err(RecipientError::Mixed)) => "Post-quantum recipients cannot be mixed with others.".to_owned(),
+        None => {
+            wrong_type(site, NAME, "a list of age recipients", &value, cx);
+            return Vec::new();
+        }
+    };
+    cx.reports.error(SpecRule::Value, site, "Invalid encrypt_to", detail);
+    Vec::new()
+}

@@ -1,0 +1,203 @@
+//! The state in a directory on this machine.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, Read as _};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::atomic_file::{self, Kind};
+use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
+use crate::state::runs::{JOURNAL, PLAN, RUNS, is_id, read_plan};
+use crate::state::store::StateStore;
+use crate::state::{
+    Holder, LockSeen, MAX_CACHE_FILE_BYTES, Run, RunHead, StateError, StateLock, StoredRun, lock, make_private_dir,
+    private_dir, sync_dir, write_private,
+};
+use crate::units::ClusterName;
+
+#[derive(Debug, Clone)]
+pub(super) struct LocalStore {
+    dir: PathBuf,
+    /// The cluster whose lock this store uses. With `None`, it locks the whole directory.
+    cluster: Option<ClusterName>,
+    /// Shared by the stores of all clusters, each of which would otherwise read the plans of all the others.
+    heads: Arc<Mutex<BTreeMap<String, RunHead>>>,
+}
+
+impl LocalStore {
+    pub fn at(dir: &Path) -> Self {
+        Self { dir: dir.to_owned(), cluster: None, heads: Arc::default() }
+    }
+
+    fn run_dir(&self, id: &str) -> PathBuf {
+        self.dir.join(RUNS).join(id)
+    }
+
+    /// Reads a file that may be lost. Empty if it cannot be read.
+    pub fn read_cached(&self, name: &str) -> Vec<u8> {
+        self.get(name, MAX_CACHE_FILE_BYTES).ok().flatten().unwrap_or_default()
+    }
+
+    /// Writes a file atomically. Errors are ignored, because read-only commands must work without a writable state.
+    pub fn write_cached(&self, name: &str, text: &[u8]) {
+        let write = || -> io::Result<()> {
+            private_dir(&self.dir)?;
+            atomic_file::write(&self.dir.join(name), text, Kind::Cache)
+        };
+        if let Err(error) = write() {
+            tracing::debug!(%error, name, "cannot write a cache file");
+        }
+    }
+
+    /// Returns the name of each entry in a folder, and whether it is a directory. A missing folder is empty.
+    pub fn entries(&self, folder: &str) -> Result<Vec<(String, bool)>, StateError> {
+        let dir = self.dir.join(folder);
+        let entries = match fs::read_dir(&dir) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries.map_err(StateError::io(&dir, "cannot be read"))?,
+        };
+        let mut found = Vec::new();
+        for entry in entries {
+            let entry = entry.map_err(StateError::io(&dir, "cannot be read"))?;
+            let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
+            let name = entry.file_name().into_string().ok().filter(|name| !name.starts_with('.'));
+            found.extend(name.map(|name| (name, is_dir)));
+        }
+        found.sort();
+        Ok(found)
+    }
+}
+
+impl StateStore for LocalStore {
+    fn location(&self) -> PathBuf {
+        self.dir.clone()
+    }
+
+    fn for_cluster(&self, cluster: &ClusterName) -> Arc<dyn StateStore> {
+        Arc::new(Self { cluster: Some(cluster.clone()), ..self.clone() })
+    }
+
+    fn get(&self, key: &str, max: u64) -> Result<Option<Vec<u8>>, StateError> {
+        let path = self.dir.join(key);
+        let read = || {
+            // Opening a pipe would block until a writer appears.
+            if !fs::metadata(&path)?.is_file() {
+                return Err(io::Error::other("not a regular file"));
+            }
+            let mut bytes = Vec::new();
+            fs::File::open(&path)?.take(max + 1).read_to_end(&mut bytes)?;
+            if bytes.len() as u64 > max { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(bytes) }
+        };
+        match read() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            read => read.map(Some).map_err(StateError::io(&path, "cannot be read")),
+        }
+    }
+
+    fn put(&self, key: &str, bytes: &[u8]) -> Result<(), StateError> {
+        let path = self.dir.join(key);
+        make_private_dir(path.parent().unwrap_or(&self.dir))?;
+        write_private(&path, bytes)
+    }
+
+    fn delete(&self, key: &str) -> Result<(), StateError> {
+        let path = self.dir.join(key);
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed.map_err(StateError::io(&path, "cannot be removed")),
+        }
+    }
+
+    fn list(&self, folder: &str) -> Result<Vec<String>, StateError> {
+        let (mut keys, mut pending) = (Vec::new(), vec![folder.trim_end_matches('/').to_owned()]);
+        while let Some(folder) = pending.pop() {
+            for (name, is_dir) in self.entries(&folder)? {
+                let into = if is_dir { &mut pending } else { &mut keys };
+                into.push(format!("{folder}/{name}"));
+            }
+        }
+        keys.sort();
+        Ok(keys)
+    }
+
+    fn read_baseline(&self, key: &str) -> Vec<u8> {
+        self.read_cached(key)
+    }
+
+    fn write_baseline(&self, key: &str, bytes: &[u8]) {
+        self.write_cached(key, bytes);
+    }
+
+    fn run_ids(&self) -> Result<Vec<String>, StateError> {
+        let runs = self.entries(RUNS)?.into_iter().filter(|(name, is_dir)| *is_dir && is_id(name));
+        Ok(runs.map(|(id, _)| id).collect())
+    }
+
+    fn run_head(&self, id: &str) -> Option<RunHead> {
+        let read = || read_plan::<RunHead>(&self.run_dir(id).join(PLAN)).ok();
+        if self.cluster.is_none() {
+            return read();
+        }
+        let heads = || self.heads.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = heads().get(id).cloned();
+        known.or_else(|| read().inspect(|head| drop(heads().insert(id.to_owned(), head.clone()))))
+    }
+
+    fn run(&self, id: &str) -> Result<StoredRun, StateError> {
+        let dir = self.local_run_dir(id)?;
+        let journal = match read_journal(&dir.join(JOURNAL)) {
+            // The run was killed before it wrote its first line.
+            Err(StateError::Io { reason, .. }) if reason.kind() == io::ErrorKind::NotFound => ReadBack::default(),
+            read => read?,
+        };
+        Ok(StoredRun { id: id.to_owned(), plan: read_plan(&dir.join(PLAN)), dir, journal })
+    }
+
+    fn begin_run(&self, id: &str, _: &RunHead, plan: &[u8]) -> Result<Run, StateError> {
+        let (runs, dir) = (self.dir.join(RUNS), self.run_dir(id));
+        make_private_dir(&runs)?;
+        fs::DirBuilder::new().mode(0o700).create(&dir).map_err(StateError::io(&dir, "cannot be created"))?;
+        write_private(&dir.join(PLAN), plan)?;
+        sync_dir(&runs).map_err(StateError::io(&dir, "cannot be synced to disk"))?;
+        Ok(Run { id: id.to_owned(), dir, shared: None })
+    }
+
+    fn local_run_dir(&self, id: &str) -> Result<PathBuf, StateError> {
+        let dir = self.run_dir(id);
+        if dir.is_dir() { Ok(dir) } else { Err(StateError::NoRun { id: id.to_owned(), dir: self.dir.join(RUNS) }) }
+    }
+
+    fn repair_journals(&self) -> Result<Vec<String>, StateError> {
+        // Another cluster's run may be about to complete its line.
+        let is_locked = |id: &str| {
+            self.cluster.as_ref().is_none_or(|cluster| self.run_head(id).is_some_and(|head| head.cluster == *cluster))
+        };
+        let mut repaired = Vec::new();
+        for id in self.run_ids()?.into_iter().filter(|id| is_locked(id)) {
+            let path = self.run_dir(&id).join(JOURNAL);
+            // Skip anything that is not a regular file. Reading the run reports it.
+            if path.is_file() && cut_torn_tail(&path)? {
+                repaired.push(id);
+            }
+        }
+        Ok(repaired)
+    }
+
+    fn lock(&self, holder: Holder) -> Result<StateLock, StateError> {
+        lock::take(&self.dir, self.cluster.as_ref(), holder)
+    }
+
+    fn lock_status(&self) -> Result<LockSeen, StateError> {
+        lock::status(&self.dir, self.cluster.as_ref())
+    }
+
+    fn clear_lock(&self, expected: &Holder) -> Result<bool, StateError> {
+        lock::clear(&self.dir, self.cluster.as_ref(), expected)
+    }
+
+    fn locked_clusters(&self) -> Result<Vec<ClusterName>, StateError> {
+        Ok(lock::cluster_records(&self.dir).into_iter().map(|(cluster, _)| cluster).collect())
+    }
+}
