@@ -109,6 +109,8 @@ run_documented destroy 0 "quorate restore ID"
 echo "inventory: quorate import -inventory=hosts.ini -group=etcd" >>"$WORK/typed"
 SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate validate"
 SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate output -raw orders"
+# These need a store. real/s3/basic.sh runs all their commands.
+for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)
