@@ -9,10 +9,10 @@ use super::context::{Context, Format, Given};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Live, Planned, Signals};
-use super::{again, approve, report};
+use super::{again, approve, fleet, report};
 use crate::execute::event::Event;
 use crate::journal::Ending;
-use crate::plan::file;
+use crate::plan::file::{self, Saved};
 use crate::plan::model::Plan;
 use crate::session::upgrade_path::{self, Completed, Frontend, PathEvent, PathOutcome};
 use crate::session::{CommandRule, Session};
@@ -20,22 +20,35 @@ use crate::units::{MemberName, Span, Version};
 use crate::view::{CompletedRungs, applying_text, json_line, plan_json, rung_text};
 
 pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
-    if args.plan_file.is_none() && !args.auto_approve {
-        approve::can_ask(context, &request(args))?;
-    }
-    super::runtime()?.block_on(async {
-        match &args.plan_file {
-            Some(path) => {
-                let plan = file::load(path)?;
-                let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
-                // Follow-up commands need the plan's spec directory, wherever this command was run.
-                let elsewhere = plan.spec_dir.clone().filter(|dir| *dir != context.dir && !plan.declared.has_sealed());
-                let context = &Context { saved_with, chdir: elsewhere.or(context.chdir.clone()), ..context.clone() };
-                saved(plan, path, context).await.map_err(|failure| again::in_failure(context, failure))
-            }
-            None => plan_and_apply(args, context).await,
+    let Some(path) = &args.plan_file else {
+        if args.fleet.is_fleet(context)? {
+            return fleet::apply::run(args, context);
         }
-    })
+        if !args.auto_approve {
+            approve::can_ask(context, &request(args))?;
+        }
+        return super::runtime()?.block_on(plan_and_apply(args, context));
+    };
+    let plan = match file::load_any(path)? {
+        Saved::One(plan) => *plan,
+        Saved::Fleet(plan) => return fleet::apply::saved(&plan, &args.fleet, context),
+    };
+    // Refuses -parallelism.
+    args.fleet.is_fleet(context)?;
+    let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
+    // Follow-up commands need the plan's spec directory, wherever this command was run.
+    let elsewhere = plan.spec_dir.clone().filter(|dir| *dir != context.dir && !plan.declared.has_sealed());
+    let context = &Context { saved_with, chdir: elsewhere.or(context.chdir.clone()), ..context.clone() };
+    super::runtime()?.block_on(saved(plan, path, context)).map_err(|failure| again::in_failure(context, failure))
+}
+
+/// A saved plan takes variables only if it must read the spec again.
+pub(super) fn check_no_variables(context: &Context, reads_spec: bool) -> Result<(), Failure> {
+    if context.inputs.is_empty() || reads_spec {
+        return Ok(());
+    }
+    let message = "-var and -var-file cannot be used with a saved plan, which already contains its variable values";
+    Err(Failure::Usage(message.to_owned()))
 }
 
 fn request(args: &ApplyArgs) -> Request {
@@ -46,10 +59,7 @@ fn request(args: &ApplyArgs) -> Request {
 
 /// Applies a saved plan, which needs no further approval.
 async fn saved(plan: Plan, path: &Path, context: &Context) -> Result<Exit, Failure> {
-    if !context.inputs.is_empty() && !plan.declared.has_sealed() {
-        let message = "-var and -var-file cannot be used with a saved plan, which already contains its variable values";
-        return Err(Failure::Usage(message.to_owned()));
-    }
+    check_no_variables(context, plan.declared.has_sealed())?;
     let screen = &context.screen;
     match screen.format {
         Format::Json => screen.out.write(&json_line(&plan_json(&plan))),
@@ -94,9 +104,19 @@ async fn plan_and_apply(args: &ApplyArgs, context: &Context) -> Result<Exit, Fai
 }
 
 async fn apply_all(context: &Context, session: &Session, plan: Plan, live: Live) -> Result<Exit, Failure> {
-    let terminal = Terminal { context, session, signals: Signals::listen()? };
-    match upgrade_path::apply(&terminal, plan, live).await? {
-        PathOutcome::Ended(ending) => Ok(Exit::of(&ending)),
+    Ok(Exit::of(&follow_path(context, session, &Signals::listen()?, plan, live).await?))
+}
+
+/// Executes an approved plan, and then its later rungs.
+pub(super) async fn follow_path(
+    context: &Context,
+    session: &Session,
+    signals: &Signals,
+    plan: Plan,
+    live: Live,
+) -> Result<Ending, Failure> {
+    match upgrade_path::apply(&Terminal { context, session, signals }, plan, live).await? {
+        PathOutcome::Ended(ending) => Ok(ending),
         PathOutcome::Unapproved { approved, planned } => Err(unapproved_rung(&planned, &approved)),
     }
 }
@@ -104,7 +124,7 @@ async fn apply_all(context: &Context, session: &Session, plan: Plan, live: Live)
 struct Terminal<'a> {
     context: &'a Context,
     session: &'a Session,
-    signals: Signals,
+    signals: &'a Signals,
 }
 
 impl Frontend for Terminal<'_> {
@@ -115,7 +135,7 @@ impl Frontend for Terminal<'_> {
     }
 
     async fn run(&self, plan: &Plan, live: Live, Completed { rungs, took }: Completed) -> Result<Ending, Failure> {
-        run_one(self.context, self.session, plan, live, &self.signals, CompletedRungs { rungs, took }).await
+        run_one(self.context, self.session, plan, live, self.signals, CompletedRungs { rungs, took }).await
     }
 
     fn report(&self, event: PathEvent<'_>) {
@@ -182,7 +202,7 @@ async fn run_one(
     let reporter = context.screen.reporter(Some((plan, again.clone())));
     reporter.set_completed_rungs(progress);
     let result = session::execute(session, (plan, &again), &live, signals, &|event| reporter.event(&event)).await;
-    signals.end_run();
+    signals.end_run_of(&plan.cluster);
     live.close().await;
     // Close before an error is printed too, so that the progress display does not overwrite it.
     reporter.close();

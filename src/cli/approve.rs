@@ -21,6 +21,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// The maximum length of an answer, in bytes.
 const MAX_ANSWER_BYTES: u64 = 1024;
 
+const QUESTION: &str = "Do you want to perform these actions?";
+
 /// The command that needs approval. Hints must repeat all of it, or they would suggest a different operation.
 pub struct Request {
     /// `apply`, `rollback` or `restore`.
@@ -33,10 +35,10 @@ pub struct Request {
 
 impl Request {
     /// Returns hints for running the command without a prompt.
-    fn non_interactive_hints(&self, context: &Context, session: &Session) -> Vec<String> {
+    pub(super) fn non_interactive_hints(&self, context: &Context, sensitive: &[String]) -> Vec<String> {
         let line = |words: &[&str], last: &str| {
             let words = words.iter().copied().chain(self.options.iter().map(String::as_str)).chain([last]);
-            again::command(context, &words.collect::<Vec<_>>(), &session.sensitive).inline()
+            again::command(context, &words.collect::<Vec<_>>(), sensitive).inline()
         };
         let first = match self.planned_by {
             Some(plan) => {
@@ -54,7 +56,7 @@ pub fn can_ask(context: &Context, request: &Request) -> Result<(), Failure> {
         return Ok(());
     }
     // The spec defines which variables are sensitive.
-    let todo = request.non_interactive_hints(context, &super::session::open(context)?);
+    let todo = request.non_interactive_hints(context, &super::session::open(context)?.sensitive);
     can_ask_for(&format!("{} requires approval of the plan", request.command), &todo, &context.screen)
 }
 
@@ -107,11 +109,11 @@ pub async fn ask(
         confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, &cluster, command, screen)
     } else {
         let what = format!("Quorate will perform the actions described above on cluster \"{cluster}\".");
-        confirm("Do you want to perform these actions?", &what, command, screen)
+        confirm(QUESTION, &what, command, screen)
     };
     asked.map_err(|failure| match failure {
         Failure::Ruled { rule, message, todo } if todo.is_empty() => {
-            Failure::Ruled { rule, message, todo: request.non_interactive_hints(context, session) }
+            Failure::Ruled { rule, message, todo: request.non_interactive_hints(context, &session.sensitive) }
         }
         failure => failure,
     })?;
@@ -127,6 +129,12 @@ pub async fn ask(
         ),
         todo: vec!["run the same command again to create a new plan".to_owned()],
     })
+}
+
+/// Asks the user to approve what `what` describes. The caller checks that the plans still hold.
+pub(super) fn ask_about(what: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
+    let _interrupt_guard = exit_on_interrupt(command, screen);
+    confirm(QUESTION, what, command, screen)
 }
 
 /// Makes Ctrl-C at the prompt exit with a message, until the returned guard is dropped. If the handler cannot be

@@ -13,6 +13,7 @@ use super::argv::parse_bool_flag;
 use super::context::VariableInput;
 use super::examples;
 use super::exit;
+use super::fleet::args::{FleetOptions, SweepOptions};
 use crate::import::Target;
 use crate::units::{ClusterName, Minor, Span, SpanError, Version};
 
@@ -154,12 +155,14 @@ pub struct PlanArgs {
     pub json: Json,
     #[command(flatten)]
     pub declared: SpecOptions,
+    #[command(flatten)]
+    pub(crate) fleet: FleetOptions,
 }
 
 #[derive(Debug, Args)]
 pub struct ApplyArgs {
     /// A plan saved by `plan -out`. It is applied without asking for approval.
-    #[arg(value_name = "PLANFILE", conflicts_with = "cluster")]
+    #[arg(value_name = "PLANFILE", conflicts_with_all = ["cluster", "all", "select", "shard"])]
     pub plan_file: Option<PathBuf>,
     /// Do not ask for confirmation.
     #[arg(long)]
@@ -177,6 +180,8 @@ pub struct ApplyArgs {
     pub json: Json,
     #[command(flatten)]
     pub declared: SpecOptions,
+    #[command(flatten)]
+    pub(crate) fleet: FleetOptions,
 }
 
 /// Parses the interval between drift checks. The minimum keeps the checks from overloading a host.
@@ -248,6 +253,8 @@ pub struct StatusArgs {
     pub json: Json,
     #[command(flatten)]
     pub declared: SpecOptions,
+    #[command(flatten)]
+    pub(crate) fleet: FleetOptions,
 }
 
 #[derive(Debug, Args)]
@@ -271,6 +278,10 @@ pub struct DriftArgs {
     pub json: Json,
     #[command(flatten)]
     pub declared: SpecOptions,
+    #[command(flatten)]
+    pub(crate) fleet: FleetOptions,
+    #[command(flatten)]
+    pub(crate) shards: SweepOptions,
 }
 
 #[derive(Debug, Args)]
@@ -446,6 +457,8 @@ pub struct BackupArgs {
     pub json: Json,
     #[command(flatten)]
     pub declared: SpecOptions,
+    #[command(flatten)]
+    pub(crate) fleet: FleetOptions,
 }
 
 #[derive(Debug, Subcommand)]

@@ -3,16 +3,16 @@
 use std::path::Path;
 use std::sync::Mutex;
 
-use super::args::{BackupPruneArgs, BackupVerifyArgs};
+use super::args::{BackupArgs, BackupPruneArgs, BackupVerifyArgs};
 use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Signals, failure_of};
 use super::{again, report};
 use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
-use crate::execute::event::Event;
+use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::Ending;
-use crate::session::{BrokenBackup, CommandRule, SessionError};
+use crate::session::{BrokenBackup, CommandRule, Events, Session, SessionError};
 use crate::units::Bytes;
 use crate::view::{
     BackupSummary, KeptBackup, PruneReport, Verified, backup_json, backup_list_json, backup_list_text, backups_text,
@@ -22,35 +22,28 @@ use crate::view::{
 /// The ID that makes `verify` check every backup.
 pub(super) const ALL: &str = "all";
 
-pub fn run(context: &Context) -> Result<Exit, Failure> {
+pub fn run(args: &BackupArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return super::fleet::backup::run(&args.fleet, context);
+    }
     let screen = &context.screen;
     let reporter = screen.reporter(None);
     let mut session = session::open(context)?;
     session::lock_for_run(context, &mut session, "backup")?;
-    let unexpected = Mutex::new(Vec::new());
-    let watch = |event: Event| {
-        if let (Event::UnexpectedLog(log), Ok(mut unexpected)) = (&event, unexpected.lock()) {
-            unexpected.push(log.clone());
-        }
-        reporter.event(&event);
-    };
     let (result, signal) = super::runtime()?.block_on(async {
         let signals = Signals::listen()?;
-        let result = session::take_backup(&session, signals.stop(), &watch).await;
+        let result = take(context, &session, &signals, &|event| reporter.event(&event)).await;
         Ok::<_, Failure>((result, signals.requested()))
     })?;
     reporter.close();
-    let backup = match (result, signal) {
-        (Ok(backup), _) => backup,
+    let (backup, unexpected) = match (result, signal) {
+        (Ok(taken), _) => taken,
         (Err(failure), None) => return Err(failure),
         (Err(failure), Some(signal)) => {
             again::in_failure(context, failure).show(screen);
             return Ok(Exit::of(&Ending::Interrupted { signal }));
         }
     };
-    let unexpected = unexpected.into_inner().unwrap_or_default();
-    report::record_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
-    report::record_logs(session.state(), &backup.id, &unexpected);
     screen.out.write(&match screen.format {
         Format::Json => json_line(&backup_json(&backup)),
         Format::Human => {
@@ -59,6 +52,27 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
         }
     });
     Ok(Exit::Success)
+}
+
+/// Takes a backup under the session's lock. Also returns, and records, the unexpected lines that the members logged.
+pub(super) async fn take(
+    context: &Context,
+    session: &Session,
+    signals: &Signals,
+    events: Events<'_>,
+) -> Result<(BackupSummary, Vec<UnexpectedLines>), Failure> {
+    let unexpected = Mutex::new(Vec::new());
+    let watch = |event: Event| {
+        if let (Event::UnexpectedLog(log), Ok(mut unexpected)) = (&event, unexpected.lock()) {
+            unexpected.push(log.clone());
+        }
+        events(event);
+    };
+    let backup = session::take_backup(session, signals.stop(), &watch).await?;
+    let unexpected = unexpected.into_inner().unwrap_or_default();
+    report::record_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
+    report::record_logs(session.state(), &backup.id, &unexpected);
+    Ok((backup, unexpected))
 }
 
 pub fn list(context: &Context) -> Result<Exit, Failure> {

@@ -8,6 +8,7 @@ use super::failure::Failure;
 use crate::plan::model::Plan;
 use crate::session::CommandRule;
 use crate::spec::read_pipe;
+use crate::units::ClusterName;
 use crate::view::{
     Clock, Color, Output, ProgressFormat, Reporter, Style, Terminal, TerminalKind, json_line, plan_json, plan_text,
     verbose_plan_text,
@@ -114,6 +115,8 @@ pub struct Screen {
     pub input: bool,
     /// `-verbose`.
     pub verbose: bool,
+    /// The cluster to name in each line of progress, in a command on many clusters.
+    pub(crate) label: Option<ClusterName>,
 }
 
 impl Screen {
@@ -143,6 +146,7 @@ impl Screen {
             format: if json { Format::Json } else { Format::Human },
             input: true,
             verbose: false,
+            label: None,
         }
     }
 
@@ -152,22 +156,31 @@ impl Screen {
 
     /// Prints a plan as JSON, in full, or as a short diff.
     pub(super) fn show_plan(&self, plan: &Plan) {
-        self.out.write(&match self.format {
+        self.out.write(&self.render_plan(plan));
+    }
+
+    pub(super) fn render_plan(&self, plan: &Plan) -> String {
+        match self.format {
             Format::Json => json_line(&plan_json(plan)),
             Format::Human if self.verbose => verbose_plan_text(plan, self.style()),
             Format::Human => plan_text(plan, self.style()),
-        });
+        }
     }
 
     /// Returns the progress reporter for a run, or for a task without a plan.
     pub fn reporter(&self, plan: Option<(&Plan, crate::view::Again)>) -> Reporter {
+        Reporter::new(plan, self.progress_format(), self.style(), self.out.clone(), Clock::system())
+            .verbose(self.verbose)
+            .labeled(self.label.clone())
+    }
+
+    pub(super) fn progress_format(&self) -> ProgressFormat {
         // Log lines would corrupt a display that is redrawn in place.
         let is_logging = std::env::var_os(super::logging::VARIABLE).is_some_and(|value| !value.is_empty());
-        let progress_format = match (self.format, self.terminal.kind) {
+        match (self.format, self.terminal.kind) {
             (Format::Json, _) => ProgressFormat::Json,
             (Format::Human, TerminalKind::Live) if !is_logging => ProgressFormat::Live,
             (Format::Human, _) => ProgressFormat::Lines,
-        };
-        Reporter::new(plan, progress_format, self.style(), self.out.clone(), Clock::system()).verbose(self.verbose)
+        }
     }
 }

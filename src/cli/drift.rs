@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 
 use super::again;
 use super::args::DriftArgs;
-use super::context::{Context, Format};
+use super::context::{Context, Format, Screen};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Signals};
@@ -16,12 +16,18 @@ use crate::session::CommandRule;
 use crate::spec::cluster_names;
 use crate::units::{Hinted, Span};
 use crate::view::{
-    Looked, Terminal, TerminalKind, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown,
+    Looked, Style, Terminal, TerminalKind, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown,
     drift_metrics, drift_text, error_json, json_line, ruled_error_text, watch_metrics,
 };
 use crate::watch::{self, CheckResult, Last, Trouble};
 
 pub fn run(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.shards.sweep.is_some() && !args.shards.collect && args.fleet.shard.is_none() {
+        return Err(Failure::Usage("-sweep requires -shard or -collect".to_owned()));
+    }
+    if args.shards.collect || args.fleet.is_fleet(context)? {
+        return super::fleet::drift::run(args, context);
+    }
     match args.every {
         Some(every) => run_on_schedule(args, every, context),
         None => run_once(args, context),
@@ -67,7 +73,12 @@ fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 /// Writes the metrics and JUnit files for a failed check.
-fn write_failed(args: &DriftArgs, cluster: &str, started: Instant, failure: &Failure) -> Result<(), Failure> {
+pub(super) fn write_failed(
+    args: &DriftArgs,
+    cluster: &str,
+    started: Instant,
+    failure: &Failure,
+) -> Result<(), Failure> {
     let now = OffsetDateTime::now_utc();
     if let Some(path) = &args.prometheus {
         write(path, &drift_metrics(cluster, Looked::Failed, started.elapsed(), now))?;
@@ -106,21 +117,12 @@ async fn check_drift(context: &Context) -> CheckResult {
 
 fn print_check(args: &DriftArgs, context: &Context, last: &Last, problems: &[Trouble]) {
     let screen = &context.screen;
-    let style = |terminal: &Terminal| match terminal.kind {
-        TerminalKind::Live => terminal.style,
-        TerminalKind::Lines => terminal.style.unwrapped(),
-    };
     screen.out.write(&match (screen.format, &last.drift) {
         (Format::Json, Ok(drift)) => json_line(&drift_json(drift)),
         (Format::Json, Err(Trouble { rule, seen, todo })) => json_line(&error_json(seen, todo, Some(rule))),
-        (Format::Human, _) => check_log_text(last, style(&screen.terminal)),
+        (Format::Human, _) => check_log_text(last, log_style(&screen.terminal)),
     });
-    for Trouble { rule, seen, todo } in problems {
-        match screen.format {
-            Format::Json => screen.out.write(&json_line(&error_json(seen, todo, Some(rule)))),
-            Format::Human => screen.err.write(&ruled_error_text(seen, todo, rule, style(&screen.err_terminal))),
-        }
-    }
+    print_problems(problems, screen);
     if let Some(path) = &args.prometheus
         && let Err(failure) = write(path, &watch_metrics(Some(last)))
     {
@@ -128,7 +130,23 @@ fn print_check(args: &DriftArgs, context: &Context, last: &Last, problems: &[Tro
     }
 }
 
-fn write(path: &Path, text: &str) -> Result<(), Failure> {
+pub(super) fn print_problems(problems: &[Trouble], screen: &Screen) {
+    for Trouble { rule, seen, todo } in problems {
+        match screen.format {
+            Format::Json => screen.out.write(&json_line(&error_json(seen, todo, Some(rule)))),
+            Format::Human => screen.err.write(&ruled_error_text(seen, todo, rule, log_style(&screen.err_terminal))),
+        }
+    }
+}
+
+pub(super) fn log_style(terminal: &Terminal) -> Style {
+    match terminal.kind {
+        TerminalKind::Live => terminal.style,
+        TerminalKind::Lines => terminal.style.unwrapped(),
+    }
+}
+
+pub(super) fn write(path: &Path, text: &str) -> Result<(), Failure> {
     atomic_file::write(path, text.as_bytes(), Kind::Public).map_err(|why| Failure::Ruled {
         rule: CommandRule::FileUsable,
         message: format!("cannot write {}: {why}", path.display()),

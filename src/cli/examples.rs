@@ -31,6 +31,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
             example("quorate plan -var etcd_version=3.5.33 -until=3.4", "Override the version, and stop at 3.4."),
             example("quorate plan -detailed-exitcode -json", "In CI: exit with 2 if there are changes."),
             example("quorate plan -rollback", "Preview a rollback."),
+            example("quorate plan -all -out=fleet.plan", "Plan every cluster of the spec, and save the plan."),
         ],
     ),
     (
@@ -40,6 +41,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
             example("quorate apply prod.plan", "Apply a saved plan without asking for approval."),
             example("quorate apply -auto-approve -json", "In a pipeline: skip approval, and print one event per line."),
             example("quorate apply -until=3.4", "Stop at 3.4."),
+            example("quorate apply -select=env=prod", "Apply the clusters with this label, wave by wave."),
         ],
     ),
     (
@@ -47,6 +49,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         &[
             example("quorate status", "Show the current status. Exits with 2 if the cluster is unhealthy."),
             example("quorate status -json", "Show the status as JSON."),
+            example("quorate status -all", "Show a row for each cluster of the spec."),
         ],
     ),
     (
@@ -55,6 +58,8 @@ const EXAMPLES: &[(&str, &[Example])] = &[
             example("quorate drift", "Check once. Exits with 2 if there is drift."),
             example("quorate drift -markdown >> \"$GITHUB_STEP_SUMMARY\"", "Add a table to the summary of a CI run."),
             example("quorate drift -every=15m -listen=127.0.0.1:9799", "Check every 15 minutes, and serve /metrics."),
+            example("quorate drift -shard=0/4", "Check a quarter of the clusters, and store the result."),
+            example("quorate drift -collect", "Merge the results of all shards."),
             example(
                 "quorate drift -prometheus=/var/lib/node_exporter/quorate.prom",
                 "Write metrics for the node exporter's textfile collector.",

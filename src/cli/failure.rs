@@ -103,7 +103,7 @@ impl Failure {
         Exit::Error
     }
 
-    fn text(&self, screen: &Screen) -> String {
+    pub(super) fn text(&self, screen: &Screen) -> String {
         let style = screen.err_terminal.style;
         match self {
             Self::Spec(reports) => diagnostics_text(diagnostics(reports), style),
@@ -117,7 +117,7 @@ impl Failure {
         }
     }
 
-    fn json(&self) -> serde_json::Value {
+    pub(super) fn json(&self) -> serde_json::Value {
         match self {
             Self::Spec(reports) => diagnostics_json(diagnostics(reports)),
             Self::Refused { cluster, refusals } => refusals_json(cluster, refusals),

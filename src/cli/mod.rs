@@ -19,6 +19,7 @@ mod examples;
 mod exit;
 mod explain;
 mod failure;
+mod fleet;
 mod fmt;
 mod graph;
 mod guard;
@@ -139,7 +140,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
         // A saved plan contains its variable values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),
         Command::Apply(args) => run_on_spec(with_values(&args.declared)?, |context| apply::run(args, context)),
-        Command::Status(args) => run_on_spec(with_values(&args.declared)?, status::run),
+        Command::Status(args) => run_on_spec(with_values(&args.declared)?, |context| status::run(args, context)),
         Command::Drift(args) => run_on_spec(with_values(&args.declared)?, |context| drift::run(args, context)),
         Command::Import(args) => import::run(args, parsed.global.chdir.as_deref(), screen, &context::environment()),
         Command::Restore(args) => run_on_spec(with_values(&args.declared)?, |context| restore::run(args, context)),
@@ -151,7 +152,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
         Command::Output(args) => output::run(args, &with_values(&args.declared)?),
         Command::Fmt(args) => fmt::run(args, screen),
         Command::Backup(args) => match &args.what {
-            None => run_on_spec(with_values(&args.declared)?, backup::run),
+            None => run_on_spec(with_values(&args.declared)?, |context| backup::run(args, context)),
             Some(args::BackupCommand::List(args)) => run_on_spec(with_values(&args.declared)?, backup::list),
             Some(args::BackupCommand::Verify(args)) => {
                 run_on_spec(with_values(&args.declared)?, |context| backup::verify(args, context))

@@ -14,6 +14,9 @@ use crate::units::{MemberName, Minor};
 use crate::view::{active_run_text, saved_text};
 
 pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return super::fleet::plan::run(args, context);
+    }
     if !args.rollback && (args.back.points || args.back.to.is_some()) {
         return Err(Failure::Usage("-points and -to require -rollback".to_owned()));
     }

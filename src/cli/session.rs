@@ -1,5 +1,6 @@
 //! Calls the `session` module on behalf of the commands, and converts its errors for display.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,6 +24,8 @@ use crate::plan::rollback::RollbackRequest;
 use crate::session::{CommandRule, Records, Session, SessionError};
 use crate::spec::{Diagnostic, Inputs};
 use crate::state::timestamp;
+use crate::units::ClusterName;
+use crate::view::fleet::cluster_heading;
 use crate::view::{
     AbortReport, Again, BackupSummary, Output, Reporter, Terminal, TerminalKind, diagnostics_text, stale_lock_text,
 };
@@ -92,7 +95,7 @@ fn report_stale_lock(context: &Context, session: &Session) {
 }
 
 /// Prints the warnings of a valid spec to standard error, apart from the result.
-fn warn(context: &Context, warnings: &[Diagnostic]) {
+pub(super) fn warn(context: &Context, warnings: &[Diagnostic]) {
     if !warnings.is_empty() && context.screen.format == Format::Human {
         let reports = specs::reports(warnings.to_vec());
         let style = context.screen.err_terminal.style;
@@ -185,7 +188,8 @@ pub async fn with_wait_notice<T>(
         biased;
         done = &mut observation => done,
         () = tokio::time::sleep(LINE_NOTICE_DELAY) => {
-            screen.err.write(&format!("{} {what}\n", timestamp()));
+            let label = screen.label.as_ref().map(|cluster| format!("{cluster}: ")).unwrap_or_default();
+            screen.err.write(&format!("{} {label}{what}\n", timestamp()));
             observation.await
         }
     }
@@ -257,9 +261,11 @@ pub async fn execute(
 /// exits immediately, and reports the state of each member.
 pub struct Signals {
     stop: StopSignal,
-    /// The summary of the active run, printed on a forced exit.
-    exit_summary: Arc<Mutex<Option<AbortReport>>>,
+    exit_summary: Arc<Mutex<ActiveRuns>>,
 }
+
+/// The summary of each cluster's active run, printed on a forced exit.
+type ActiveRuns = BTreeMap<ClusterName, AbortReport>;
 
 impl Signals {
     pub fn listen() -> Result<Self, Failure> {
@@ -306,14 +312,14 @@ impl Signals {
         (plan, again): (&Plan, &'a Again),
         events: Events<'a>,
     ) -> (StopSignal, impl Fn(crate::execute::event::Event) + Send + Sync + 'a) {
-        *self.exit_summary() = Some(AbortReport::new(plan, again.clone()));
+        self.exit_summary().insert(session.cluster.name.clone(), AbortReport::new(plan, again.clone()));
         let recording = move |event| {
             if let Event::Journal(line) = &event
                 && let Entry::RunStarted { run, .. } = &line.entry
             {
                 report::record_command(session.state(), run, again);
             }
-            if let Some(summary) = self.exit_summary().as_mut() {
+            if let Some(summary) = self.exit_summary().get_mut(&session.cluster.name) {
                 summary.add(&event);
             }
             events(event);
@@ -323,7 +329,12 @@ impl Signals {
 
     /// Marks the run as finished, so that a later signal prints nothing about it.
     pub fn end_run(&self) {
-        *self.exit_summary() = None;
+        self.exit_summary().clear();
+    }
+
+    /// Like [`Self::end_run`], while other clusters may still have runs.
+    pub(super) fn end_run_of(&self, cluster: &ClusterName) {
+        self.exit_summary().remove(cluster);
     }
 
     #[doc(hidden)]
@@ -332,7 +343,7 @@ impl Signals {
         self.end_run()
     }
 
-    fn exit_summary(&self) -> std::sync::MutexGuard<'_, Option<AbortReport>> {
+    fn exit_summary(&self) -> std::sync::MutexGuard<'_, ActiveRuns> {
         self.exit_summary.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -346,7 +357,7 @@ pub async fn take_backup(session: &Session, stop: StopSignal, events: Events<'_>
 /// the process group.
 const DEBOUNCE: Duration = Duration::from_millis(500);
 
-fn stop_on_signals(exit_summary: &Arc<Mutex<Option<AbortReport>>>) -> Result<StopSignal, Failure> {
+fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, Failure> {
     let (sender, receiver) = watch::channel(None);
     let kinds =
         [(SignalKind::interrupt(), "SIGINT"), (SignalKind::terminate(), "SIGTERM"), (SignalKind::hangup(), "SIGHUP")];
@@ -366,9 +377,10 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<Option<AbortReport>>>) -> Result<Sto
                 if second && name != "SIGHUP" {
                     // Hold the lock until exit, so that the run cannot print anything after this summary.
                     let exit_summary = exit_summary.lock().unwrap_or_else(PoisonError::into_inner);
-                    if let Some(exit_summary) = exit_summary.as_ref() {
+                    for (cluster, run) in exit_summary.iter() {
                         let terminal = Terminal::of_stderr(None);
-                        let text = exit_summary.text(name, terminal.style);
+                        let heading = (exit_summary.len() > 1).then(|| cluster_heading(cluster, terminal.style));
+                        let text = heading.unwrap_or_default() + &run.text(name, terminal.style);
                         Output::stderr().write(&format!("{}\n{text}", terminal.without_live_lines()));
                     }
                     std::process::exit(128 + kind.as_raw_value());

@@ -1,13 +1,17 @@
 //! `quorate status`: shows the current state of the cluster.
 
 use super::again;
+use super::args::StatusArgs;
 use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session;
 use crate::view::{active_run_text, json_line, status_json, status_text, verbose_status_text};
 
-pub fn run(context: &Context) -> Result<Exit, Failure> {
+pub fn run(args: &StatusArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return super::fleet::status::run(&args.fleet, context);
+    }
     let session = session::open(context)?.with_short_timeout();
     let reporter = context.screen.reporter(None);
     let observation =

@@ -1,6 +1,6 @@
 //! The drift checks and their stable names. A check that the planner also makes uses the planner's name.
 
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::plan::rules;
 use crate::units::{Rule, RuleKind};
@@ -64,7 +64,7 @@ pub enum Check {
 }
 
 /// How urgently a finding needs attention.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DriftSeverity"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
@@ -259,6 +259,14 @@ impl Check {
 impl Serialize for Check {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.name())
+    }
+}
+
+impl<'de> Deserialize<'de> for Check {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        let found = Self::ALL.into_iter().find(|check| check.name() == name);
+        found.ok_or_else(|| serde::de::Error::custom(format!("this version of quorate has no check {name:?}")))
     }
 }
 

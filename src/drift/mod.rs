@@ -17,11 +17,12 @@ mod memory;
 mod restart;
 mod runtimes;
 pub mod status;
+pub(crate) mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod trouble;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
 pub use baseline::Baseline;
@@ -106,7 +107,7 @@ pub enum RunOutcome {
 }
 
 /// The result of a drift check.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Drift {
     pub cluster: ClusterName,
@@ -125,7 +126,7 @@ pub struct Drift {
 }
 
 /// A check and its outcome.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CheckResult {
     pub check: Check,
@@ -135,7 +136,7 @@ pub struct CheckResult {
     pub outcome: Outcome,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "outcome", rename_all = "kebab-case")]
 pub enum Outcome {
@@ -150,7 +151,7 @@ pub enum Outcome {
 }
 
 /// A difference from the spec, or a health problem.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
     pub check: Check,
@@ -158,7 +159,7 @@ pub struct Finding {
     pub member: Option<MemberName>,
     /// The option, file or other member that the finding is about, if the check can have several findings. Otherwise
     /// empty.
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
     /// The name of the member's host.
     pub host: Option<String>,
@@ -168,7 +169,7 @@ pub struct Finding {
     pub todo: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CertificateEnd {
     pub member: MemberName,

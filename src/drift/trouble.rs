@@ -18,10 +18,12 @@ rules! {
 }
 
 /// An error in the usual form: what was observed, the rule that it violates, and what to do.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Trouble {
     /// A rule name that `explain` knows.
     pub rule: String,
+    #[serde(rename = "message")]
     pub seen: String,
     /// The hints, one sentence each.
     pub todo: Vec<String>,

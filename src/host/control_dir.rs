@@ -74,7 +74,8 @@ fn sweep(parent: &Path) {
 /// Whether no master responds there and the controller that created it has exited. A live controller's ssh may still be
 /// connecting.
 fn is_dead(dir: &Path) -> bool {
-    UnixStream::connect(dir.join(SOCKET)).is_err() && !owner_is_alive(dir)
+    // The owner first, so that a sweep of many clusters does not wake all its masters for each new connection.
+    !owner_is_alive(dir) && UnixStream::connect(dir.join(SOCKET)).is_err()
 }
 
 fn owner_is_alive(dir: &Path) -> bool {

@@ -8,14 +8,17 @@ use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::atomic_file::{self, Kind};
+use crate::plan::fleet::FleetPlan;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, Sha256};
 
 /// The value of the `type` field.
 const FILE_TYPE: &str = "quorate-plan";
+const FLEET_FILE_TYPE: &str = "quorate-fleet-plan";
 /// The size limit of a plan file. A plan for 100 members with all their options is under 1 MB.
 const MAX_FILE_SIZE: Bytes = Bytes::mebi(64);
 
@@ -98,13 +101,44 @@ pub(crate) struct Envelope<'a> {
     plan: &'a Plan,
 }
 
+/// A saved plan for several clusters: `plan -all -out FILE` writes it, and `show` and `apply` read it.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct FleetEnvelope<'a> {
+    r#type: &'static str,
+    format: u32,
+    /// The digest of `plan` as stored in the file, so that an edited plan is refused.
+    sha256: Sha256,
+    plan: &'a FleetPlan,
+}
+
+/// The content of a plan file.
+pub(crate) enum Saved {
+    One(Box<Plan>),
+    Fleet(FleetPlan),
+}
+
 /// Saves a plan atomically, readable only by its owner. A symlink is followed and kept. A device or pipe is never
 /// replaced.
 pub fn save(plan: &Plan, path: &Path) -> Result<(), PlanFileError> {
+    save_envelope(&Envelope { r#type: FILE_TYPE, format: plan.format, sha256: plan.digest(), plan }, path)
+}
+
+pub(crate) fn save_fleet(plan: &FleetPlan, path: &Path) -> Result<(), PlanFileError> {
+    save_envelope(&FleetEnvelope { r#type: FLEET_FILE_TYPE, format: PLAN_FORMAT, sha256: digest(plan), plan }, path)
+}
+
+fn digest(plan: &impl Serialize) -> Sha256 {
+    Sha256::of(&serde_json::to_vec(plan).unwrap_or_default())
+}
+
+fn save_envelope(envelope: &impl Serialize, path: &Path) -> Result<(), PlanFileError> {
     let unsaveable = |reason: String| PlanFileError::Unsaveable { path: path.to_owned(), reason };
-    let envelope = Envelope { r#type: FILE_TYPE, format: plan.format, sha256: plan.digest(), plan };
-    let mut text = serde_json::to_vec(&envelope).map_err(|error| unsaveable(error.to_string()))?;
+    let mut text = serde_json::to_vec(envelope).map_err(|error| unsaveable(error.to_string()))?;
     text.push(b'\n');
+    if text.len() as u64 > MAX_FILE_SIZE.0 {
+        return Err(unsaveable(format!("it is larger than {MAX_FILE_SIZE}")));
+    }
     check_place(path)?;
     write(&text, path)
 }
@@ -122,9 +156,10 @@ pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
         Err(PlanFileError::TooLarge { .. }) => return refused("the existing file is not a saved plan"),
         Err(_) => return Ok(()),
     };
-    let is_plan = |file: &Value| file.get("type").and_then(Value::as_str) == Some(FILE_TYPE);
+    let is_plan = |file: &Value| matches!(file.get("type").and_then(Value::as_str), Some(FILE_TYPE | FLEET_FILE_TYPE));
     // A truncated plan counts too.
-    let has_plan_prefix = existing.starts_with(format!("{{\"type\":\"{FILE_TYPE}\"").as_bytes());
+    let has_prefix = |kind: &str| existing.starts_with(format!("{{\"type\":\"{kind}\"").as_bytes());
+    let has_plan_prefix = has_prefix(FILE_TYPE) || has_prefix(FLEET_FILE_TYPE);
     if existing.is_empty() || has_plan_prefix || serde_json::from_slice(&existing).as_ref().is_ok_and(is_plan) {
         Ok(())
     } else {
@@ -165,12 +200,23 @@ fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
 
 /// Reads a saved plan and verifies its digest.
 pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
+    match load_any(path)? {
+        Saved::One(plan) => Ok(*plan),
+        Saved::Fleet(_) => {
+            let reason = "it plans several clusters, and this command takes the plan of one".to_owned();
+            Err(PlanFileError::NotAPlan { path: path.to_owned(), reason })
+        }
+    }
+}
+
+/// Like [`load`], but also accepts a plan for several clusters.
+pub(crate) fn load_any(path: &Path) -> Result<Saved, PlanFileError> {
     let bytes = read_bounded(path)?;
     let owned = || path.to_owned();
     if bytes.iter().all(u8::is_ascii_whitespace) {
         return Err(PlanFileError::Empty { path: owned() });
     }
-    let mut envelope: Value = serde_json::from_slice(&bytes).map_err(|error| {
+    let envelope: Value = serde_json::from_slice(&bytes).map_err(|error| {
         if error.is_eof() {
             PlanFileError::CutShort { path: owned(), line: error.line(), column: error.column() }
         } else {
@@ -179,11 +225,19 @@ pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
     })?;
     let not_a_plan = |reason: String| PlanFileError::NotAPlan { path: owned(), reason };
     match envelope.get("type").and_then(Value::as_str) {
-        Some(FILE_TYPE) => {}
+        Some(FILE_TYPE) => open_envelope(envelope, &bytes, path).map(Saved::One),
+        Some(FLEET_FILE_TYPE) => open_envelope(envelope, &bytes, path).map(Saved::Fleet),
         // For example the output of `show -json`, which is meant for other programs.
-        Some(other) => return Err(not_a_plan(format!("its type is \"{other}\", not \"{FILE_TYPE}\""))),
-        None => return Err(not_a_plan(format!("it has no \"type\": \"{FILE_TYPE}\""))),
+        Some(other) => Err(not_a_plan(format!("its type is \"{other}\", not \"{FILE_TYPE}\""))),
+        None => Err(not_a_plan(format!("it has no \"type\": \"{FILE_TYPE}\""))),
     }
+}
+
+fn open_envelope<T>(mut envelope: Value, bytes: &[u8], path: &Path) -> Result<T, PlanFileError>
+where
+    T: Serialize + DeserializeOwned,
+{
+    let owned = || path.to_owned();
     check_format(&envelope, path)?;
     let damaged = |reason: String| PlanFileError::Damaged { path: owned(), reason };
     let says: Sha256 = envelope
@@ -192,11 +246,11 @@ pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
         .and_then(|text| text.parse().ok())
         .ok_or_else(|| damaged("it has no \"sha256\"".to_owned()))?;
     let raw = envelope.get_mut("plan").map(Value::take).ok_or_else(|| damaged("it has no \"plan\"".to_owned()))?;
-    let plan: Plan = serde_json::from_value(raw.clone()).map_err(|error| damaged(error.to_string()))?;
+    let plan = T::deserialize(&raw).map_err(|error| damaged(error.to_string()))?;
     // The digest covers the stored bytes, whichever release wrote them. The digest of the re-serialized plan is a
     // fallback for a file that a tool such as jq has reformatted.
-    let is = plan.digest();
-    if stored_plan(&bytes).map(Sha256::of) != Some(says) && is != says {
+    let is = digest(&plan);
+    if stored_plan(bytes).map(Sha256::of) != Some(says) && is != says {
         return Err(PlanFileError::Edited { path: owned(), is, says });
     }
     let reserialized = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;

@@ -10,6 +10,7 @@ pub(crate) mod checks;
 mod create;
 pub(crate) mod destroy;
 pub mod file;
+pub(crate) mod fleet;
 pub mod grounds;
 pub mod layout;
 pub mod leftovers;

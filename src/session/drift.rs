@@ -5,9 +5,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
-use crate::backup::Repository;
 use crate::drift::status::{self, Status};
-use crate::drift::{self, Drift, LastRun, Memory, NewestBackup, RunOutcome};
+use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::inventory::Inventory;
 use crate::plan::declared_releases;
@@ -17,7 +16,7 @@ use crate::session::releases::pin;
 use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
-use crate::units::{Hinted, Span};
+use crate::units::Span;
 
 /// Long enough for an election, or a member's shutdown, to finish.
 const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -120,12 +119,7 @@ impl Session {
     }
 
     fn load_memory(&self) -> Memory {
-        let newest_backup =
-            Repository::of(&self.cluster.backup).list().map_err(|error| error.advised().pack()).map(|listing| {
-                let own = listing.complete.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
-                let newest = own.max_by(|one, other| one.manifest.taken_at.cmp(&other.manifest.taken_at));
-                newest.map(|kept| NewestBackup { id: kept.manifest.id, taken_at: kept.manifest.taken_at })
-            });
+        let newest_backup = self.newest_backups.clone().unwrap_or_default().of(&self.cluster);
         let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
         Memory { last_run, newest_backup, as_left: self.baseline() }
     }

@@ -118,7 +118,10 @@ impl SessionError {
             Self::Spec(_) => "fix the spec; run `quorate validate` to see all errors",
             Self::Refused(_) => "resolve each refusal, then plan again",
             Self::Stale(_) => "create a new plan: `quorate plan -out=FILE`",
-            Self::Cluster(_) => "select one of the spec's clusters with -cluster=NAME",
+            Self::Cluster(_) => {
+                "select one of the spec's clusters with -cluster=NAME; status, drift, plan, apply and backup also take \
+                 -all, -select=KEY=VALUE or a glob in -cluster"
+            }
             Self::State(error) => state_hint(error),
             Self::Knowledge(_) => {
                 "fix that file in the `modules` directory of the quorate block, or remove it to use the built-in one"

@@ -12,6 +12,7 @@ mod connect;
 mod destroy;
 mod drift;
 mod error;
+pub(crate) mod fleet;
 mod history;
 mod images;
 mod import;
@@ -19,6 +20,7 @@ mod locks;
 mod maintenance;
 mod membership;
 mod migrate;
+mod newest_backups;
 mod packages;
 mod passwords;
 mod plan;
@@ -33,6 +35,7 @@ mod stored_ids;
 pub(crate) mod upgrade_path;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::model::Plan;
@@ -69,7 +72,7 @@ pub struct Session {
     pub sensitive: Vec<String>,
     /// What `drift` reports, and whom it notifies.
     pub drift: DriftPolicy,
-    modules: Modules,
+    modules: Arc<Modules>,
     state: State,
     /// Held by commands that change something.
     lock: Option<StateLock>,
@@ -77,6 +80,8 @@ pub struct Session {
     etcd_timeout: Span,
     /// The minor version at which a multi-version upgrade stops.
     until: Option<Minor>,
+    /// Shared by the sessions of one sweep.
+    newest_backups: Option<Arc<newest_backups::NewestBackups>>,
     /// The files with the age identities that decrypt a backup.
     pub(crate) identity_files: Vec<PathBuf>,
 }
@@ -132,7 +137,7 @@ impl Session {
         let declared = loaded.spec.clusters.len();
         let cluster = choose(loaded.spec.clusters, cluster)?;
         let state = State::from_settings(&loaded.spec.settings).for_one_of(&cluster.name, declared);
-        let modules = Modules::load(loaded.spec.settings.modules_dir.as_deref())?;
+        let modules = Arc::new(Modules::load(loaded.spec.settings.modules_dir.as_deref())?);
         let drift = loaded.spec.drift.get(&cluster.name).cloned().unwrap_or_default();
         let mut sensitive = loaded.sensitive;
         sensitive.extend(possibly_secret_variables(&inputs.given, &cluster));
@@ -146,6 +151,7 @@ impl Session {
             lock: None,
             etcd_timeout: plan::ETCD_DEADLINE,
             until: None,
+            newest_backups: None,
             identity_files: Vec::new(),
         })
     }
@@ -157,7 +163,7 @@ impl Session {
         let is_elsewhere = shared.is_some() && !plan.state_dir.is_dir();
         let here = default_state_dir(&std::env::current_dir().unwrap_or_default());
         let state = State::new(if is_elsewhere { &here } else { &plan.state_dir }, shared).for_one_of(&plan.cluster, 1);
-        let modules = Modules::load(plan.modules_dir.as_deref())?;
+        let modules = Arc::new(Modules::load(plan.modules_dir.as_deref())?);
         Ok(Self {
             cluster: plan.declared.clone(),
             warnings: Vec::new(),
@@ -168,6 +174,7 @@ impl Session {
             lock: None,
             etcd_timeout: plan::ETCD_DEADLINE,
             until: None,
+            newest_backups: None,
             identity_files: Vec::new(),
         })
     }

@@ -23,9 +23,10 @@ rules! {
         "A cluster's data must not be replaced with a truncated backup.",
         "Use another backup. `quorate backup list` lists them, and `quorate backup verify all` verifies them.";
     ClusterChosen: "cluster-chosen",
-        "A command must select exactly one of the spec's clusters.",
+        "A command must select one of the spec's clusters, or several if it can work on many.",
         "Otherwise, the wrong cluster could be changed.",
-        "Select a declared cluster with -cluster=NAME.";
+        "Select a declared cluster with -cluster=NAME. `status`, `drift`, `plan`, `apply` and `backup` also take -all, \
+         -select=KEY=VALUE or a glob in -cluster.";
     CommandLine: "command-line",
         "A command's options and arguments must be compatible, and refer to things that exist.",
         "Quorate does not guess what an invalid command means.",
@@ -84,6 +85,11 @@ rules! {
         "A saved plan must be complete, unmodified, and in a format that this version of quorate reads.",
         "A truncated or edited plan is not the plan that was reviewed and approved.",
         "Create a new plan: `quorate plan -out=FILE`.";
+    ShardsReported: "shards-reported",
+        "Every shard of a sweep must have stored a recent result before the results are merged.",
+        "A cluster that was not checked must not look like a cluster without drift.",
+        "Read that shard's log, and run it again. The shards and -collect need the same spec, state, -cluster and \
+         -select.";
     SomethingSeen: "something-seen",
         "At least one of the cluster's hosts must be reachable.",
         "Without an observation, there is nothing to report.",
@@ -153,7 +159,7 @@ mod tests {
     #[test]
     fn every_rule_is_used_by_an_error() {
         let mut code = String::new();
-        for module_dir in ["src/session", "src/cli"] {
+        for module_dir in ["src/session", "src/cli", "src/cli/fleet"] {
             for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(module_dir)).unwrap() {
                 code += &std::fs::read_to_string(entry.unwrap().path()).unwrap_or_default();
             }

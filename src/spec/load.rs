@@ -357,7 +357,7 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
     let outputs = evaluation.directory(0, &declared, cx);
     let Evaluation { settings, clusters: decoded, is_partial, .. } = evaluation;
     let is_empty = decoded.is_empty() && !is_partial;
-    let (mut clusters, mut drift) = (Vec::new(), BTreeMap::new());
+    let (mut clusters, mut drift, mut placement) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     let (mut names, mut taken) = (BTreeMap::new(), Vec::new());
     for read in decoded {
         if let Some(name) = &read.name
@@ -376,6 +376,7 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
         }
         taken.extend(read.name.map(|name| (name, read.taken)));
         drift.extend(read.cluster.as_ref().map(|cluster| (cluster.name.clone(), read.drift)));
+        placement.extend(read.cluster.as_ref().map(|cluster| (cluster.name.clone(), read.placement)));
         clusters.extend(read.cluster);
     }
     blocks::compare_clusters(&taken, cx);
@@ -400,7 +401,7 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
             cx.reports.error_outside(SpecRule::Missing, "Missing cluster block", detail);
         }
     }
-    let spec = (!clusters.is_empty()).then(|| Spec { dir: cx.dir.to_owned(), settings, clusters, drift });
+    let spec = (!clusters.is_empty()).then(|| Spec { dir: cx.dir.to_owned(), settings, clusters, drift, placement });
     let declared = DeclaredClusters { names: names.keys().map(ToString::to_string).collect(), is_partial };
     Evaluated { spec, declared, outputs }
 }

@@ -19,6 +19,17 @@ pub struct Spec {
     pub clusters: Vec<Cluster>,
     /// The `drift` block of each cluster. It does not affect plans and is not stored in them.
     pub drift: BTreeMap<ClusterName, DriftPolicy>,
+    /// The `labels` and `wave` of each cluster. They do not affect its plan either.
+    pub(crate) placement: BTreeMap<ClusterName, Placement>,
+}
+
+/// A cluster's place among the others.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Placement {
+    /// What `-select` matches.
+    pub labels: BTreeMap<String, String>,
+    /// Clusters with a lower wave are applied first, and those without one last.
+    pub wave: Option<u32>,
 }
 
 /// The `quorate` block.

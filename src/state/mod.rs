@@ -241,12 +241,17 @@ impl State {
 
     /// Returns what earlier observations cached about files on the hosts. Empty if it cannot be read.
     pub fn seen_files(&self) -> Vec<u8> {
-        self.local.read_cached(SEEN_FILES)
+        self.local.read_cached(&self.seen_files_name())
+    }
+
+    /// The cache is keyed by member name, which other clusters use too.
+    fn seen_files_name(&self) -> String {
+        self.cluster.as_ref().map_or_else(|| SEEN_FILES.to_owned(), |cluster| format!("seen-files-{cluster}.json"))
     }
 
     /// Saves the file cache for the next observation. Losing it only costs time, and concurrent writes are safe.
     pub fn save_seen_files(&self, text: &[u8]) {
-        self.local.write_cached(SEEN_FILES, text);
+        self.local.write_cached(&self.seen_files_name(), text);
     }
 
     #[doc(hidden)]

@@ -41,7 +41,7 @@ pub fn stale_json(differences: &[String]) -> Value {
 /// Renders any other error, with its rule if it has one.
 #[must_use]
 pub fn error_json(message: &str, todo: &[String], rule: Option<&str>) -> Value {
-    Output::Error { rule, message, todo }.to_value()
+    Output::Error { cluster: None, rule, message, todo }.to_value()
 }
 
 /// Serializes a value as one terminal-safe line, including the newline.

@@ -8,6 +8,7 @@
 mod again;
 mod diagnostic;
 mod explain;
+pub(crate) mod fleet;
 pub(crate) mod health;
 mod import;
 mod json;

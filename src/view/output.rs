@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::drift::status::Status;
+use crate::drift::sweep::Shards;
 use crate::drift::{Drift, Finding};
 use crate::execute::event::Event;
 use crate::journal::Line;
@@ -14,6 +15,7 @@ use crate::session::BackupSummary;
 use crate::state::Holder;
 use crate::units::{ClusterName, Minor, Revision, Sha256, Version};
 use crate::view::explain::Explained;
+use crate::view::fleet::{FleetCommand, Row};
 use crate::view::json::JSON_FORMAT;
 use crate::view::progress::summary::RunSummary;
 use crate::view::records::history::RunRecord;
@@ -45,6 +47,16 @@ pub(crate) enum Output<'a> {
         /// The number of findings.
         count: usize,
         drift: &'a Drift,
+    },
+    /// The closing table of a command on many clusters: `status`, `drift`, `plan`, `apply`, `backup`. `apply` prints the
+    /// table of its plan first.
+    Fleet {
+        command: FleetCommand,
+        count: usize,
+        clusters: &'a [Row],
+        /// The merged shards: `drift -collect`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        shards: Option<&'a Shards>,
     },
     /// What a webhook receives when the findings change: `drift -every`.
     DriftChange {
@@ -100,6 +112,9 @@ pub(crate) enum Output<'a> {
     },
     /// The progress of a run.
     Event {
+        /// The cluster, in a command on many clusters.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        cluster: Option<&'a ClusterName>,
         /// When the backup was taken, in RFC 3339.
         at: String,
         /// The event's log line, or empty if it has none.
@@ -143,6 +158,9 @@ pub(crate) enum Output<'a> {
     Diagnostics { valid: bool, error_count: usize, warning_count: usize, diagnostics: Vec<DiagnosticEntry> },
     /// Any other error, with hints.
     Error {
+        /// The cluster, in a command on many clusters.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        cluster: Option<&'a ClusterName>,
         /// A rule name for `explain`, if the error has one.
         rule: Option<&'a str>,
         message: &'a str,

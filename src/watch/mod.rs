@@ -4,6 +4,7 @@
 //! Checks never overlap, and only the latest is kept, so memory use does not grow. Pure functions decide when to check
 //! and what to send ([`schedule`], [`change`]). This module knows nothing about hosts and changes nothing.
 
+pub(crate) mod fleet;
 mod schedule;
 mod send;
 mod serve;
@@ -18,11 +19,13 @@ use std::time::Instant;
 use time::OffsetDateTime;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tokio::task::JoinHandle;
 
 use crate::drift::Drift;
 pub use crate::drift::change;
 use crate::drift::latest::CHECK_TIMEOUT;
 pub use crate::drift::latest::{Counts, Last};
+use crate::drift::sweep::LastSweep;
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Hinted, Span};
 use change::NotificationState;
@@ -46,12 +49,22 @@ pub struct CheckResult {
 /// The latest result, written by the check loop and read by the HTTP server.
 #[derive(Debug, Default)]
 struct Published {
-    last: Mutex<Option<(Last, Instant)>>,
+    last: Mutex<Option<(Latest, Instant)>>,
+}
+
+#[derive(Debug, Clone)]
+enum Latest {
+    One(Box<Last>),
+    Fleet(LastSweep),
 }
 
 impl Published {
-    fn last(&self) -> Option<(Last, Instant)> {
+    fn last(&self) -> Option<(Latest, Instant)> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn set(&self, latest: Latest) {
+        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((latest, Instant::now()));
     }
 }
 
@@ -85,13 +98,7 @@ pub async fn run(
     mut stop: watch::Receiver<Option<String>>,
 ) -> Result<(), WatchError> {
     let published = Arc::new(Published::default());
-    let server = match options.listen {
-        Some(address) => {
-            let listener = listen(address).await.map_err(|reason| WatchError::Listen { address, reason })?;
-            Some(tokio::spawn(serve::serve(listener, published.clone(), options.every)))
-        }
-        None => None,
-    };
+    let server = start_server(options, &published).await?;
     tokio::select! {
         () = check_loop(options.every, &check, &on_check, &published) => {}
         // A dropped sender also stops the service.
@@ -101,6 +108,12 @@ pub async fn run(
         server.abort();
     }
     Ok(())
+}
+
+async fn start_server(options: Options, published: &Arc<Published>) -> Result<Option<JoinHandle<()>>, WatchError> {
+    let Some(address) = options.listen else { return Ok(None) };
+    let listener = listen(address).await.map_err(|reason| WatchError::Listen { address, reason })?;
+    Ok(Some(tokio::spawn(serve::serve(listener, published.clone(), options.every))))
 }
 
 async fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
@@ -138,11 +151,11 @@ async fn check_loop(
         let at = OffsetDateTime::now_utc();
         let mut last = Last { cluster, drift: result.drift, took: started.elapsed(), at, counts };
         // Publish the result before notifying, because a recipient may open the page immediately.
-        *published.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last.clone(), Instant::now()));
+        published.set(Latest::One(Box::new(last.clone())));
         let problems = sender.notify(&policy, &mut notified, &last, every, &mut counts).await;
         last.counts = counts;
         on_check(&last, &problems);
-        *published.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last, Instant::now()));
+        published.set(Latest::One(Box::new(last)));
         let pause = schedule::pause(every, started.elapsed(), schedule::random());
         tokio::time::sleep(pause).await;
     }

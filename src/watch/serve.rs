@@ -18,8 +18,10 @@ use tokio::net::TcpListener;
 use tokio::task::{AbortHandle, JoinSet};
 
 use crate::units::Span;
+use crate::view::health::drift_page::sweep_page_html;
+use crate::view::health::metrics::sweep_service_metrics;
 use crate::view::{page_html, watch_metrics};
-use crate::watch::{Published, schedule};
+use crate::watch::{Latest, Published, schedule};
 
 /// At this limit, a new connection evicts the oldest one. Responses are immediate, so the oldest has not sent its
 /// request yet.
@@ -81,13 +83,21 @@ fn answer(method: &Method, path: &str, published: &Published, every: Span) -> Re
     }
     match path {
         "/metrics" => {
-            let last = published.last().map(|(last, _)| last);
-            text(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", watch_metrics(last.as_ref()))
+            let metrics = match published.last() {
+                None => watch_metrics(None),
+                Some((Latest::One(last), _)) => watch_metrics(Some(&last)),
+                Some((Latest::Fleet(sweep), _)) => sweep_service_metrics(&sweep),
+            };
+            text(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", metrics)
         }
         "/healthz" => health(published, every),
         "/" => {
-            let last = published.last().map(|(last, _)| last);
-            text(StatusCode::OK, "text/html; charset=utf-8", page_html(last.as_ref(), every))
+            let page = match published.last() {
+                None => page_html(None, every),
+                Some((Latest::One(last), _)) => page_html(Some(&last), every),
+                Some((Latest::Fleet(sweep), _)) => sweep_page_html(&sweep, every),
+            };
+            text(StatusCode::OK, "text/html; charset=utf-8", page)
         }
         _ => text(StatusCode::NOT_FOUND, "text/plain; charset=utf-8", "/ /metrics /healthz\n".to_owned()),
     }
@@ -96,9 +106,14 @@ fn answer(method: &Method, path: &str, published: &Published, every: Span) -> Re
 /// Reports the health of the service, not of the cluster: checks are running, whatever their result. The service is not
 /// ready until the first check finishes.
 fn health(published: &Published, every: Span) -> Response<Full<Bytes>> {
+    // A sweep of many clusters may take longer than the interval.
+    let period = |latest: &Latest| match latest {
+        Latest::One(_) => every,
+        Latest::Fleet(sweep) => Span::from(every.duration() + sweep.took),
+    };
     let (status, body) = match published.last() {
         None => (StatusCode::SERVICE_UNAVAILABLE, "the first check is in progress\n".to_owned()),
-        Some((_, at)) if at.elapsed() > schedule::stale_after(every) => {
+        Some((latest, at)) if at.elapsed() > schedule::stale_after(period(&latest)) => {
             (StatusCode::SERVICE_UNAVAILABLE, format!("no check has finished for {} s\n", at.elapsed().as_secs()))
         }
         Some(_) => (StatusCode::OK, "ok\n".to_owned()),

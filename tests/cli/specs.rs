@@ -181,7 +181,10 @@ fn every_example_is_valid_and_formatted() {
         names.push(entry.file_name());
     }
     names.sort();
-    assert_eq!(names, ["adopt-ssh", "create-systemd", "drift", "quickstart", "tls"]);
+    assert_eq!(
+        names,
+        ["adopt-ssh", "create-systemd", "drift", "fleet", "inventory", "quickstart", "terraform-output", "tls"]
+    );
 }
 
 /// Plans a spec with one absent member and a custom modules directory.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::super::eval::Cx;
 use super::super::model::{
-    Cluster, Connection, DriftPolicy, Member, Ownership, PreReleases, ReleaseSource, Runtime, ToolSettings,
+    Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ReleaseSource, Runtime, ToolSettings,
 };
 use super::super::rule::SpecRule;
 use super::super::schemes::{self, Misfit};
@@ -13,11 +13,11 @@ use super::super::source::Site;
 use super::super::text;
 use super::connection::{self, ConnectionConfig};
 use super::shared::UsedEndpoint;
-use super::{client, drift, member, policies, release, runtime, settings};
+use super::{client, drift, member, placement, policies, release, runtime, settings};
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["version", "via", "settings", "name", "for_each"],
+    attributes: &["version", "via", "settings", "name", "for_each", "labels", "wave"],
     blocks: &["connection", "runtime", "release", "client", "member", "rollout", "backup", "rollback_points", "drift"],
 };
 
@@ -27,6 +27,7 @@ pub struct DecodedCluster {
     /// The resources that its members use, for finding conflicts with other clusters.
     pub taken: Vec<UsedEndpoint>,
     pub drift: DriftPolicy,
+    pub placement: Placement,
     pub name: Option<ClusterName>,
     pub site: Site,
 }
@@ -37,7 +38,8 @@ pub fn read(section: Section, name: Option<ClusterName>, tool: &ToolSettings, cx
     let mut taken = Vec::new();
     let cluster = read_body(&section, name.clone(), tool, &mut taken, cx);
     let drift = section.block("drift", cx).map(|block| drift::read(file, block, cx)).unwrap_or_default();
-    DecodedCluster { cluster, taken, drift, name, site: section.site }
+    let placement = placement::read(&section, cx);
+    DecodedCluster { cluster, taken, drift, placement, name, site: section.site }
 }
 
 fn read_body(

@@ -12,6 +12,7 @@ mod image;
 mod member;
 pub mod output;
 mod paths;
+mod placement;
 mod policies;
 mod release;
 mod runtime;

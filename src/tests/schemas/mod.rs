@@ -16,7 +16,7 @@ use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 use crate::backup::Manifest;
-use crate::plan::file::Envelope;
+use crate::plan::file::{Envelope, FleetEnvelope};
 use crate::plan::model::PLAN_FORMAT;
 use crate::view::JSON_FORMAT;
 use crate::view::output::Output;
@@ -36,6 +36,8 @@ fn schemas() -> BTreeMap<String, String> {
     }
     let (plan, definitions) = generate::<Envelope<'_>>();
     add("quorate-plan", &plan, &definitions, PLAN_FORMAT);
+    let (plan, definitions) = generate::<FleetEnvelope<'_>>();
+    add("quorate-fleet-plan", &plan, &definitions, PLAN_FORMAT);
     let (manifest, definitions) = generate::<Manifest>();
     add("backup-manifest", &manifest, &definitions, Manifest::FORMAT);
     schemas

@@ -7,9 +7,11 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::drift::latest::Last;
+use crate::drift::sweep::Checked;
 use crate::drift::{Drift, Finding, Outcome, Severity};
 use crate::units::escape::escape;
 use crate::units::whole_second;
+use crate::view::fleet::{self, Row};
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{self, count};
@@ -157,6 +159,17 @@ pub fn check_log_text(last: &Last, style: Style) -> String {
     page.finish()
 }
 
+/// Renders one scheduled sweep for a log: the totals, and one line for each cluster that needs attention.
+pub(crate) fn sweep_log_text(rows: &[Row], at: OffsetDateTime, style: Style) -> String {
+    let mut page = Page::new(style);
+    let at = at.replace_nanosecond(0).unwrap_or(at).format(&Rfc3339).unwrap_or_default();
+    page.row(0, &[cell(Tone::Faint, &at, at.len() + 1)], Tone::Strong, &fleet::tally(rows));
+    for row in rows.iter().filter(|row| row.outcome != fleet::Outcome::NoDrift) {
+        page.text(2, row.outcome.tone(), &format!("{}: {}: {}", row.cluster, row.outcome.word(), row.detail));
+    }
+    page.finish()
+}
+
 /// Renders a table of declared and observed values, for a pull request or a chat.
 #[must_use]
 pub fn drift_markdown(drift: &Drift) -> String {
@@ -195,7 +208,7 @@ fn markdown_with_code(text: &str) -> String {
 }
 
 /// Escapes text as a single Markdown line that is also safe in a table.
-fn markdown(text: &str) -> String {
+pub(in crate::view) fn markdown(text: &str) -> String {
     let mut out = String::new();
     for c in escape(text).chars() {
         match c {
@@ -219,35 +232,74 @@ fn markdown(text: &str) -> String {
 /// Renders a failed check as a single JUnit test case with an error.
 #[must_use]
 pub fn drift_junit_failed(cluster: &str, why: &str, at: OffsetDateTime) -> String {
-    let name = xml(format!("drift of {cluster}").trim_end_matches(" of "));
-    let counts = "tests=\"1\" failures=\"0\" errors=\"1\" skipped=\"0\"";
-    let at = at.format(&Rfc3339).unwrap_or_default();
-    format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"{name}\" {counts}>\n  <testsuite name=\"{name}\" {counts} \
-         timestamp=\"{}\">\n    <testcase name=\"look\" classname=\"{}\">\n      <error message=\"{}\"/>\n    </testcase>\n  \
-         </testsuite>\n</testsuites>\n",
-        xml(&at),
-        xml(cluster),
-        xml(why)
-    )
+    junit(&suite_name(cluster), &[failed_suite(cluster, why, at)])
 }
 
 /// Renders JUnit XML for CI, with a test case for each check and a class for each member.
 #[must_use]
 pub fn drift_junit(drift: &Drift) -> String {
+    junit(&suite_name(drift.cluster.as_str()), &[suite(drift)])
+}
+
+/// Renders JUnit XML with a test suite for each cluster.
+pub(crate) fn sweep_junit(checks: &[Checked]) -> String {
+    let suite_of = |checked: &Checked| match &checked.drift {
+        Ok(drift) => suite(drift),
+        Err(error) => failed_suite(checked.cluster.as_str(), &error.seen, checked.at),
+    };
+    junit(&suite_name(""), &checks.iter().map(suite_of).collect::<Vec<_>>())
+}
+
+/// One cluster's test suite. Its text is escaped already.
+struct Suite {
+    name: String,
+    timestamp: String,
+    /// The numbers of tests, failures, errors and skipped tests.
+    counts: [usize; 4],
+    cases: String,
+}
+
+fn suite_name(cluster: &str) -> String {
+    xml(format!("drift of {cluster}").trim_end_matches(" of "))
+}
+
+fn junit(name: &str, suites: &[Suite]) -> String {
+    let attributes = |[tests, failures, errors, skipped]: [usize; 4]| {
+        format!("tests=\"{tests}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"{skipped}\"")
+    };
+    let totals = attributes(std::array::from_fn(|kind| suites.iter().map(|suite| suite.counts[kind]).sum()));
+    let mut out = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"{name}\" {totals}>\n");
+    for Suite { name, timestamp, counts, cases } in suites {
+        let counts = attributes(*counts);
+        out.push_str(&format!(
+            "  <testsuite name=\"{name}\" {counts} timestamp=\"{timestamp}\">\n{cases}  </testsuite>\n"
+        ));
+    }
+    out + "</testsuites>\n"
+}
+
+fn failed_suite(cluster: &str, why: &str, at: OffsetDateTime) -> Suite {
+    Suite {
+        name: suite_name(cluster),
+        timestamp: xml(&at.format(&Rfc3339).unwrap_or_default()),
+        counts: [1, 0, 1, 0],
+        cases: format!(
+            "    <testcase name=\"look\" classname=\"{}\">\n      <error message=\"{}\"/>\n    </testcase>\n",
+            xml(cluster),
+            xml(why)
+        ),
+    }
+}
+
+fn suite(drift: &Drift) -> Suite {
     let count = |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|result| wanted(&result.outcome)).count();
-    let counts = format!(
-        "tests=\"{}\" failures=\"{}\" errors=\"0\" skipped=\"{}\"",
+    let counts = [
         drift.checks.len(),
         count(|outcome| *outcome == Outcome::Found),
+        0,
         count(|outcome| matches!(outcome, Outcome::Ignored | Outcome::NotMade { .. })),
-    );
-    let name = xml(&format!("drift of {}", drift.cluster));
-    let mut out = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"{name}\" {counts}>\n  \
-         <testsuite name=\"{name}\" {counts} timestamp=\"{}\">\n",
-        xml(&drift.looked_at)
-    );
+    ];
+    let mut out = String::new();
     for result in &drift.checks {
         let class = match &result.member {
             Some(member) => format!("{}.{member}", drift.cluster),
@@ -287,8 +339,7 @@ pub fn drift_junit(drift: &Drift) -> String {
             }
         }
     }
-    out.push_str("  </testsuite>\n</testsuites>\n");
-    out
+    Suite { name: suite_name(drift.cluster.as_str()), timestamp: xml(&drift.looked_at), counts, cases: out }
 }
 
 /// Escapes one line for an attribute or an element. Control characters, which XML cannot represent, are made visible.

@@ -1,11 +1,16 @@
 //! The HTML status page of `drift -every -listen`. It has no scripts or external resources.
 
-use crate::drift::latest::Last;
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use crate::drift::latest::{Counts, Last};
+use crate::drift::sweep::LastSweep;
 use crate::drift::{Drift, Severity};
 use crate::units::Span;
 use crate::units::escape::escape;
+use crate::view::fleet::{self, Outcome, Row};
 use crate::view::health::drift::{headline, omitted_checks, subject, tally};
-use crate::view::terminal::words::{format_duration, span};
+use crate::view::terminal::words::{count, format_duration, span};
 
 /// The browser's refresh interval, in seconds.
 const REFRESH: u32 = 60;
@@ -41,24 +46,61 @@ pub fn page_html(last: Option<&Last>, every: Span) -> String {
         }
     }
     if let Some(last) = last {
-        let counts = last.counts;
+        body.push_str(&footer(every, last.took, last.counts));
+    }
+    document(cluster, &body)
+}
+
+/// Renders the page for many clusters: a row for each, and then the findings of those that have drifted.
+pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
+    let mut rows: Vec<Row> = last.clusters.iter().map(Row::of_check).collect();
+    rows.sort_by_key(|row| Reverse(row.outcome));
+    let mut body = format!("<h1>{}</h1>\n", html(&fleet::tally(&rows)));
+    body.push_str(
+        "<table>\n<thead><tr><th>cluster</th><th>version</th><th>result</th><th>detail</th></tr></thead>\n<tbody>\n",
+    );
+    for row in &rows {
+        let class = match row.outcome {
+            Outcome::NoDrift => "good",
+            Outcome::Drifted => "warning",
+            _ => "critical",
+        };
         body.push_str(&format!(
-            "<footer>Checks run every {}, and the last took {}. Since startup: {} checks, {} failed; {} \
-             notifications, {} failed. <a href=\"metrics\">metrics</a></footer>\n",
-            html(&span(every)),
-            html(&format_duration(last.took)),
-            counts.looks,
-            counts.failed_looks,
-            counts.notices,
-            counts.failed_notices,
+            "<tr><td>{}</td><td>{}</td><td class=\"{class}\">{}</td><td>{}</td></tr>\n",
+            html(row.cluster.as_str()),
+            html(row.version.as_deref().unwrap_or_default()),
+            row.outcome.word(),
+            html(&row.detail)
         ));
     }
+    body.push_str("</tbody>\n</table>\n");
+    for drift in last.clusters.iter().flat_map(|checked| &checked.drift).filter(|drift| !drift.is_none()) {
+        write_drift(&mut body, drift);
+    }
+    body.push_str(&footer(every, last.took, last.counts));
+    document(&count(rows.len(), "cluster", "clusters"), &body)
+}
+
+fn footer(every: Span, took: Duration, counts: Counts) -> String {
+    format!(
+        "<footer>Checks run every {}, and the last took {}. Since startup: {} checks, {} failed; {} notifications, {} \
+         failed. <a href=\"metrics\">metrics</a></footer>\n",
+        html(&span(every)),
+        html(&format_duration(took)),
+        counts.looks,
+        counts.failed_looks,
+        counts.notices,
+        counts.failed_notices,
+    )
+}
+
+fn document(subject: &str, body: &str) -> String {
     format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta http-equiv=\"refresh\" content=\"{REFRESH}\">\n<title>Drift of {}</title>\n<style>{STYLE}</style>\n</head>\n\
          <body>\n{body}</body>\n</html>\n",
-        html(cluster)
+        html(subject)
     )
 }
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::latest::Last;
+use crate::drift::latest::{Counts, Last};
+use crate::drift::sweep::{Checked, LastSweep, Shards};
 use crate::drift::{Drift, Outcome, Severity};
 use crate::units::escape::escape;
 
@@ -20,17 +21,33 @@ pub enum Looked<'a> {
 /// Renders all metrics of one cluster. `took` is the check's duration, and `at` its end time.
 #[must_use]
 pub fn drift_metrics(cluster: &str, outcome: Looked<'_>, took: Duration, at: OffsetDateTime) -> String {
-    let mut page = Metrics { out: String::new(), cluster: label(cluster) };
-    page.head("quorate_drift_up", "Whether the last drift check completed (1) or failed (0).");
-    page.line("quorate_drift_up", "", if matches!(outcome, Looked::Seen(_)) { "1" } else { "0" });
-    page.head("quorate_drift_looked_at_seconds", "Unix time at which the last drift check ended.");
-    page.line("quorate_drift_looked_at_seconds", "", &at.unix_timestamp().to_string());
-    page.head("quorate_drift_look_duration_seconds", "Duration of the last drift check, in seconds.");
-    page.line("quorate_drift_look_duration_seconds", "", &format!("{:.3}", took.as_secs_f64()));
-    if let Looked::Seen(drift) = outcome {
-        page.write_drift(drift);
+    let mut page = Metrics::default();
+    page.write_check(cluster, outcome, took, at);
+    page.finish()
+}
+
+/// Renders the metrics of many clusters, and of the shards that they were collected from.
+pub(crate) fn sweep_metrics(checks: &[Checked], shards: Option<&Shards>) -> String {
+    let mut page = Metrics::default();
+    for checked in checks {
+        let outcome = checked.drift.as_ref().map_or(Looked::Failed, Looked::Seen);
+        page.write_check(checked.cluster.as_str(), outcome, checked.took, checked.at);
     }
-    page.out
+    let mut out = page.finish();
+    if let Some(shards) = shards {
+        let name = "quorate_drift_shard_up";
+        out.push_str(&gauge_head(name, "Whether a shard of the sweep has reported (1) or is missing (0)."));
+        for index in 0..shards.count {
+            let is_up = !shards.missing.iter().any(|missing| missing.index == index);
+            out.push_str(&format!("{name}{{shard=\"{index}\"}} {}\n", u8::from(is_up)));
+        }
+    }
+    out
+}
+
+/// Like [`watch_metrics`], for many clusters.
+pub(crate) fn sweep_service_metrics(last: &LastSweep) -> String {
+    sweep_metrics(&last.clusters, None) + &counters(last.counts)
 }
 
 /// Renders the service's metrics: the last check, and counters since startup. Before the first check there are only the
@@ -39,13 +56,18 @@ pub fn drift_metrics(cluster: &str, outcome: Looked<'_>, took: Duration, at: Off
 pub fn watch_metrics(last: Option<&Last>) -> String {
     let counts = last.map(|last| last.counts).unwrap_or_default();
     let cluster = last.and_then(|last| last.cluster.as_ref()).map_or("", |cluster| cluster.as_str());
-    let mut out = match last {
+    let out = match last {
         Some(last) => {
             let outcome = last.drift.as_ref().map_or(Looked::Failed, Looked::Seen);
             drift_metrics(cluster, outcome, last.took, last.at)
         }
         None => String::new(),
     };
+    out + &counters(counts)
+}
+
+fn counters(counts: Counts) -> String {
+    let mut out = String::new();
     for (name, help, value) in [
         ("quorate_drift_looks_total", "Total number of drift checks.", counts.looks),
         (
@@ -65,19 +87,48 @@ pub fn watch_metrics(last: Option<&Last>) -> String {
     out
 }
 
+fn gauge_head(name: &str, help: &str) -> String {
+    format!("# HELP {name} {help}\n# TYPE {name} gauge\n")
+}
+
+/// Collects the samples by metric, because the format requires those of one metric to be adjacent.
+#[derive(Default)]
 struct Metrics {
-    out: String,
+    /// Each metric's name and text.
+    metrics: Vec<(&'static str, String)>,
+    /// The cluster that is being written.
     cluster: String,
 }
 
 impl Metrics {
-    fn head(&mut self, name: &str, help: &str) {
-        self.out.push_str(&format!("# HELP {name} {help}\n# TYPE {name} gauge\n"));
+    fn head(&mut self, name: &'static str, help: &str) {
+        if !self.metrics.iter().any(|(known, _)| *known == name) {
+            self.metrics.push((name, gauge_head(name, help)));
+        }
     }
 
     fn line(&mut self, name: &str, labels: &str, value: &str) {
         let comma = if labels.is_empty() { "" } else { "," };
-        self.out.push_str(&format!("{name}{{cluster=\"{}\"{comma}{labels}}} {value}\n", self.cluster));
+        if let Some((_, text)) = self.metrics.iter_mut().find(|(known, _)| *known == name) {
+            text.push_str(&format!("{name}{{cluster=\"{}\"{comma}{labels}}} {value}\n", self.cluster));
+        }
+    }
+
+    fn finish(self) -> String {
+        self.metrics.into_iter().map(|(_, text)| text).collect()
+    }
+
+    fn write_check(&mut self, cluster: &str, outcome: Looked<'_>, took: Duration, at: OffsetDateTime) {
+        self.cluster = label(cluster);
+        self.head("quorate_drift_up", "Whether the last drift check completed (1) or failed (0).");
+        self.line("quorate_drift_up", "", if matches!(outcome, Looked::Seen(_)) { "1" } else { "0" });
+        self.head("quorate_drift_looked_at_seconds", "Unix time at which the last drift check ended.");
+        self.line("quorate_drift_looked_at_seconds", "", &at.unix_timestamp().to_string());
+        self.head("quorate_drift_look_duration_seconds", "Duration of the last drift check, in seconds.");
+        self.line("quorate_drift_look_duration_seconds", "", &format!("{:.3}", took.as_secs_f64()));
+        if let Looked::Seen(drift) = outcome {
+            self.write_drift(drift);
+        }
     }
 
     fn write_drift(&mut self, drift: &Drift) {

@@ -69,10 +69,15 @@ fn write_row(page: &mut Page, label: &str, text: &str) {
     }
 }
 
-fn headline(status: &Status) -> (Tone, String) {
+/// `3 of 3 members up, leader m2`.
+pub(in crate::view) fn members_up(status: &Status) -> String {
     let up = status.members.iter().filter(|member| is_up(member)).count();
     let leader = status.leader.as_ref().map(|leader| format!(", leader {leader}")).unwrap_or_default();
-    let members = format!("{up} of {} up{leader}", count(status.members.len(), "member", "members"));
+    format!("{up} of {} up{leader}", count(status.members.len(), "member", "members"))
+}
+
+fn headline(status: &Status) -> (Tone, String) {
+    let members = members_up(status);
     if status.is_healthy() {
         return (Tone::Good, format!("is healthy: {members}."));
     }

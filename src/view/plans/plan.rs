@@ -64,6 +64,11 @@ pub fn last_line(plan: &Plan) -> String {
             plan.summary.to
         );
     }
+    format!("Plan: {}", change_summary(plan))
+}
+
+/// `3 members to upgrade. About 1 min.`
+pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     let tally = |number: fn(&Action) -> usize| plan.steps().map(|step| number(&step.action)).sum::<usize>();
     let changes = |wanted: fn(&MemberAction) -> bool| {
         let actions = plan.steps().filter_map(|step| match &step.action {
@@ -112,13 +117,13 @@ pub fn last_line(plan: &Plan) -> String {
     let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
     let what = if matches!(plan.kind, Kind::Membership | Kind::Recover) { membership::totals(plan) } else { what };
     if plan.later.is_empty() {
-        return format!("Plan: {what}. About {}.", span(plan.summary.estimate));
+        return format!("{what}. About {}.", span(plan.summary.estimate));
     }
     let all = plan.later.iter().map(|later| later.estimate);
     let all = all.fold(plan.summary.estimate, |sum, one| Span::from(sum.duration().saturating_add(one.duration())));
     let more = count(plan.later.len(), "more rung", "more rungs");
     let direction = if *plan.goal() < plan.summary.to { "down" } else { "up" };
-    format!("Plan: {what}; then {more}, {direction} to {}. About {} in total.", plan.goal(), span(all))
+    format!("{what}; then {more}, {direction} to {}. About {} in total.", plan.goal(), span(all))
 }
 
 fn write_head(page: &mut Page, plan: &Plan) {
@@ -159,7 +164,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
 }
 
 /// The versions that the cluster passes through, beginning with the current one.
-pub(super) fn version_path(plan: &Plan) -> Vec<String> {
+pub(in crate::view) fn version_path(plan: &Plan) -> Vec<String> {
     let versions = plan.summary.from.iter().chain([&plan.summary.to]).chain(plan.later.iter().map(|later| &later.to));
     let mut path: Vec<String> = versions.map(ToString::to_string).collect();
     // A rung may only restart members.

@@ -10,6 +10,7 @@ use time::OffsetDateTime;
 use crate::execute::event::Event;
 use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::Plan;
+use crate::units::ClusterName;
 use crate::units::escape::escape;
 use crate::view::again::Again;
 use crate::view::json::json_line;
@@ -69,6 +70,8 @@ pub struct Reporter {
     clock: Clock,
     output: Output,
     style: Style,
+    /// Set if other clusters report to the same output.
+    cluster: Option<ClusterName>,
     inner: Mutex<Inner>,
 }
 
@@ -135,7 +138,12 @@ impl Reporter {
         let members = plan.as_ref().map(|(plan, _)| Members::new(plan));
         let summary = plan.map(|(plan, again)| RunSummary::new(plan, again));
         let inner = Inner { narrator, summary, members, brief, printed_at: Duration::ZERO, sink };
-        Self { clock, output, style, inner: Mutex::new(inner) }
+        Self { clock, output, style, cluster: None, inner: Mutex::new(inner) }
+    }
+
+    /// Names the cluster in every line and event.
+    pub(crate) fn labeled(self, cluster: Option<ClusterName>) -> Self {
+        Self { cluster, ..self }
     }
 
     /// With `verbose`, reports every operation instead of one line for each step.
@@ -228,7 +236,13 @@ impl Reporter {
         let summary = summary.as_mut()?;
         summary.end(ending, (self.clock.elapsed)());
         let report = write_report(summary);
-        let text = |style| format!("\n{}", render_summary(summary, brief.is_none(), report.as_deref(), style));
+        let text = |style| {
+            let text = render_summary(summary, brief.is_none(), report.as_deref(), style);
+            match &self.cluster {
+                Some(cluster) => format!("\n{}{text}\n", crate::view::fleet::cluster_heading(cluster, style)),
+                None => format!("\n{text}"),
+            }
+        };
         self.output.write(&match sink {
             Sink::Json(_) => json_line(&summary.json()),
             Sink::Live(live) => text(live.style()),
@@ -264,7 +278,7 @@ impl Reporter {
                 _ => message,
             };
         }
-        output::Output::Event { at, message, event }.to_value()
+        output::Output::Event { cluster: self.cluster.as_ref(), at, message, event }.to_value()
     }
 
     fn line(
@@ -278,6 +292,7 @@ impl Reporter {
             Event::Journal(line) => escape(&line.at),
             _ => self.clock.stamp(),
         };
+        let at = self.cluster.as_ref().map_or(at.clone(), |cluster| format!("{at} {cluster}:"));
         match progress_line {
             ProgressLine::Finished { tone, text, below } => {
                 let mut lines = format!("{at} {}\n", paint(self.style.color, *tone, &escape(text)));

@@ -1,0 +1,78 @@
+//! The options that select many clusters.
+
+use clap::Args;
+
+use crate::cli::context::Context;
+use crate::cli::failure::Failure;
+use crate::drift::sweep::Shard;
+use crate::session::fleet::{Selection, is_glob};
+use crate::units::Span;
+
+const MAX_PARALLELISM: i64 = 256;
+
+#[derive(Debug, Args)]
+pub(crate) struct FleetOptions {
+    /// Select all clusters of the spec. A glob such as -cluster='eu-*' selects some.
+    #[arg(long, conflicts_with_all = ["cluster", "select"])]
+    pub all: bool,
+    /// Select the clusters with this label. Can be repeated, and all must match.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_label)]
+    pub select: Vec<(String, String)>,
+    /// Work on up to N clusters at a time. Defaults to 10, or to 4 for changes and backups.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_PARALLELISM))]
+    pub parallelism: Option<u16>,
+    /// Take share I of N of the selected clusters, counting from 0. Not for apply.
+    #[arg(long, value_name = "I/N")]
+    pub shard: Option<Shard>,
+}
+
+/// The options of a drift sweep that is split into shards.
+#[derive(Debug, Args)]
+pub(crate) struct SweepOptions {
+    /// Check nothing, and merge the results that the shards stored in the state. Exits with 1 if one is missing.
+    #[arg(long, conflicts_with_all = ["shard", "every", "parallelism"])]
+    pub collect: bool,
+    /// A name that the shards of one sweep share, so that -collect never mixes two sweeps.
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub sweep: Option<String>,
+    /// With -collect, treat older results as missing. Defaults to 1h.
+    #[arg(long, value_name = "DURATION", requires = "collect")]
+    pub max_age: Option<Span>,
+}
+
+fn parse_label(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+        _ => Err("expected KEY=VALUE, such as env=prod".to_owned()),
+    }
+}
+
+impl FleetOptions {
+    /// Returns whether the command is for many clusters. That depends on the options alone, so that its output has the
+    /// same shape however many match.
+    pub(in crate::cli) fn is_fleet(&self, context: &Context) -> Result<bool, Failure> {
+        let is_fleet = self.selects() || context.cluster.as_deref().is_some_and(is_glob);
+        if !is_fleet && self.parallelism.is_some() {
+            return Err(Failure::Usage(
+                "-parallelism counts clusters, so it requires -all, -select, -shard or a glob in -cluster; members are \
+                 always changed one at a time, so that the others keep quorum"
+                    .to_owned(),
+            ));
+        }
+        Ok(is_fleet)
+    }
+
+    fn selects(&self) -> bool {
+        self.all || !self.select.is_empty() || self.shard.is_some()
+    }
+
+    pub(super) fn selection(&self, context: &Context) -> Selection {
+        Selection { pattern: context.cluster.clone(), labels: self.select.clone(), shard: self.shard }
+    }
+
+    /// Returns the options that select the same clusters again, apart from `-cluster` and `-shard`.
+    pub(super) fn words(&self) -> Vec<String> {
+        let labels = self.select.iter().map(|(key, value)| format!("-select={key}={value}"));
+        self.all.then(|| "-all".to_owned()).into_iter().chain(labels).collect()
+    }
+}

@@ -1,0 +1,151 @@
+//! `quorate plan` and `show` on many clusters.
+
+use super::args::FleetOptions;
+use super::driver::{Driver, READS};
+use super::report::{self, Report};
+use crate::cli::args::PlanArgs;
+use crate::cli::context::{Context, Format, Screen};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::{again, plan, session};
+use crate::plan::file;
+use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
+use crate::plan::model::Plan;
+use crate::session::fleet::{Fleet, pool, waves};
+use crate::session::{Planned, Session};
+use crate::units::Minor;
+use crate::view::fleet::{FleetCommand, Outcome, Row, fleet_markdown, next_step_text};
+use crate::view::plan_markdown;
+
+/// Waves and shared hosts are only known within one process.
+pub(super) const NO_SHARDS: &str = "shards do not wait for each other's waves or shared hosts, so changes cannot be \
+                                    split with -shard; use -parallelism, or select fewer clusters";
+
+pub(in crate::cli) fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.rollback || args.back.points || args.back.cancel || args.back.to.is_some() || !args.replace.is_empty() {
+        return Err(Failure::Usage("-rollback and -replace work on one cluster: use -cluster=NAME".to_owned()));
+    }
+    if let Some(path) = &args.out {
+        if args.fleet.shard.is_some() {
+            return Err(Failure::Usage(NO_SHARDS.to_owned()));
+        }
+        file::check_place(path)?;
+    }
+    let fleet = super::open(&args.fleet, context)?;
+    let driver = Driver::new(context, &args.fleet, fleet.clusters.iter().map(|selected| &selected.cluster))?;
+    let (plan, reports) = make(&driver, &fleet, &args.fleet, args.until);
+    let is_complete = reports.iter().all(|report| report.row.error.is_none());
+    // Save before printing, so that the file exists once the output says so.
+    let saved = args.out.as_deref().filter(|_| is_complete).map(|path| file::save_fleet(&plan, path));
+    let screen = &context.screen;
+    let rows = report::show(screen, FleetCommand::Plan, reports, None);
+    saved.transpose()?;
+    match (&args.out, is_complete) {
+        (Some(path), false) => {
+            let message = format!("{} was not written, because some clusters have no plan", path.display());
+            let todo = vec!["fix those clusters, or leave them out with -cluster or -select".to_owned()];
+            return Err(Failure::Ruled { rule: crate::session::CommandRule::SavedPlanWhole, message, todo });
+        }
+        _ if screen.format == Format::Json => {}
+        (Some(path), true) => {
+            let reads_spec = plan.clusters.iter().any(|cluster| cluster.plan.declared.has_sealed());
+            let unselected = Context { cluster: None, ..context.clone() };
+            let again = again::apply_saved(&unselected, path, reads_spec, &fleet.sensitive());
+            screen.out.write(&next_step_text(Some(path), &again, screen.style()));
+        }
+        (None, _) if plan.clusters.is_empty() || args.fleet.shard.is_some() => {}
+        (None, _) => {
+            let mut again = again::command(context, &["apply"], &fleet.sensitive());
+            again.words.extend(options(&args.fleet, args.until));
+            screen.out.write(&next_step_text(None, &again, screen.style()));
+        }
+    }
+    let has_changes = rows.iter().any(|row| row.outcome == Outcome::Changes);
+    Ok(match report::exit_of(&rows) {
+        Exit::Success if args.detailed_exitcode && has_changes => Exit::Changes,
+        exit => exit,
+    })
+}
+
+/// Returns the options that make the same plan again, apart from the variables and `-cluster`.
+pub(super) fn options(fleet: &FleetOptions, until: Option<Minor>) -> Vec<String> {
+    fleet.words().into_iter().chain(until.map(|minor| format!("-until={minor}"))).collect()
+}
+
+/// Plans every cluster. Returns the changes that can be made, and a report on every cluster, both in the order of the
+/// waves. No lock or connection is kept: each plan is checked against its cluster again when its turn comes.
+pub(super) fn make(
+    driver: &Driver<'_>,
+    fleet: &Fleet,
+    selected_by: &FleetOptions,
+    until: Option<Minor>,
+) -> (FleetPlan, Vec<Report>) {
+    let (screen, progress) = (&driver.context.screen, driver.progress(fleet.clusters.len()));
+    let planned = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
+        let (name, wave) = (&selected.cluster.name, selected.wave);
+        progress.start(name);
+        let (mut session, context) = (fleet.session(selected), driver.context_of(name, &progress));
+        session.stop_at_minor(until);
+        let (change, mut report) = match driver.run(make_one(&context, &session, wave, until)) {
+            Ok(one) => {
+                let report = report_on(&one.plan, screen);
+                ((!one.plan.is_empty()).then_some(one), report)
+            }
+            Err(failure) => (None, Report::of_failure(name, failure, &context, &session.sensitive)),
+        };
+        report.row.wave = wave.0;
+        (change, report.finished(&progress, screen))
+    });
+    let (changes, mut reports): (Vec<_>, Vec<_>) = planned.into_iter().unzip();
+    let mut clusters: Vec<ClusterPlan> = changes.into_iter().flatten().collect();
+    let unplanned = reports.iter().filter(|report| report.row.error.is_some());
+    let unplanned = unplanned.map(|report| (Wave(report.row.wave), report.row.cluster.clone()));
+    for (blocked, why) in waves::remove_blocked(&mut clusters, unplanned) {
+        if let Ok(place) = reports.binary_search_by(|report| report.row.cluster.cmp(&blocked.plan.cluster)) {
+            reports[place] = Report::new(Row::of_skipped_plan(&blocked, &why), String::new());
+        }
+    }
+    clusters.sort_by_key(|cluster| cluster.wave);
+    reports.sort_by_key(|report| Wave(report.row.wave));
+    let given = again::given(driver.context, &fleet.sensitive());
+    let (spec_dir, untold) = (driver.context.dir.clone(), given.untold);
+    (FleetPlan { clusters, given: [given.words, options(selected_by, until)].concat(), untold, spec_dir }, reports)
+}
+
+async fn make_one(
+    context: &Context,
+    session: &Session,
+    wave: Wave,
+    until: Option<Minor>,
+) -> Result<ClusterPlan, Failure> {
+    let reporter = context.screen.reporter(None);
+    let Planned { mut plan, live } = session::make_plan(session, &[], &|event| reporter.event(&event)).await?;
+    // A cluster that needs no change may be beyond -until.
+    let stopped = if plan.is_empty() { Ok(()) } else { plan::stop_at(&mut plan, until) };
+    let hosts = if plan.is_empty() { Default::default() } else { session.host_ids(&live).await };
+    live.close().await;
+    stopped?;
+    let given = again::given(context, &session.sensitive);
+    (plan.given, plan.untold, plan.spec_dir) = (given.words, given.untold, Some(context.dir.clone()));
+    Ok(ClusterPlan { wave, hosts, plan })
+}
+
+fn report_on(plan: &Plan, screen: &Screen) -> Report {
+    let is_routine = plan.is_empty() && plan.warnings.is_empty() && screen.format == Format::Human && !screen.verbose;
+    Report::new(Row::of_plan(plan), if is_routine { String::new() } else { screen.render_plan(plan) })
+}
+
+/// Prints a saved plan.
+pub(in crate::cli) fn show(plan: &FleetPlan, markdown: bool, screen: &Screen) {
+    let report = |cluster: &ClusterPlan| {
+        let row = Row { wave: cluster.wave.0, ..Row::of_plan(&cluster.plan) };
+        Report::new(row, if markdown { plan_markdown(&cluster.plan) } else { screen.render_plan(&cluster.plan) })
+    };
+    let reports = plan.clusters.iter().map(report).collect();
+    if markdown {
+        let rows = report::show_details(screen, reports);
+        screen.out.write(&fleet_markdown(&rows, None));
+    } else {
+        report::show(screen, FleetCommand::Plan, reports, None);
+    }
+}

@@ -1,0 +1,102 @@
+//! What is printed about each cluster, and the closing table.
+
+use crate::cli::again;
+use crate::cli::context::{Context, Format, Screen};
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::drift::sweep::Shards;
+use crate::drift::trouble::Trouble;
+use crate::units::ClusterName;
+use crate::view::fleet::{
+    FleetCommand, FleetProgress, Outcome, Row, cluster_error_json, cluster_heading, fleet_json, fleet_text,
+};
+use crate::view::{json_line, ruled_error_text};
+
+/// One cluster's row, and the text that the command would print for that cluster alone, if it is worth reading.
+pub(super) struct Report {
+    pub row: Row,
+    pub out: String,
+    pub err: String,
+}
+
+impl Report {
+    pub(super) fn new(row: Row, out: String) -> Self {
+        Self { row, out, err: String::new() }
+    }
+
+    /// `context` is the cluster's own.
+    pub(super) fn of_failure(cluster: &ClusterName, failure: Failure, context: &Context, sensitive: &[String]) -> Self {
+        let failure = failure.with_options(&again::command(context, &["plan"], sensitive));
+        let screen = &context.screen;
+        let Failure::Refused { refusals, .. } = &failure else {
+            return Self::of_error(Row::of_error(cluster, Outcome::Failed, failure.summarize()), screen);
+        };
+        let first = refusals.iter().min().map(|refusal| Trouble {
+            rule: refusal.rule.clone(),
+            seen: refusal.seen.clone(),
+            todo: vec![refusal.fix.clone()],
+        });
+        let row = Row::of_error(cluster, Outcome::Refused, first.unwrap_or_else(|| failure.summarize()));
+        match screen.format {
+            Format::Json => Self::new(row, json_line(&failure.json())),
+            Format::Human => Self { row, out: String::new(), err: failure.text(screen) },
+        }
+    }
+
+    /// Reports the row's error in full.
+    pub(super) fn of_error(row: Row, screen: &Screen) -> Self {
+        let style = screen.err_terminal.style;
+        let (out, err) = match (&row.error, screen.format) {
+            (None, _) => Default::default(),
+            (Some(error), Format::Json) => (json_line(&cluster_error_json(&row.cluster, error)), String::new()),
+            (Some(Trouble { rule, seen, todo }), Format::Human) => {
+                (String::new(), cluster_heading(&row.cluster, style) + &ruled_error_text(seen, todo, rule, style))
+            }
+        };
+        Self { row, out, err }
+    }
+
+    /// Marks the cluster as done. JSON is printed now, and text at the end, in the order of the table.
+    pub(super) fn finished(mut self, progress: &FleetProgress, screen: &Screen) -> Self {
+        if screen.format == Format::Json {
+            screen.out.write(&std::mem::take(&mut self.out));
+        }
+        progress.finish(&self.row);
+        self
+    }
+}
+
+/// Prints what the reports still hold, then the table. Returns its rows.
+pub(super) fn show(screen: &Screen, command: FleetCommand, reports: Vec<Report>, shards: Option<&Shards>) -> Vec<Row> {
+    let rows = show_details(screen, reports);
+    screen.out.write(&match screen.format {
+        Format::Json => json_line(&fleet_json(command, &rows, shards)),
+        Format::Human => fleet_text(&rows, shards, screen.style()),
+    });
+    rows
+}
+
+pub(super) fn show_details(screen: &Screen, reports: Vec<Report>) -> Vec<Row> {
+    let end = if screen.format == Format::Human { "\n" } else { "" };
+    let show = |Report { row, out, err }: Report| {
+        for (stream, text) in [(&screen.out, out), (&screen.err, err)] {
+            if !text.is_empty() {
+                stream.write(&(text + end));
+            }
+        }
+        row
+    };
+    reports.into_iter().map(show).collect()
+}
+
+/// An error takes precedence over findings, because the findings are then incomplete.
+pub(super) fn exit_of(rows: &[Row]) -> Exit {
+    let any = |outcomes: &[Outcome]| rows.iter().any(|row| outcomes.contains(&row.outcome));
+    if any(&[Outcome::Failed, Outcome::Refused, Outcome::Missing]) {
+        Exit::Error
+    } else if any(&[Outcome::Unhealthy, Outcome::Drifted]) {
+        Exit::Found
+    } else {
+        Exit::Success
+    }
+}

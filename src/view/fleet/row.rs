@@ -1,0 +1,187 @@
+//! One cluster's result, in a few words.
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::drift::status::Status;
+use crate::drift::sweep::Checked;
+use crate::drift::trouble::Trouble;
+use crate::drift::{Finding, Severity};
+use crate::journal::Ending;
+use crate::plan::fleet::ClusterPlan;
+use crate::plan::model::Plan;
+use crate::session::BackupSummary;
+use crate::session::fleet::waves::Skip;
+use crate::units::ClusterName;
+use crate::view::health::status::members_up;
+use crate::view::plans::plan::{change_summary, version_path};
+use crate::view::records::history::{RunState, describe_state};
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::{count, format_duration};
+
+/// The result for one cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "FleetRow"))]
+pub(crate) struct Row {
+    pub cluster: ClusterName,
+    /// The cluster's `wave`, for `plan` and `apply`.
+    pub wave: Option<u32>,
+    pub outcome: Outcome,
+    /// The running versions (`status`, `backup`), the declared one (`drift`), or the planned path (`plan`, `apply`).
+    pub version: Option<String>,
+    /// A one-line summary.
+    pub detail: String,
+    /// Why the command failed for this cluster.
+    pub error: Option<Trouble>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "FleetOutcome"))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Outcome {
+    Healthy,
+    NoDrift,
+    BackedUp,
+    Applied,
+    Changes,
+    NoChanges,
+    Unhealthy,
+    Drifted,
+    Paused,
+    Interrupted,
+    /// The cluster was not started, because of another cluster or a signal.
+    Skipped,
+    /// There is no safe plan.
+    Refused,
+    Failed,
+    /// No shard has reported on the cluster.
+    Missing,
+}
+
+impl Outcome {
+    pub(in crate::view) fn word(self) -> &'static str {
+        match self {
+            Self::Healthy => "healthy",
+            Self::NoDrift => "no drift",
+            Self::BackedUp => "backed up",
+            Self::Applied => "applied",
+            Self::Changes => "to change",
+            Self::NoChanges => "unchanged",
+            Self::Unhealthy => "unhealthy",
+            Self::Drifted => "drifted",
+            Self::Paused => "paused",
+            Self::Interrupted => "interrupted",
+            Self::Skipped => "skipped",
+            Self::Refused => "refused",
+            Self::Failed => "failed",
+            Self::Missing => "missing",
+        }
+    }
+
+    pub(in crate::view) fn tone(self) -> Tone {
+        match self {
+            Self::Healthy | Self::NoDrift | Self::BackedUp | Self::Applied => Tone::Good,
+            Self::NoChanges => Tone::Plain,
+            Self::Changes | Self::Drifted | Self::Paused | Self::Interrupted | Self::Skipped => Tone::Warn,
+            Self::Unhealthy | Self::Refused | Self::Failed | Self::Missing => Tone::Bad,
+        }
+    }
+}
+
+impl Row {
+    fn new(cluster: &ClusterName, outcome: Outcome, version: Option<String>, detail: String) -> Self {
+        Self { cluster: cluster.clone(), wave: None, outcome, version, detail, error: None }
+    }
+
+    pub(crate) fn of_error(cluster: &ClusterName, outcome: Outcome, error: Trouble) -> Self {
+        let detail = error.seen.lines().next().unwrap_or_default().to_owned();
+        Self { error: Some(error), ..Self::new(cluster, outcome, None, detail) }
+    }
+
+    pub(crate) fn of_status(status: &Status) -> Self {
+        let mut versions: Vec<_> = status.members.iter().filter_map(|member| member.version.as_ref()).collect();
+        versions.sort();
+        versions.dedup();
+        let versions: Vec<String> = versions.iter().map(ToString::to_string).collect();
+        let (outcome, detail) = match status.is_healthy() {
+            true => (Outcome::Healthy, members_up(status)),
+            false => (Outcome::Unhealthy, format!("{}; {}", members_up(status), failed_checks(&status.wrong))),
+        };
+        let version = (!versions.is_empty()).then(|| versions.join(", "));
+        Self::new(&status.cluster, outcome, version, with_run(detail, status.under_way.as_deref()))
+    }
+
+    pub(crate) fn of_check(checked: &Checked) -> Self {
+        let drift = match &checked.drift {
+            Ok(drift) => drift,
+            Err(error) => return Self::of_error(&checked.cluster, Outcome::Failed, error.clone()),
+        };
+        let findings = count(drift.findings.len(), "finding", "findings");
+        let checks = failed_checks(&drift.findings);
+        let (outcome, detail) = match drift.count(Severity::Critical) {
+            _ if drift.is_none() => (Outcome::NoDrift, String::new()),
+            0 => (Outcome::Drifted, format!("{findings}: {checks}")),
+            critical => (Outcome::Drifted, format!("{findings} ({critical} critical): {checks}")),
+        };
+        let detail = with_run(detail, drift.under_way.as_deref());
+        Self::new(&drift.cluster, outcome, Some(drift.declared.to_string()), detail)
+    }
+
+    pub(crate) fn of_plan(plan: &Plan) -> Self {
+        let (outcome, detail) = match plan.is_empty() {
+            true => (Outcome::NoChanges, String::new()),
+            false => (Outcome::Changes, change_summary(plan)),
+        };
+        Self::new(&plan.cluster, outcome, Some(version_path(plan).join(" -> ")), detail)
+    }
+
+    pub(crate) fn of_run(plan: &Plan, ending: &Ending, took: Duration) -> Self {
+        let described = || describe_state(&RunState::Ended { ending: ending.clone() }).1;
+        let (outcome, detail) = match ending {
+            Ending::Succeeded => (Outcome::Applied, format!("took {}", format_duration(took))),
+            Ending::Held { .. } => (Outcome::Paused, described()),
+            Ending::Interrupted { .. } => (Outcome::Interrupted, described()),
+            Ending::Failed { .. } => (Outcome::Failed, described()),
+        };
+        Self { outcome, detail, ..Self::of_plan(plan) }
+    }
+
+    pub(crate) fn of_skip(cluster: &ClusterName, why: &Skip) -> Self {
+        let detail = match why {
+            Skip::EarlierWave(other) => format!("waits for {other}, which is in an earlier wave"),
+            Skip::SharedHost(other) => format!("shares a host with {other}, which has a member down"),
+            Skip::Signal(signal) => format!("not started, because of {signal}"),
+        };
+        Self::new(cluster, Outcome::Skipped, None, detail)
+    }
+
+    pub(crate) fn of_skipped_plan(skipped: &ClusterPlan, why: &Skip) -> Self {
+        let version = Self::of_plan(&skipped.plan).version;
+        Self { wave: skipped.wave.0, version, ..Self::of_skip(&skipped.plan.cluster, why) }
+    }
+
+    pub(crate) fn of_backup(backup: &BackupSummary) -> Self {
+        let detail = format!("{} ({}, verified)", backup.id, backup.size);
+        Self::new(&backup.cluster, Outcome::BackedUp, Some(backup.version.to_string()), detail)
+    }
+}
+
+/// Names each failed check once, in the order of the findings.
+fn failed_checks(findings: &[Finding]) -> String {
+    let mut names: Vec<&str> = Vec::new();
+    for finding in findings {
+        if !names.contains(&finding.check.name()) {
+            names.push(finding.check.name());
+        }
+    }
+    names.join(", ")
+}
+
+fn with_run(detail: String, under_way: Option<&str>) -> String {
+    match (under_way, detail.is_empty()) {
+        (None, _) => detail,
+        (Some(_), true) => "a run is in progress".to_owned(),
+        (Some(_), false) => format!("a run is in progress; {detail}"),
+    }
+}
