@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests runs with a shared state under faults: a killed controller, a store that goes away, a lock that is taken away,
-# and many controllers that race. A client writes throughout.
+# and many controllers that race. A client writes throughout. Arguments select scenarios.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -101,9 +101,11 @@ lock_is_renewed() {
     on_exit stop_child $!
   done
   wait_for 30 "five controllers are refused" are_refused 5
+  wait_for 30 "the sixth has started its run" has_started_a_run
   wait_for 30 "the lock is older than its lifetime" is_renewed_for 12
   run_expect 1 quorate backup prune
   assert_contains "$ERR" "the state is locked"
+  fresh_checkout other
   sed -i 's/^cluster "test"/cluster "second"/' "$WORK/other/cluster.hcl"
   from other run_expect 0 quorate backup prune
   for job in "${pids[@]}"; do stop_child "$job"; done
@@ -111,6 +113,7 @@ lock_is_renewed() {
   assert_eq "$won" 1 "runs that were interrupted instead of refused"
   assert_eq "$(s3 quorate/team/locks/test)" "{}" "the released lock"
 }
+has_started_a_run() { grep -q run-started "$WORK"/job?/.quorate/s3/*/journal.jsonl; }
 exec_quorate() { exec "$QUORATE" -chdir="$SPEC" "$@"; }
 are_refused() { [[ $(cat "$WORK"/job?.out | grep -c 'locks/test: the state is locked') == "$1" ]]; }
 is_renewed_for() { s3 quorate/team/locks/test | jq -e --argjson least "$1" 'now - (.holder.since | sub("\\.\\d+"; "") | fromdate) > $least'; }
@@ -133,7 +136,8 @@ use_process_spec faults 'release = "3.1.20"' 'verify = "hash"'
 use_s3_state 'lock_ttl = "5s"'
 run_expect 0 quorate apply -auto-approve
 start_writer client "$(endpoints)" --api v3
-for scenario in killed_and_finished_elsewhere store_goes_away lock_is_taken_away lock_is_renewed saved_plan_from_another_job; do
+[[ $# -gt 0 ]] || set -- killed_and_finished_elsewhere store_goes_away lock_is_taken_away lock_is_renewed saved_plan_from_another_job
+for scenario in "$@"; do
   log "$scenario"
   "$scenario"
 done
