@@ -83,6 +83,7 @@ maintains() {
   pids=$(etcd_pids)
   run_expect 0 quorate restart -auto-approve
   assert_eq "$(etcd_pids | paste - <(echo "$pids") | awk '$1 == $2')" "" "processes that were not restarted"
+  assert_not_contains "$OUT" 'E | {"level":"info"'
   run_expect 0 quorate defrag -auto-approve
   run_expect 0 quorate drift
 }

@@ -44,6 +44,8 @@ main() {
         /^[^ ].* \[s=[^]]*\]$/ { end_entry(); cursor = $0; sub(/.* \[/, "", cursor); sub(/\]$/, "", cursor); next }
         /^    PRIORITY=/ { priority = substr($0, 14); in_message = 0; next }
         /^    _TRANSPORT=/ { transport = substr($0, 16); in_message = 0; next }
+        # podman gives all of standard error the priority of an error.
+        /^    CONTAINER_ID(_FULL)?=/ { relayed = 1; in_message = 0; next }
         /^    PACKAGE=/ { package = substr($0, 13) ": "; in_message = 0; next }
         /^    MESSAGE=/ { part[++parts] = substr($0, 13); in_message = 1; next }
         /^    [A-Z_0-9]+=/ { in_message = 0; next }
@@ -53,9 +55,9 @@ main() {
         # When etcd logs directly to the journal, the level and package are separate fields. With any other transport
         # they are in the message.
         function end_entry(at, level) {
-            level = transport == "journal" ? "- - " substr("CCCEWNID", priority + 1, 1) " | " package : ""
+            level = transport == "journal" && !relayed ? "- - " substr("CCCEWNID", priority + 1, 1) " | " package : ""
             for (at = 1; at <= parts; at++) add(level part[at])
-            parts = in_message = 0; priority = 6; transport = package = ""
+            parts = in_message = relayed = 0; priority = 6; transport = package = ""
         }
         END {
             end_entry()

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::execute::availability::Answers;
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
-use crate::plan::model::{Action, FIRST_KEY, Plan, StepId};
+use crate::plan::model::{Action, FIRST_KEY, Operation, Plan, StepId};
 use crate::units::{Bytes, MemberName};
 use crate::view::plans::phrases::{effect, effect_name, joined, title};
 use crate::view::plans::step::subject;
@@ -48,6 +48,8 @@ pub struct Narrator {
     titles: BTreeMap<StepId, String>,
     actions: BTreeMap<StepId, Action>,
     transfers: BTreeMap<(ActivityId, String), (Duration, Bytes)>,
+    /// A swap then changes the name of an image in a file, instead of the file itself.
+    uses_images: bool,
 }
 
 impl Narrator {
@@ -58,6 +60,7 @@ impl Narrator {
             titles: steps().map(|step| (step.id, title(&step.action))).collect(),
             actions: steps().map(|step| (step.id, step.action.clone())).collect(),
             transfers: BTreeMap::new(),
+            uses_images: plan.is_some_and(|plan| plan.declared.runtime.uses_images()),
         }
     }
 
@@ -204,7 +207,10 @@ impl Narrator {
     }
 
     fn intent(&self, step: StepId, what: &Effect) -> Vec<ProgressLine> {
-        let (member, text) = effect(what, self.actions.get(&step));
+        let (member, mut text) = effect(what, self.actions.get(&step));
+        if self.uses_images && matches!(what, Effect::Operate { operation: Operation::SwapBinary, .. }) {
+            "change its image".clone_into(&mut text);
+        }
         let place = ActivityId { step, member: member.cloned() };
         let text = format!("{}{}{text}", self.tag(step), prefix(member));
         vec![ProgressLine::Active { place, pace: Pace::Once, text }]
@@ -222,7 +228,13 @@ impl Narrator {
                     Effect::PutBack { .. } => format!("{name}: "),
                     _ => String::new(),
                 };
-                said(Tone::Plain, format!("{head}{why}{} ({})", done(detail, &doing), milliseconds(took_ms)))
+                let what = match detail {
+                    Detail::Swapped { path, version } if self.uses_images => {
+                        format!("{path} names the image of {version}")
+                    }
+                    _ => done(detail, &doing),
+                };
+                said(Tone::Plain, format!("{head}{why}{what} ({})", milliseconds(took_ms)))
             }
             EffectResult::Skipped { why } => said(Tone::Faint, format!("{head}{name}: nothing to do, {why}")),
             EffectResult::AlreadyDone { why } => said(Tone::Plain, format!("{head}{name}: already done, {why}")),
