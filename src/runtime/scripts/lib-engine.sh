@@ -34,7 +34,5 @@ report_container_exit() {
     esac
 }
 
-# Prints the time as the engines and journalctl accept it. Without support for nanoseconds, it is rounded down.
-timestamp() {
-    date +%s.%N | sed 's/\.[^0-9].*//; s/\.$//; s/\(\.......\).*/\1/'
-}
+# Compose deletes a container's log when it replaces the container. The newest lines are saved under this prefix and the container's ID.
+saved_log=/run/quorate/compose.$name.log

@@ -1,8 +1,9 @@
 # Starts the container, and waits until etcd runs in it or it has failed. Further arguments: SECONDS LINES.
 main() {
-    seconds=$1 lines=$2 since=$(timestamp)
+    seconds=$1 lines=$2 since=$(date +%s.%N | sed 's/\.[^0-9].*//; s/\.$//; s/\(\.......\).*/\1/')
     now
     start_time=$now
+    if [ -n "$compose_file" ] && find_container; then save_log; fi
     if [ -n "$unit" ]; then start_by_unit; else start_by_compose; fi
     until find_container_process "$data"; do
         now
@@ -18,6 +19,12 @@ main() {
     finish ok
 }
 
+save_log() {
+    mkdir -p -- "${saved_log%/*}" || return 0
+    find "${saved_log%/*}" -maxdepth 1 -name "${saved_log##*/}.*" -mmin +1440 -exec rm -f -- {} +
+    "$engine" logs --timestamps --tail 2000 -- "$container" 2>&1 | cut -b 1-600 >"$saved_log.$container"
+} 2>/dev/null
+
 start_by_unit() {
     # Earlier failures count toward the unit's start limit.
     systemctl reset-failed -- "$unit" >/dev/null 2>&1
@@ -29,7 +36,6 @@ start_by_unit() {
 # Compose creates a new container if the image or an option has changed. The host already has the image.
 start_by_compose() {
     [ -n "$name" ] || refuse missing "the member's service in $compose_file is unknown"
-    find_compose_project "$compose_file" "$name" || refuse failed "$compose_error"
     code=0 output=''
     find_container_process "$data" || output=$(compose "$seconds" up --detach --no-deps --no-build --pull never "$name" 2>&1) || code=$?
     [ "$code" != 0 ] || output=
