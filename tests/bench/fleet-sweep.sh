@@ -14,7 +14,8 @@ QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 clusters=${1:-50} parallelism=${2:-10} version=3.5.33
 need_root
 [[ $QUORATE_PROFILE != release ]] || (cd "$REPO" && cargo build --release --bin quorate 2>&1 | tail -n 1)
-start_lab 3
+# With the default ciphers, whichever build is measured.
+QUORATE_PROFILE=release start_lab 3
 lab_etcd "$version"
 
 mkdir "$WORK/spec"
