@@ -142,10 +142,14 @@ impl<'w> Task<'_, 'w> {
             let through = observation.leader_of_others(self.name).or(self.peers().first());
             if !judgement.passes() {
                 obstacle = judgement.waiting.join("; ");
+            } else if matches!(request, MemberRequest::Promote(_)) && !self.has_caught_up(&observation).await? {
+                // etcd still promotes a learner that has died since it caught up, and the cluster may then lack quorum.
+                obstacle = format!("{} no longer responds, or has fallen behind", self.name);
             } else if let Some(through) = through.filter(|_| applied == 0 && !is_accepted) {
                 match world.member(through)?.client.change_members(request).await {
                     Ok(()) => {
                         is_accepted = true;
+                        "etcd accepted it, but a member has not applied it".clone_into(&mut obstacle);
                         continue;
                     }
                     Err(error @ EtcdError::Denied { .. }) => return Err(error.into()),
@@ -154,6 +158,34 @@ impl<'w> Task<'_, 'w> {
             }
             world.clock.sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Observes until `obstacle` finds none. Returns the last one if the gate timeout passes first.
+    async fn wait_for(
+        &self,
+        obstacle: impl Fn(&GateObservation) -> Option<String>,
+        observer: &mut Observer<'_>,
+    ) -> Result<GateObservation, (String, Duration)> {
+        let world = self.performer.world;
+        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.gate_timeout.duration());
+        loop {
+            let observation = observer.observation(&[], true).await;
+            let Some(reasons) = obstacle(&observation) else { return Ok(observation) };
+            if started.elapsed() > timeout {
+                return Err((reasons, timeout));
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn has_caught_up(&self, observation: &GateObservation) -> Result<bool, ExecuteError> {
+        let within = self.performer.world.cluster.rollout.catch_up_timeout;
+        let caught_up = [Gate::CaughtUp { member: self.name.clone(), entries: CAUGHT_UP_ENTRIES, within }];
+        // A learner cannot authenticate clients, so it may not report its index. etcd then decides alone.
+        Ok(match observation.members.get(self.name).and_then(|observed| observed.known()) {
+            Some(_) => judge(&caught_up, observation, Duration::ZERO).passes(),
+            None => self.member()?.client.version().await.is_ok(),
+        })
     }
 
     async fn remove(&self, id: MemberId, gates: &[Gate], observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
@@ -207,6 +239,17 @@ impl<'w> Task<'_, 'w> {
                 return Ok(first);
             }
             // The restart shows that its config file works, while the cluster does not depend on it yet.
+            if !joining.as_learner {
+                // It already votes, so it is stopped only while all others are healthy.
+                let obstacle = |observation: &GateObservation| {
+                    let judgement = judge(&self.step.after, observation, Duration::MAX);
+                    (!judgement.passes()).then(|| judgement.waiting.join("; "))
+                };
+                if let Err((reasons, waited)) = self.wait_for(obstacle, observer).await {
+                    let reason = format!("{} was not restarted: {reasons}, after {waited:.0?}", self.name);
+                    return Ok(EffectResult::failed(&reason, Vec::new()));
+                }
+            }
             self.stop(observer).await?;
         }
         observer.forget(self.name);
@@ -244,14 +287,9 @@ impl<'w> Task<'_, 'w> {
         let (started, within) = (world.clock.stopwatch(), world.cluster.rollout.catch_up_timeout);
         let what = format!("waiting for {} to catch up", self.name);
         (self.performer.events)(Event::slow_operation(self.step.id, what, Some(within.duration())));
-        let caught_up = [Gate::CaughtUp { member: self.name.clone(), entries: CAUGHT_UP_ENTRIES, within }];
         let id = loop {
             let observation = observer.observation(&[], false).await;
-            // A learner cannot authenticate clients, so it may not report its index. etcd then decides alone.
-            let is_ready = match observation.members.get(self.name).and_then(|observed| observed.known()) {
-                Some(_) => judge(&caught_up, &observation, Duration::ZERO).passes(),
-                None => self.member()?.client.version().await.is_ok(),
-            };
+            let is_ready = self.has_caught_up(&observation).await?;
             if let Some(entry) = self.entry(joining, &observation).filter(|entry| is_ready && !entry.name.is_empty()) {
                 break entry.id;
             }
@@ -289,7 +327,17 @@ impl<'w> Task<'_, 'w> {
 
     /// Returns `None` if the promotion took effect after all, because the cluster may then depend on the member.
     async fn undo(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<Option<Vec<String>>, ExecuteError> {
-        let observation = observer.observation(&[], false).await;
+        // Without a member list, the member would seem to have been removed already.
+        let obstacle = |observation: &GateObservation| {
+            let has_list = observation.responding().any(|(name, _)| self.peers().contains(name));
+            (!has_list).then(|| "no other voter responds".to_owned())
+        };
+        let observation = self.wait_for(obstacle, observer).await;
+        let observation = observation.map_err(|(reasons, waited)| ExecuteError::OthersUnwell {
+            member: self.name.clone(),
+            reasons,
+            waited,
+        })?;
         match self.entry(joining, &observation) {
             Some(entry) if joining.as_learner && !entry.is_learner => return Ok(None),
             Some(entry) => {

@@ -63,6 +63,11 @@ pub(crate) trait ServiceFacts {
     /// The systemd unit that the member's process belongs to.
     fn unit_name(&self) -> Option<&str>;
 
+    /// Whether the service starts at boot, in a way that retiring the member turns off.
+    fn is_enabled(&self) -> bool {
+        false
+    }
+
     /// Describes the service if it is installed.
     fn describe_existing(&self) -> Option<String>;
 

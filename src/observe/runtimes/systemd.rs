@@ -70,6 +70,10 @@ impl ServiceFacts for UnitFacts {
         Some(&self.name)
     }
 
+    fn is_enabled(&self) -> bool {
+        self.file_state == "enabled"
+    }
+
     fn describe_existing(&self) -> Option<String> {
         (self.load_state != "not-found").then(|| format!("the unit {} ({})", self.name, self.load_state))
     }

@@ -7,7 +7,7 @@ use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{Action, Step};
 use crate::plan::path::target::Transition;
 use crate::plan::rules::PlanRule;
-use crate::plan::steps::readd;
+use crate::plan::steps::{readd, upgrade};
 use crate::plan::summary::estimate;
 use crate::plan::survey::Survey;
 use crate::spec::model::Cluster;
@@ -44,6 +44,10 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings:
             None => findings.pass(PlanRule::QuorumWithoutMember, text),
             Some(_) => findings.later(PlanRule::QuorumWithoutMember, format!("once all members are up, {text}")),
         }
+        return;
+    }
+    // Starting a stopped member disrupts no other.
+    if !survey.members.iter().any(|member| upgrade::needs_change(member, way)) {
         return;
     }
     let (from, to) = (way.from.minor(), way.to.minor());

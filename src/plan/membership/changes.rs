@@ -1,8 +1,8 @@
 //! Compares the declared members with the member list and the hosts.
 
-use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember};
-use crate::plan::Input;
+use crate::observe::inventory::{Alarm, EtcdFacts, HostFacts, ListedMember};
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::{Input, host_of};
 use crate::spec::model::{Cluster, Member};
 use crate::units::{ClusterId, MemberId, MemberName, Version};
 
@@ -64,7 +64,7 @@ impl<'a> Changes<'a> {
         let (mut all, mut kept) = (Vec::new(), Vec::new());
         for declared in &input.cluster.members {
             let member = *survey.member(&declared.name)?;
-            let entry = entry(&member, &newest.members);
+            let entry = entry(input.cluster, declared, &member, &newest.members);
             let is_half_added = entry.is_none_or(|entry| entry.is_learner || entry.name.is_empty());
             let is_resumed = input.cut_off && is_half_added && !has_foreign_data(&member, newest);
             let is_rebuilt = replace.contains(&declared.name) || is_resumed;
@@ -78,7 +78,8 @@ impl<'a> Changes<'a> {
         }
         for declared in &input.cluster.absent {
             let Some(&member) = survey.member(&declared.name) else { continue };
-            let (entry, retires) = (entry(&member, &newest.members), has_remains(input.cluster, &member, newest));
+            let (entry, retires) =
+                (entry(input.cluster, declared, &member, &newest.members), has_remains(input.cluster, &member, newest));
             if entry.is_some() || retires {
                 all.push(Change { declared, member, entry, retires, joins: false });
             }
@@ -114,8 +115,21 @@ impl<'a> Changes<'a> {
 }
 
 /// Returns the member's entry. The name also finds a member that responds under an ID that is no longer listed.
-fn entry<'l>(member: &SurveyedMember<'_>, list: &'l [ListedMember]) -> Option<&'l ListedMember> {
-    member.entry_in(list).or_else(|| list.iter().find(|listed| listed.name == member.view.name.as_str()))
+fn entry<'l>(
+    spec: &Cluster,
+    declared: &Member,
+    member: &SurveyedMember<'_>,
+    list: &'l [ListedMember],
+) -> Option<&'l ListedMember> {
+    let named = || list.iter().find(|listed| listed.name == declared.name.as_str());
+    // A member that never started has no name. If its host is empty or gone, only the spec has its URL.
+    let is_own = |url: &String| {
+        let is_derived = declared.peer_url.is_none() && !spec.runtime.is_managed();
+        *url == spec.peer_url(declared) || (is_derived && host_of(url) == Some(declared.address.as_str()))
+    };
+    let is_unstarted = |listed: &&ListedMember| listed.name.is_empty() && listed.peer_urls.iter().any(is_own);
+    let unstarted = || list.iter().find(is_unstarted).filter(|_| member.facts().is_none());
+    member.entry_in(list).or_else(named).or_else(unstarted)
 }
 
 fn has_foreign_data(member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
@@ -133,7 +147,10 @@ fn is_partly_created(member: &SurveyedMember<'_>) -> bool {
 fn has_remains(spec: &Cluster, member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
     let Some(facts) = member.facts() else { return false };
     let has_other_name = facts.option("name").is_some_and(|name| name.value != member.view.name.as_str());
-    // An adopted member keeps its unit, so it is retired once it has neither data nor a process.
-    let is_retired = !spec.runtime.is_managed() && matches!(member.standing, MemberState::NeverStarted { .. });
+    // An adopted member keeps its unit, so it is retired once it has neither data nor a process, and a reboot would not
+    // start it.
+    let is_enabled = member.host().and_then(HostFacts::service).is_some_and(|service| service.is_enabled());
+    let is_empty = matches!(member.standing, MemberState::NeverStarted { .. });
+    let is_retired = !spec.runtime.is_managed() && is_empty && !is_enabled;
     !(has_other_name || has_foreign_data(member, cluster) || is_retired)
 }

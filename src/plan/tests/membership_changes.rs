@@ -162,6 +162,39 @@ fn a_half_added_member_is_rebuilt_only_after_an_interrupted_run() {
 }
 
 #[test]
+fn a_member_that_never_started_is_found_by_its_declared_url() {
+    let half_added = || {
+        let situation = with_members("3.5.33", 4).not_created("m4");
+        let url = situation.cluster.peer_url(&situation.cluster.members[3]);
+        situation.every_etcd(|etcd| {
+            etcd.members.push(crate::observe::inventory::ListedMember {
+                id: crate::units::MemberId(u64::MAX),
+                name: String::new(),
+                peer_urls: vec![url.clone()],
+                client_urls: Vec::new(),
+                is_learner: true,
+            });
+        })
+    };
+    assert_eq!(outline(&half_added().interrupted().changed(&[])), "backup m2, remove m4, create m4, join m4");
+    assert_eq!(outline(&half_added().absent("m4").unreachable("m4").changed(&[])), "backup m2, remove m4");
+}
+
+#[test]
+fn an_adopted_member_without_data_is_still_disabled() {
+    let emptied = || healthy("3.5.33").down("m3").facts("m3", |facts| facts.data_dir.has_member = false).absent("m3");
+    assert_eq!(outline(&emptied().changed(&[])), "backup m2, remove m3, retire m3");
+    let disabled = emptied().unlisted("m3").unit("m3", |unit| unit.file_state = "disabled".to_owned());
+    assert!(disabled.membership(&[]).is_none());
+}
+
+#[test]
+fn a_stopped_member_of_two_is_started_without_allow_downtime() {
+    let plan = with_members("3.5.33", 2).down("m1").without_leader().plan().unwrap();
+    assert!(plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })));
+}
+
+#[test]
 fn a_host_that_now_serves_another_cluster_is_left_alone() {
     let situation = with_members("3.5.33", 4).in_other_cluster("m4");
     assert!(situation.rules_against(&["m4"]).contains(&"one-cluster".to_owned()));
