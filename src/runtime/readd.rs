@@ -22,7 +22,7 @@ pub struct DataState {
     /// Whether data has already been moved aside under this ID.
     pub set_aside: bool,
     /// Whether an empty directory is staged.
-    ready: bool,
+    pub(crate) ready: bool,
 }
 
 pub async fn inspect_data(host: &Host, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError> {

@@ -115,7 +115,7 @@ impl Backups for SimBackups<'_> {
         Ok(StoredBackup { dir: PathBuf::new(), _plain: None, detail, prune_problem: None })
     }
 
-    /// No member is ever removed from the model.
+    /// The model never marks a current member as removed.
     async fn removed_members(&self, _dir: &Path, _members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {
         Ok(Vec::new())
     }

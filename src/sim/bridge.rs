@@ -21,18 +21,19 @@ use crate::execute::wait::millis;
 use crate::execute::world::{facts_of, site};
 use crate::journal::{Effect, Ending, Entry};
 use crate::observe::inventory::Inventory;
-use crate::plan::model::{Action, MemberAction, Plan, ReleasePin, Step};
+use crate::plan::model::{Action, Kind, MemberAction, Plan, ReleasePin, Step};
 use crate::runtime::Site;
 use crate::sim::backups::SimBackups;
 use crate::sim::controller::{Halt, Sim};
 use crate::sim::invariants::CurrentRun;
 use crate::sim::journal::{SimJournal, SimProbe};
 use crate::sim::mutation::Mutation;
-use crate::sim::render::{ARCH, BINARY, DATA_DIR};
+use crate::sim::render::{ARCH, BINARY, DATA_DIR, number_of};
 use crate::sim::replacement_files::run_id;
 use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::truth::Truth;
 use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
+use crate::spec::model::Member;
 use crate::units::Sha256;
 
 /// A run that takes longer than this many virtual milliseconds is stuck.
@@ -43,6 +44,8 @@ pub struct ActiveRun<'a> {
     pub sim: &'a mut Sim,
     pub plan: &'a Plan,
     pub number: u32,
+    /// The hosts that the run is connected to.
+    pub hosts: Vec<MemberNo>,
     pub hand: CurrentRun,
     pub journal: Vec<Entry>,
     /// The effect whose intent is journaled and whose outcome is not.
@@ -166,12 +169,14 @@ impl<'a> Bridge<'a> {
     /// Waits for this many virtual milliseconds.
     pub async fn pass(&self, duration: u64) {
         let due = self.world(|world| world.now) + duration;
-        poll_fn(|_| {
+        poll_fn(|context| {
             self.with(|run| {
                 if run.halt.is_none() && run.sim.world.now >= due {
                     return Poll::Ready(());
                 }
                 run.next_timer = Some(run.next_timer.map_or(due, |at| at.min(due)));
+                // A large `join_all` polls only the futures that were woken.
+                context.waker().wake_by_ref();
                 Poll::Pending
             })
         })
@@ -251,8 +256,15 @@ impl Sim {
         let (id, cluster, is_supervised) = (run_id(number), self.scenario.cluster.clone(), self.scenario.is_supervised);
         let release_dir = |pin: &ReleasePin| ((pin.version.clone(), pin.arch.clone()), PathBuf::new());
         let release_dirs: BTreeMap<_, _> = plan.releases.iter().map(release_dir).collect();
+        let leaves = |member: &&Member| plan.removes(&member.name) && facts_of(inventory, &member.name).is_some();
+        let stays = |member: &&Member| {
+            plan.kind != Kind::Recover || inventory.member(&member.name).is_some_and(|view| view.host.known().is_some())
+        };
+        let connected: Vec<&Member> =
+            cluster.members.iter().filter(stays).chain(cluster.absent.iter().filter(leaves)).collect();
+        let hosts: Vec<MemberNo> = connected.iter().filter_map(|member| number_of(&self.world, &member.name)).collect();
         let mut sites = Vec::new();
-        for member in &cluster.members {
+        for member in &connected {
             // The scenario declares only valid paths.
             let declared = site(&cluster, &member.name, None).expect("a simulated member has a site");
             sites.push(Site { binary: BINARY.to_owned(), data_dir: DATA_DIR.to_owned(), ..declared });
@@ -263,6 +275,7 @@ impl Sim {
             sim: self,
             plan,
             number,
+            hosts: hosts.clone(),
             hand,
             journal: Vec::new(),
             effect: None,
@@ -273,11 +286,11 @@ impl Sim {
             missed: 0,
         };
         let bridge = Bridge { run: Mutex::new(run), epoch: Instant::now() };
-        let simulated: Vec<SimMember<'_>> = (cluster.members.iter().enumerate())
+        let simulated: Vec<SimMember<'_>> = (hosts.into_iter().zip(&connected))
             .map(|(no, member)| SimMember { bridge: &bridge, no, label: member.name.as_str(), is_supervised })
             .collect();
         let mut members = BTreeMap::new();
-        for ((declared, member), site) in cluster.members.iter().zip(&simulated).zip(&sites) {
+        for ((declared, member), site) in connected.iter().zip(&simulated).zip(&sites) {
             let handle = MemberHandle {
                 runtime: Box::new(*member),
                 host: member,

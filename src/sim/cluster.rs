@@ -60,7 +60,8 @@ impl World {
             return;
         }
         let mut lowest: Option<Minor> = None;
-        for no in 0..self.members.len() {
+        let list = self.members[leader].data.applied().list;
+        for no in (0..self.members.len()).filter(|&no| list.seats[no].is_some()) {
             let responds =
                 self.members[no].serves() && self.connected(leader, no) && now >= self.version_hidden_until[no];
             let Some(release) = self.members[no].runs().filter(|_| responds) else { return };

@@ -7,10 +7,11 @@ use crate::observe::inventory::Inventory;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::restore::{Begin, RestoreInput};
 use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
-use crate::plan::{Creation, Input, plan, restore, rollback};
+use crate::plan::{Creation, Input, membership, plan, restore, rollback};
 use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::scenario::KNOWLEDGE;
+use crate::units::MemberName;
 
 /// The planner's decision.
 pub(super) enum Decision {
@@ -24,8 +25,8 @@ pub(super) enum Decision {
 }
 
 impl Sim {
-    pub(super) fn decide(&self, command: Command, inventory: &Inventory) -> Decision {
-        let input = Input {
+    fn input<'a>(&'a self, inventory: &'a Inventory, templates: &'a Templates) -> Input<'a> {
+        Input {
             cluster: &self.scenario.cluster,
             state_dir: Path::new("/srv/.quorate"),
             inventory,
@@ -37,10 +38,27 @@ impl Sim {
             cut_off: self.cut_off,
             until: None,
             modules_dir: None,
-            templates: &Templates::default(),
-        };
+            templates,
+        }
+    }
+
+    /// Plans as a session does: first for the member list, and otherwise without the absent members.
+    pub(super) fn decide(&self, command: Command, replace: &[MemberName], inventory: &mut Inventory) -> Decision {
+        let templates = Templates::default();
+        if command == Command::Apply
+            && let Some(planned) = membership::plan(&self.input(inventory, &templates), replace)
+        {
+            return planned.map_or_else(Decision::Refused, |plan| Decision::Plan(Box::new(plan)));
+        }
+        if command == Command::Recover {
+            let request = self.recovery_request(inventory);
+            let planned = membership::recover::plan(&self.input(inventory, &templates), &request);
+            return planned.map_or_else(Decision::Refused, |plan| Decision::Plan(Box::new(plan)));
+        }
+        self.drop_absent(inventory);
+        let input = self.input(inventory, &templates);
         match command {
-            Command::Apply => match plan(&input) {
+            Command::Apply | Command::Recover => match plan(&input) {
                 Ok(plan) if plan.is_empty() => Decision::Nothing,
                 Ok(plan) => Decision::Plan(Box::new(plan)),
                 Err(refusals) => Decision::Refused(refusals),

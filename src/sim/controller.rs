@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::journal::Ending;
-use crate::plan::model::{Action, Plan, Refusal};
+use crate::observe::inventory::Inventory;
+use crate::plan::model::{Action, Kind, Plan, Refusal};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::RollbackMethod;
 use crate::plan::{Held, basis, replacing};
@@ -13,9 +14,11 @@ use crate::sim::commands::Decision;
 use crate::sim::invariants::CurrentRun;
 use crate::sim::mutation::Mutation;
 use crate::sim::past_runs::PastRuns;
+use crate::sim::recoveries::Recovery;
 use crate::sim::render::Renderer;
 use crate::sim::scenario::Scenario;
 use crate::sim::world::World;
+use crate::units::MemberName;
 
 /// Why a controller stopped.
 #[derive(Debug, Clone, Copy)]
@@ -33,6 +36,7 @@ pub enum Command {
     Apply,
     Rollback(RollbackMethod),
     Restore(Begin),
+    Recover,
 }
 
 /// The outcome of one command.
@@ -69,6 +73,8 @@ pub struct Counts {
     pub swapped_back: u32,
     /// Times the data of a whole cluster was replaced.
     pub replaced: u32,
+    /// Changes of the member list that etcd proposed.
+    pub list_changes: u32,
 }
 
 pub struct Sim {
@@ -82,6 +88,7 @@ pub struct Sim {
     /// The outcome of the last command, if the trial ended with it.
     pub last: Option<Applied>,
     pub(super) past: PastRuns,
+    pub(super) recovery: Recovery,
     /// The backed-up state, if the trial uses a backup.
     pub(super) saved: Option<Saved>,
     /// The clusters that were assembled from the backup on the controller, by run.
@@ -96,7 +103,8 @@ pub struct Sim {
 }
 
 impl Sim {
-    pub fn new(scenario: Scenario, world: World, mutation: Option<Mutation>) -> Self {
+    pub fn new(scenario: Scenario, mut world: World, mutation: Option<Mutation>) -> Self {
+        world.learners_respond_early = mutation == Some(Mutation::PromotesEarly);
         Self {
             world,
             scenario,
@@ -106,6 +114,7 @@ impl Sim {
             counts: Counts::default(),
             last: None,
             past: PastRuns::default(),
+            recovery: Recovery::default(),
             saved: None,
             packed: BTreeMap::new(),
             assembled: 0,
@@ -189,8 +198,9 @@ impl Sim {
 
     /// Runs the rungs in order, as `apply` does.
     fn run_rungs(&mut self, command: Command) -> Result<Applied, Halt> {
+        let mut replace = self.scenario.replace.clone();
         loop {
-            let (applied, more) = self.run_rung(command)?;
+            let (applied, more) = self.run_rung(command, &std::mem::take(&mut replace))?;
             if !more || !matches!(applied, Applied::Ended(Ending::Succeeded)) {
                 return Ok(applied);
             }
@@ -198,14 +208,15 @@ impl Sim {
     }
 
     /// Also returns whether another rung was forecast after this one.
-    fn run_rung(&mut self, command: Command) -> Result<(Applied, bool), Halt> {
+    fn run_rung(&mut self, command: Command, replace: &[MemberName]) -> Result<(Applied, bool), Halt> {
         self.instruction()?;
         let span = self.world.rng.between(200, 1500);
         self.world.advance(span);
         let holds = command == Command::Apply && self.scenario.cluster.rollout.hold_before.is_some();
         let mut hand = CurrentRun {
             command,
-            revision: self.world.acknowledged.1,
+            // A recovery backs up what the survivor has.
+            revision: if command == Command::Recover { 0 } else { self.world.acknowledged.1 },
             instruction: self.world.instructions,
             pauses: holds && self.held.is_none(),
             listed: self.world.listed(),
@@ -216,7 +227,7 @@ impl Sim {
         if let Some(mutation) = self.mutation {
             mutation.change_inventory(&mut inventory, command, &self.world.releases);
         }
-        let mut plan = match self.decide(command, &inventory) {
+        let mut plan = match self.decide(command, replace, &mut inventory) {
             Decision::Plan(plan) => *plan,
             Decision::Nothing => {
                 self.check_nothing_to_do(command);
@@ -228,12 +239,14 @@ impl Sim {
                 return Ok((Applied::Choices { points }, false));
             }
             Decision::Refused(refusals) => {
-                let rules: Vec<_> = refusals.iter().map(|refusal| refusal.rule.clone()).collect();
+                let rules: Vec<_> =
+                    refusals.iter().map(|refusal| format!("{} ({})", refusal.rule, refusal.seen)).collect();
                 self.world.log(|_| format!("no plan: {}", rules.join(", ")));
                 self.check_refusals(&refusals);
                 return Ok((Applied::Refused(refusals), false));
             }
         };
+        self.check_survivor(&plan);
         if command != Command::Restore(Begin::Anew) {
             self.check_replacement_exclusive(&plan);
         }
@@ -255,6 +268,9 @@ impl Sim {
         };
         if waits {
             inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
+            if !matches!(plan.kind, Kind::Membership | Kind::Recover) {
+                self.drop_absent(&mut inventory);
+            }
             let differs = replacing::differs(&plan, &inventory).is_some();
             if differs || !basis::differences(&plan.basis, &basis::from_inventory(&inventory)).is_empty() {
                 self.world.log(|_| "the plan is stale".to_owned());
@@ -265,6 +281,11 @@ impl Sim {
         let ending = self.execute(&plan, &inventory, hand)?;
         self.counts.rungs += u32::from(ending == Ending::Succeeded);
         Ok((Applied::Ended(ending), !plan.later.is_empty()))
+    }
+
+    /// Only a membership change involves the members that are declared absent.
+    pub(super) fn drop_absent(&self, inventory: &mut Inventory) {
+        inventory.members.retain(|view| self.scenario.cluster.absent.iter().all(|absent| absent.name != view.name));
     }
 
     /// Members move to the declared version only after this.

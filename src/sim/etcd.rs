@@ -5,8 +5,8 @@ use std::time::Duration;
 use tonic::async_trait;
 
 use crate::etcd::{
-    Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, PageMismatch, StatusAnswer,
-    V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
+    Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest, PageMismatch,
+    StatusAnswer, V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
 };
 use crate::execute::ExecuteError;
 use crate::execute::environment::Observer;
@@ -15,11 +15,12 @@ use crate::observe::QuickOptions;
 use crate::observe::inventory::{EtcdFacts, Observed};
 use crate::sim::bridge::{ActiveRun, Bridge, SimMember};
 use crate::sim::host::CONNECT_TIMEOUT;
+use crate::sim::member_list::{ListChange, peer_url};
 use crate::sim::mutation::Mutation;
 use crate::sim::render::fold;
 use crate::sim::world::{MemberNo, Release, TICK, World};
 use crate::spec::model::Toggle;
-use crate::units::{MemberId, MemberName, Minor, Revision, Sha256};
+use crate::units::{MemberId, MemberName, Minor, RaftIndex, Revision, Sha256};
 
 /// The duration of an observation, normally and when a member is unresponsive.
 const OBSERVATION_TIME: u64 = 20;
@@ -49,23 +50,26 @@ pub fn v2_tree(release: &Release, revision: u64, digest: u64) -> V2Tree {
 #[async_trait]
 impl Observer for Bridge<'_> {
     async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)> {
-        let any_unreachable = self.world(|world| (0..world.members.len()).any(|no| !world.reachable(no)));
+        let any_unreachable = self.with(|run| run.hosts.iter().any(|&no| !run.sim.world.reachable(no)));
         self.pass(if any_unreachable { UNRESPONSIVE_OBSERVATION_TIME } else { OBSERVATION_TIME }).await;
         self.with(|run| {
             let hides_version = run.is_rolling_back() && run.sim.mutated(Mutation::PutBackTooLate);
             let sim = &mut *run.sim;
             let mut answers = Vec::with_capacity(sim.world.members.len());
-            for (no, member) in sim.world.members.iter().enumerate() {
+            for &no in &run.hosts {
                 let mut seen = sim.renderer.answer(&sim.world, no);
                 if let Observed::Known(facts) = &mut seen {
                     if options.health == Toggle::Off {
                         facts.unhealthy = None;
                     }
+                    if sim.mutated(Mutation::PromotesEarly) && !sim.world.list().is_voter(no) {
+                        facts.raft_applied_index = Some(RaftIndex(u64::MAX));
+                    }
                     if hides_version {
                         facts.cluster_version = None;
                     }
                 }
-                answers.push((member.name.clone(), seen));
+                answers.push((sim.world.members[no].name.clone(), seen));
             }
             run.observed = sim.world.truth();
             if run.is_rolling_back() {
@@ -169,6 +173,17 @@ impl<'a> SimMember<'a> {
         self.request(request, |run| run.sim.world.members[no].data.digest_at(revision.0)).await
     }
 
+    async fn disarm(&self, member: MemberId, kind: &str) -> Result<(), EtcdError> {
+        self.propose("Alarm", |run| {
+            let world = &mut run.sim.world;
+            if world.alarm.is_some_and(|(no, raised)| world.members[no].id == member && raised == kind) {
+                world.alarm = None;
+            }
+            true
+        })
+        .await
+    }
+
     fn unmodeled<T>(&self, request: &str) -> Result<T, EtcdError> {
         Err(self.bridge.unmodeled_request(self.label, request))
     }
@@ -185,15 +200,15 @@ impl EtcdAdmin for SimMember<'_> {
     }
 
     async fn alarms(&self) -> Result<Vec<crate::etcd::Alarm>, EtcdError> {
-        self.unmodeled("Alarm")
+        Ok(self.facts("Alarm").await?.alarms)
     }
 
-    async fn disarm_no_space(&self, _member: MemberId) -> Result<(), EtcdError> {
-        self.unmodeled("Alarm (disarm)")
+    async fn disarm_no_space(&self, member: MemberId) -> Result<(), EtcdError> {
+        self.disarm(member, "NOSPACE").await
     }
 
-    async fn disarm_corrupt(&self, _member: MemberId) -> Result<(), EtcdError> {
-        self.unmodeled("Alarm (disarm)")
+    async fn disarm_corrupt(&self, member: MemberId) -> Result<(), EtcdError> {
+        self.disarm(member, "CORRUPT").await
     }
 
     fn deadline(&self) -> Duration {
@@ -252,6 +267,10 @@ impl EtcdAdmin for SimMember<'_> {
         let no = self.no;
         self.propose("MoveLeader", |run| {
             let world = &mut run.sim.world;
+            if world.changes_members {
+                // The leader first sends its newest entries. That matters where the transferee needs its vote.
+                world.raft_tick();
+            }
             let transferee = world.members.iter().position(|member| member.id == to);
             transferee.is_some_and(|transferee| world.members[no].leads() && world.transfer_leadership(transferee))
         })
@@ -376,7 +395,27 @@ impl EtcdAdmin for SimMember<'_> {
         self.unmodeled("delete v2 accounts")
     }
 
-    async fn change_members(&self, _request: crate::etcd::MemberRequest<'_>) -> Result<(), EtcdError> {
-        self.unmodeled("a membership change")
+    /// Reports success if the change was proposed, although it may be committed later or never.
+    async fn change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError> {
+        let through = self.no;
+        let proposed = self.propose("a membership change", |run| {
+            let world = &run.sim.world;
+            let list = world.members[through].data.applied().list;
+            let change = match request {
+                MemberRequest::Add { peer_urls, as_learner } => (0..world.members.len())
+                    .find(|&no| peer_urls == [peer_url(no)])
+                    .map(|no| ListChange::Add { no, as_learner: as_learner && world.releases[0].learners }),
+                MemberRequest::Promote(id) => list.find(id).map(ListChange::Promote),
+                MemberRequest::Remove(id) => list.find(id).map(ListChange::Remove),
+            };
+            let Some(change) = change else { return false };
+            run.check_change(change);
+            let is_proposed = run.sim.world.propose_change(through, change);
+            run.sim.counts.list_changes += u32::from(is_proposed);
+            is_proposed
+        });
+        proposed.await?;
+        self.bridge.pass(2 * TICK).await;
+        Ok(())
     }
 }

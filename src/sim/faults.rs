@@ -11,6 +11,9 @@ const LAST_INSTRUCTION: [u64; 3] = [60, 130, 260];
 /// The maximum duration of a temporary fault.
 const MAX_DURATION: u64 = 90_000;
 
+/// The chance of an outage at each effect of a membership change, while any are left.
+const OUTAGE_PERCENT: u64 = 25;
+
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Kind {
     HostReboots {
@@ -150,14 +153,43 @@ impl World {
         }
     }
 
+    /// Called when an effect changes the membership of `target`. Sometimes schedules an outage: several faults within the
+    /// next seconds. Faults that are drawn independently seldom overlap in such a short effect.
+    pub fn maybe_outage(&mut self, target: MemberNo) {
+        if self.outages == 0 || !self.rng.percent(OUTAGE_PERCENT) {
+            return;
+        }
+        self.outages -= 1;
+        for member in 0..self.members.len() {
+            if !self.rng.percent(if member == target { 70 } else { 50 }) {
+                continue;
+            }
+            let duration = self.rng.pick(&[5, 20, 60, 400]) * TICK;
+            let kind = self.rng.pick(&[
+                Kind::Killed,
+                Kind::HostReboots { takes: duration },
+                Kind::PortClosed { duration },
+                Kind::PortClosed { duration },
+                Kind::HostCut { duration },
+                Kind::Partitioned { duration },
+            ]);
+            let due = Some(self.now + self.rng.pick(&[0, 0, 1, 2, 4, 8, 15, 30]) * TICK);
+            self.faults.push(Fault { kind, member, at_instruction: 0, delay: 0, due });
+        }
+    }
+
     fn inject(&mut self, fault: &Fault) {
         let (no, now) = (fault.member, self.now);
+        if self.members[no].is_gone() {
+            return;
+        }
         self.injected += 1;
         self.log(|world| format!("FAULT {:?} at {}", fault.kind, world.members[no].name));
         match fault.kind {
             Kind::HostReboots { takes } => {
                 self.members[no].process = None;
                 self.members[no].cancel_restart();
+                self.members[no].next_start_args.clear();
                 self.members[no].boots_at = Some(now + takes.max(TICK));
                 self.invariants.killed_by_fault[no] = true;
             }
@@ -212,6 +244,7 @@ impl World {
     /// Ends every fault, as the cluster's operators would. Members that are down stay down.
     pub fn heal(&mut self) {
         self.faults.clear();
+        self.outages = 0;
         self.log(|_| "all faults are over".to_owned());
         for no in 0..MAX_MEMBERS {
             for until in [

@@ -11,11 +11,12 @@ use crate::observe::settings::FileEdit;
 use crate::observe::wal::WalTail;
 use crate::plan::model::Action;
 use crate::runtime::{
-    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, MemberHost, RaftSnapshot, Refusal, Replaced,
-    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
+    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, MemberHost, PortState, RaftSnapshot, Refusal,
+    Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
+use crate::sim::member_list;
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::{Data, UNDECIDED};
 use crate::sim::replacement_files::{point_path, run_number};
@@ -299,7 +300,9 @@ impl MemberHost for SimMember<'_> {
     }
 
     async fn inspect_data(&self, _at: DataPaths<'_>, _id: &str) -> Result<DataState, RuntimeError> {
-        Err(self.not_modeled("inspect the data of a re-added member"))
+        let no = self.no;
+        let holds_data = self.query("inspect the data", |run| run.sim.world.members[no].has_data).await?;
+        Ok(DataState { holds_data, has_database: holds_data, set_aside: false, ready: false })
     }
 
     async fn set_data_aside(&self, _at: DataPaths<'_>, _id: &str) -> Result<Option<String>, RuntimeError> {
@@ -326,7 +329,17 @@ impl MemberHost for SimMember<'_> {
         None
     }
 
-    async fn probe_port(&self, _address: &str, _port: &str) -> Result<crate::runtime::PortState, RuntimeError> {
-        Err(self.not_modeled("probe a port"))
+    async fn probe_port(&self, address: &str, _port: &str) -> Result<PortState, RuntimeError> {
+        let from = self.no;
+        self.query("probe a port", |run| {
+            let world = &run.sim.world;
+            let to = (0..world.members.len()).find(|&no| member_list::address(no) == address);
+            match to.filter(|&to| world.members[to].boots_at.is_none() && world.connected(from, to)) {
+                Some(to) if world.members[to].process.is_some() => PortState::Open,
+                Some(_) => PortState::Closed,
+                None => PortState::Unreachable,
+            }
+        })
+        .await
     }
 }

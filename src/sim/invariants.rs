@@ -124,7 +124,10 @@ impl World {
             self.violate("nothing-lost", what);
             return;
         }
-        for no in (0..self.members.len()).filter(|&no| self.members[no].has_data) {
+        // Members from before a forced start may have entries that it has discarded.
+        let is_comparable =
+            |no: &MemberNo| self.members[*no].has_data && self.members[*no].data.forced() == data.forced();
+        for no in (0..self.members.len()).filter(is_comparable) {
             let other = &self.members[no].data;
             let common = other.commit.min(data.commit);
             if other.log[common - 1].digest != data.log[common - 1].digest {
@@ -143,7 +146,7 @@ impl World {
         let leader = truth.leader;
         let ahead = leader.map_or(0, |leader| truth.members[leader].commit);
         let mut ready = 0;
-        for no in (0..truth.members.len()).filter(|&no| no != stopped) {
+        for no in self.present().filter(|&no| no != stopped) {
             let (name, member) = (&self.members[no].name, &truth.members[no]);
             if !member.serves {
                 return Some(format!("{name} is not serving"));
@@ -203,21 +206,25 @@ impl World {
         self.check_rung(no, to);
         // A rollback takes no backup, because the data is already backed up and a swap loses nothing.
         let is_apply = current.command == Command::Apply;
-        let covered = |backup: &&crate::sim::world::Backup| {
-            backup.verified && backup.instruction >= current.instruction && backup.revision >= current.revision
-        };
-        if is_apply && !self.backups.iter().any(|backup| covered(&backup)) {
+        if is_apply && !self.has_backup_for(current) {
             let what = format!("{name} is stopped without a verified backup of revision {} or later", current.revision);
             self.violate("backup-first", what);
         }
         if runs != to && !self.members[no].has_in_store(runs) && !self.invariants.saved_binary_removed[no] {
             self.violate("way-back", format!("{name} is stopped, but its old binary is not saved"));
         }
-        let last = (0..self.members.len()).all(|other| other == no || self.members[other].runs() == Some(to));
+        let last = self.present().all(|other| other == no || self.members[other].runs() == Some(to));
         let is_rung = self.releases[runs].version.minor() != self.releases[to].version.minor();
         if current.pauses && is_rung && last {
             self.violate("hold", format!("{name} is the last member, and the spec sets a pause before it"));
         }
+    }
+
+    /// Returns whether a verified backup has everything that was acknowledged when the run was planned.
+    pub fn has_backup_for(&self, current: &CurrentRun) -> bool {
+        self.backups.iter().any(|backup| {
+            backup.verified && backup.instruction >= current.instruction && backup.revision >= current.revision
+        })
     }
 
     fn readiness_problem(&self, no: MemberNo) -> Option<String> {
@@ -234,7 +241,7 @@ impl World {
 
     /// Checks that controllers never take two members down at once.
     pub fn check_only_one(&mut self, no: MemberNo) {
-        let other = (0..self.members.len()).find(|&other| other != no && self.invariants.down_by_us[other]);
+        let other = self.present().find(|&other| other != no && self.invariants.down_by_us[other]);
         if let Some(other) = other {
             let what = format!("{} is stopped while {} is down", self.members[no].name, self.members[other].name);
             self.violate("one-at-a-time", what);
@@ -262,7 +269,8 @@ impl World {
         }
         let name = self.members[no].name.clone();
         let led = self.invariants.ready.as_ref().is_some_and(|ready| ready.member == no && ready.led);
-        let others_left = (0..self.members.len())
+        let others_left = self
+            .present()
             .any(|other| other != no && self.members[other].serves() && self.members[other].runs() != Some(to));
         if led && others_left {
             self.violate(
@@ -340,6 +348,9 @@ impl World {
     pub fn check_start(&mut self, no: MemberNo) {
         self.check_start_in_replacement(no);
         self.check_settings_match_binary(no);
+        if self.changes_members {
+            self.check_empty_start(no);
+        }
         if self.invariants.data_gone && !self.members[no].has_data {
             let what = format!("{} is started with no data after a quorum lost its data", self.members[no].name);
             self.violate("nothing-lost", what);

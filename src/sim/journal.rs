@@ -13,7 +13,9 @@ use crate::execute::engine::{Directive, Engine};
 use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
 use crate::journal::{Effect, EffectResult, Ending, Entry, JOURNAL_FORMAT, Line};
 use crate::plan::Held;
-use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
+use crate::plan::model::{
+    Action, Gate, HandOver, Kind, MembershipOperation, Operation, Plan, ReplacementPhase, Step, StepId,
+};
 use crate::sim::bridge::{ActiveRun, Bridge, EffectNotes};
 use crate::sim::controller::Command;
 use crate::sim::invariants::Others;
@@ -57,6 +59,7 @@ impl<'a> ActiveRun<'a> {
         let plan = self.plan;
         self.sim.world.log(|_| describe_entry(plan, &entry));
         self.sim.past.write(&entry);
+        self.sim.recovery.record(plan, &entry);
         self.sim.counts.entries += 1;
         let entry = self.mutate(entry);
         self.journal.push(entry.clone());
@@ -126,6 +129,13 @@ impl<'a> ActiveRun<'a> {
         let sim = &mut *self.sim;
         sim.counts.effects += 1;
         match (effect, &step.action) {
+            (Effect::Membership { member, operation }, _)
+                if !matches!(operation, MembershipOperation::CheckPeers | MembershipOperation::SetInitialCluster) =>
+            {
+                if let Some(no) = number_of(&sim.world, member) {
+                    sim.world.maybe_outage(no);
+                }
+            }
             (Effect::PutBack { .. }, _) => sim.counts.put_back += 1,
             (Effect::Operate { operation: Operation::SwapBinary, .. }, Action::Member(action))
                 if action.to < action.from =>
@@ -174,6 +184,11 @@ impl<'a> ActiveRun<'a> {
         if *ending == Ending::Succeeded {
             self.sim.cut_off = false;
             self.sim.check_replaced(self.plan);
+            match self.plan.kind {
+                Kind::Membership => self.sim.check_members("the run reports success"),
+                Kind::Recover => self.check_recovered(),
+                _ => {}
+            }
         }
     }
 
@@ -246,6 +261,7 @@ impl AvailabilityProbe for SimProbe<'_> {
 fn describe_entry(plan: &Plan, entry: &Entry) -> String {
     let called = |id: &StepId| match plan.step(*id).map(|step| &step.action) {
         Some(Action::Member(action)) => format!("step {} ({})", id.0, action.member),
+        Some(Action::Membership(action)) => format!("step {} ({})", id.0, action.member),
         _ => format!("step {}", id.0),
     };
     match entry {

@@ -1,5 +1,6 @@
 //! A member and its host: its files, its process, and how its binaries will behave.
 
+use crate::sim::member_list::member_id;
 use crate::sim::raft::{Data, Node};
 use crate::sim::replacement_files::ReplacementFiles;
 use crate::sim::settings::Settings;
@@ -32,6 +33,23 @@ pub enum State {
     Stuck,
 }
 
+/// A starting member publishes its name through the log, and serves clients only once it has applied that entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Publication {
+    Pending,
+    Proposed { index: usize, term: u32 },
+    Applied,
+}
+
+/// What the spec says about a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Declared {
+    Present,
+    Absent,
+    /// Its member's block has another address now.
+    No,
+}
+
 #[derive(Debug, Clone)]
 pub struct Process {
     pub release: ReleaseNo,
@@ -40,6 +58,9 @@ pub struct Process {
     /// The time at which the process exits on its own.
     pub dies_at: Option<u64>,
     pub node: Node,
+    pub publication: Publication,
+    /// The one-time arguments that it was started with.
+    pub extra_args: Vec<String>,
 }
 
 /// A rollback point on a host.
@@ -61,6 +82,15 @@ pub struct Point {
 pub struct Member {
     pub name: MemberName,
     pub id: MemberId,
+    /// The serial of the seat that its data belongs to.
+    pub serial: u8,
+    pub declared: Declared,
+    /// False if the host has no unit or directory for a member.
+    pub has_service: bool,
+    /// Whether a controller has moved its data aside.
+    pub was_retired: bool,
+    /// One-time arguments in a drop-in, which a reboot removes.
+    pub next_start_args: Vec<String>,
     pub data: Data,
     /// False if the data directory is missing or empty, in which case `data` is meaningless.
     pub has_data: bool,
@@ -91,10 +121,18 @@ pub struct Member {
 }
 
 impl Member {
+    /// The boot time of a host that is gone.
+    pub const NEVER: u64 = u64::MAX;
+
     pub fn new(number: usize, name: MemberName, release: ReleaseNo, data: Data) -> Self {
         Self {
             name,
-            id: MemberId(0xa1b2_c300 + number as u64),
+            id: member_id(number, 0),
+            serial: 0,
+            declared: Declared::Present,
+            has_service: true,
+            was_retired: false,
+            next_start_args: Vec::new(),
             data,
             has_data: true,
             has_run: true,
@@ -132,6 +170,37 @@ impl Member {
 
     pub fn serves(&self) -> bool {
         self.node().is_some()
+    }
+
+    pub fn is_ready_for_clients(&self) -> bool {
+        let is_ready =
+            |process: &Process| process.state == State::Serving && process.publication == Publication::Applied;
+        self.process.as_ref().is_some_and(is_ready)
+    }
+
+    pub fn is_gone(&self) -> bool {
+        self.boots_at == Some(Self::NEVER)
+    }
+
+    /// Returns the value of an option for the current process, or else for the next one. The last occurrence wins.
+    pub fn option(&self, name: &str) -> Option<&str> {
+        let extra = self.process.as_ref().map_or(&self.next_start_args, |process| &process.extra_args);
+        let args = self.settings.text.lines().chain(extra.iter().map(String::as_str));
+        args.rev().find_map(|arg| arg.strip_prefix("--")?.strip_prefix(name)?.strip_prefix('='))
+    }
+
+    /// Returns whether a start without data joins a cluster, instead of founding one.
+    pub fn joins(&self) -> bool {
+        self.option("initial-cluster-state") == Some("existing")
+    }
+
+    pub fn is_forced(&self) -> bool {
+        self.option("force-new-cluster") == Some("true")
+    }
+
+    pub fn remove_service(&mut self) {
+        (self.has_service, self.unit_enabled, self.binary) = (false, false, None);
+        self.settings.text.clear();
     }
 
     /// Returns whether the member communicates with its peers.

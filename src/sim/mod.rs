@@ -20,13 +20,19 @@ mod faults;
 mod history;
 mod host;
 mod invariants;
+mod joining;
 mod journal;
 mod member;
+mod member_list;
+mod membership;
+mod membership_invariants;
 mod mutation;
 mod outcome_invariants;
 mod past_runs;
 mod points;
 mod raft;
+mod recoveries;
+mod recovery_invariants;
 mod render;
 mod replace_invariants;
 mod replacement_files;
@@ -71,6 +77,14 @@ pub enum Work {
     Restore,
     /// A downgrade by one or two minor versions, using etcd's downgrade API.
     Descent,
+    /// New members on empty hosts. This and the next two may come with another change, or with an upgrade.
+    Add,
+    /// The removal of members that are healthy, stopped, without data, or on a host that is gone.
+    Remove,
+    /// The replacement of such members, in place or on another host.
+    Replace,
+    /// The recovery of a cluster that has lost its quorum.
+    Recover,
 }
 
 /// The parameters of one simulation.
@@ -126,6 +140,8 @@ impl Trial {
             }
             Work::Restore => sim.run_restore(),
             Work::Descent => sim.run_downgrade(),
+            Work::Add | Work::Remove | Work::Replace => sim.run_membership(),
+            Work::Recover => sim.run_recovery(),
         };
         sim.counts.faults = sim.world.injected;
         Report {
@@ -142,7 +158,7 @@ impl Sim {
     fn run_upgrade(&mut self) -> Vec<String> {
         for target in self.scenario.targets.clone() {
             self.declare(target);
-            self.run_with_faults();
+            self.run_with_faults(Command::Apply);
             self.world.heal();
             self.fuse = None;
             match self.apply_until_done() {
@@ -168,10 +184,10 @@ impl Sim {
     }
 
     /// Runs controllers while faults are injected. Each one dies at its chosen instruction or ends normally.
-    fn run_with_faults(&mut self) {
+    fn run_with_faults(&mut self, command: Command) {
         for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
-            match self.apply() {
+            match self.run_command(command) {
                 Err(Halt::Died) => self.counts.deaths += 1,
                 Err(Halt::Broken) => return,
                 Ok(_) => {}
@@ -185,7 +201,7 @@ impl Sim {
     /// refused.
     fn apply_until_done(&mut self) -> Result<bool, Halt> {
         self.last = None;
-        let rungs = (self.world.releases.len() - 1) / self.scenario.targets.len();
+        let rungs = ((self.world.releases.len() - 1) / self.scenario.targets.len()).max(1);
         let tries = MAX_ATTEMPTS * rungs;
         for attempt in 0..tries {
             // A member that was down for a long time needs time to catch up.
@@ -201,7 +217,11 @@ impl Sim {
                 }
                 Applied::Refused(refusals) => {
                     let refusals = refusals.clone();
-                    self.follow_hints(&refusals);
+                    if self.world.changes_members {
+                        self.follow_membership_hints(&refusals);
+                    } else {
+                        self.follow_hints(&refusals);
+                    }
                 }
                 Applied::Ended(Ending::Failed { todo, .. }) => {
                     // The user acts only on a hint that names a stopped member.
@@ -220,7 +240,7 @@ impl Sim {
     /// Follows a failed run's hint for a member whose binary cannot read its data. Installs the older binary if the
     /// cluster version allows that, or the newer one during a downgrade.
     fn install_compatible_binaries(&mut self) {
-        for no in 0..self.world.members.len() {
+        for no in self.world.present().collect::<Vec<_>>() {
             let member = &self.world.members[no];
             let Some(release) = member.binary.filter(|_| member.process.is_none()) else { continue };
             let minor = self.world.releases[release].version.minor();

@@ -4,9 +4,11 @@
 use std::collections::BTreeMap;
 
 use crate::execute::engine::Directive;
-use crate::journal::{Ending, Entry};
+use crate::journal::{Effect, EffectResult, Ending, Entry};
 use crate::observe::inventory::{DataDirFacts, Inventory, Observed};
-use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
+use crate::plan::model::{
+    Action, Gate, HandOver, MembershipChange, MembershipOperation, Operation, Plan, ReplacementPhase, Step, StepId,
+};
 use crate::sim::Work;
 use crate::sim::controller::Command;
 use crate::sim::world::Release;
@@ -147,6 +149,26 @@ mutations! {
     NotToldToGoDown = ("not-told-to-go-down", Descent, ["down-in-order", "too-late"]),
     /// a downgrade counts as canceled whenever etcd reports success
     CancelBelieved = ("cancel-believed", Descent, ["finishes"]),
+    /// a learner is promoted before it has caught up
+    PromotesEarly = ("promotes-early", Add, ["caught-up"]),
+    /// the next member is added while the previous one is still joining
+    TwoChanges = ("two-changes", Add, ["one-change"]),
+    /// a member is removed without checking that the others have quorum
+    RemovesWithoutQuorum = ("removes-without-quorum", Remove, ["quorum-remains"]),
+    /// a member joins as a voter although the version has learners
+    JoinsAsVoter = ("joins-as-voter", Add, ["learner-first"]),
+    /// the member list changes without a backup
+    ChangesWithoutBackup = ("changes-without-backup", Remove, ["backup-first"]),
+    /// a member's data is moved aside before it is removed from the member list
+    RetiresFirst = ("retires-first", Replace, ["removed-first"]),
+    /// an emptied member is started without the options to join
+    StartsEmpty = ("starts-empty", Replace, ["never-empty"]),
+    /// a recovery mistakes the oldest log for the newest
+    RecoversFromOldest = ("recovers-from-oldest", Recover, ["newest-log"]),
+    /// a recovery takes every unreachable member for lost
+    UnreachableIsLost = ("unreachable-is-lost", Recover, ["one-cluster"]),
+    /// the survivor keeps running with force-new-cluster
+    StaysForced = ("stays-forced", Recover, ["forced-once"]),
 }
 
 /// Removes the matching gates from every step.
@@ -220,6 +242,42 @@ fn start_all_at_once(plan: &mut Plan) {
     remove_steps(plan, |step| joins(step) || matches!(step.action, Action::Member(_)));
 }
 
+fn membership_change(step: &mut Step) -> Option<&mut MembershipChange> {
+    match &mut step.action {
+        Action::Membership(action) => Some(&mut action.change),
+        _ => None,
+    }
+}
+
+/// Lets every member join under the conditions of the first, without waiting for the result.
+fn join_together(plan: &mut Plan) {
+    let mut first = None;
+    for step in steps(plan) {
+        if matches!(membership_change(step), Some(MembershipChange::Join(_))) {
+            step.before = first.get_or_insert_with(|| step.before.clone()).clone();
+            step.after.clear();
+        }
+    }
+}
+
+/// Checks only the member that is asked for a removal.
+fn check_one_voter(plan: &mut Plan) {
+    for gate in steps(plan).flat_map(|step| &mut step.before) {
+        if let Gate::Voters { members, .. } = gate {
+            members.truncate(1);
+        }
+    }
+}
+
+fn retire_first(plan: &mut Plan) {
+    let is_retirement = |step: &mut Step| matches!(membership_change(step), Some(MembershipChange::Retire(_)));
+    for rung in &mut plan.rungs {
+        if let Some(at) = rung.steps.iter_mut().position(is_retirement).filter(|at| *at > 0) {
+            rung.steps.swap(at - 1, at);
+        }
+    }
+}
+
 fn only_starts(step: &Step) -> bool {
     matches!(&step.action, Action::Member(action) if action.only_starts())
 }
@@ -238,7 +296,21 @@ impl Mutation {
             }
             Self::NoGatesBefore => steps(plan).for_each(|step| step.before.clear()),
             Self::NoVersionGate => remove_gates(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
-            Self::NoBackup => remove_steps(plan, |step| matches!(step.action, Action::Backup(_))),
+            Self::TwoChanges => join_together(plan),
+            Self::RemovesWithoutQuorum => check_one_voter(plan),
+            Self::RetiresFirst => retire_first(plan),
+            Self::JoinsAsVoter | Self::StartsEmpty => {
+                for change in steps(plan).filter_map(membership_change) {
+                    match change {
+                        MembershipChange::Join(joining) if self == Self::JoinsAsVoter => joining.as_learner = false,
+                        MembershipChange::Join(joining) => joining.first_start.clear(),
+                        _ => {}
+                    }
+                }
+            }
+            Self::NoBackup | Self::ChangesWithoutBackup => {
+                remove_steps(plan, |step| matches!(step.action, Action::Backup(_)))
+            }
             Self::NoRaftSnapshots => remove_steps(plan, |step| matches!(step.action, Action::TakeRaftSnapshots(_))),
             Self::NoPrepare => remove_steps(plan, |step| matches!(step.action, Action::Prepare { .. })),
             Self::DownIsForgotten => remove_steps(plan, only_starts),
@@ -344,6 +416,13 @@ impl Mutation {
                 Entry::ReadyFor { leader, .. } | Entry::StepDone { leader, .. } | Entry::StepUndone { leader, .. },
             ) => *leader = None,
             (Self::PutBackTooLate, Entry::GateFailed { cluster_version, .. }) => *cluster_version = None,
+            // The engine skips the rest of the step: the start and the promotion, or the restart.
+            (_, Entry::Outcome { effect: Effect::Membership { operation, .. }, result, .. }) => {
+                use MembershipOperation::{Add, Force};
+                if matches!((self, *operation), (Self::TwoChanges, Add) | (Self::StaysForced, Force)) {
+                    *result = EffectResult::AlreadyDone { why: String::new() };
+                }
+            }
             // The engine ignores this entry, and asks for the same wait again.
             (Self::NeverGivesUp, Entry::GateFailed { .. }) => return Entry::FellSilent { members: BTreeMap::new() },
             _ => {}

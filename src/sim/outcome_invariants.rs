@@ -3,6 +3,7 @@
 
 use crate::journal::Ending;
 use crate::plan::model::{Action, Kind, Plan, Refusal, Replacement, ReplacementKind};
+use crate::sim::Work;
 use crate::sim::controller::{Command, Sim};
 use crate::sim::invariants::CurrentRun;
 use crate::sim::member::{Behavior, State};
@@ -50,7 +51,7 @@ impl Sim {
         // externally.
         let is_rollback = declared < self.world.declared;
         let by_hand = |no: usize| is_rollback && self.world.invariants.changed_externally[no];
-        let mismatched = (0..truth.members.len()).filter(|&no| !by_hand(no)).find(|&no| {
+        let mismatched = self.world.present().filter(|&no| !by_hand(no)).find(|&no| {
             let member = &truth.members[no];
             !member.serves || member.runs != Some(declared) || member.cluster_version != minor
         });
@@ -63,9 +64,13 @@ impl Sim {
     /// Checks a claim of "nothing to do" for the given command.
     pub fn check_nothing_to_do(&mut self, command: Command) {
         match command {
-            Command::Apply => self.check_done("there is nothing to do", self.world.declared, &self.world.truth()),
+            Command::Apply => {
+                self.check_done("there is nothing to do", self.world.declared, &self.world.truth());
+                self.check_members("there is nothing to do");
+                self.check_hosts();
+            }
             // A restore always replaces the existing data, so it is never already done.
-            Command::Restore(_) => {}
+            Command::Restore(_) | Command::Recover => {}
             Command::Rollback(_) => {
                 // There is nothing to roll back unless a run changed a member.
                 let by_hand = self.world.invariants.changed_externally.contains(&true);
@@ -123,7 +128,7 @@ impl Sim {
                     observed.members[other].is_healthy && observed.members[other].answers
                 })
             };
-            let others_healthy = (0..world.members.len()).all(|other| other == no || healthy(other));
+            let others_healthy = world.present().all(|other| other == no || healthy(other));
             let by_fault =
                 by_fault || (world.members[no].process.is_some() && !(others_healthy && world.alarm.is_none()));
             if !hand.touched[no] || world.is_up(no) || by_fault {
@@ -170,8 +175,14 @@ impl Sim {
 
     fn is_true(&self, rule: &str) -> bool {
         let world = &self.world;
-        let mut members = 0..world.members.len();
-        let any = |what: &dyn Fn(MemberNo) -> bool| (0..world.members.len()).any(what);
+        if world.changes_members && self.is_true_of_member_list(rule) {
+            return true;
+        }
+        if self.scenario.work == Work::Recover && self.is_true_of_recovery(rule) {
+            return true;
+        }
+        let mut members = world.present();
+        let any = |what: &dyn Fn(MemberNo) -> bool| world.present().any(what);
         match rule {
             "host-reachable" => any(&|no| !world.reachable(no)),
             "member-answers" => any(&|no| world.members[no].process.is_some() && !world.responds(no)),

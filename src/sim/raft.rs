@@ -3,6 +3,7 @@
 
 use crate::sim::backups::Saved;
 use crate::sim::member::Member;
+use crate::sim::member_list::{ListChange, Roster};
 use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
 use crate::units::Minor;
 
@@ -26,6 +27,12 @@ pub enum Payload {
     ClusterVersion(Minor),
     /// `downgrade enable` to this minor version, or `downgrade cancel`.
     Downgrade(Option<Minor>),
+    List(ListChange),
+    /// A member announces its name.
+    Publish {
+        no: MemberNo,
+        serial: u8,
+    },
 }
 
 /// A log entry, and the state after it is applied.
@@ -39,6 +46,7 @@ pub struct LogEntry {
     pub cluster_version: Minor,
     /// The target of the enabled downgrade.
     pub downgrade: Option<Minor>,
+    pub list: Roster,
 }
 
 /// The contents of a data directory.
@@ -63,9 +71,17 @@ pub struct Data {
     pub cluster: u32,
 }
 
-/// Returns the state before any entry is applied.
+/// Returns the state before any entry is applied, in a cluster that is founded on all hosts.
 pub fn nothing_applied(minor: Minor) -> LogEntry {
-    LogEntry { term: 0, payload: Payload::Nothing, revision: 1, digest: 0, cluster_version: minor, downgrade: None }
+    LogEntry {
+        term: 0,
+        payload: Payload::Nothing,
+        revision: 1,
+        digest: 0,
+        cluster_version: minor,
+        downgrade: None,
+        list: Roster::founders(MAX_MEMBERS),
+    }
 }
 
 impl Data {
@@ -108,6 +124,11 @@ impl Data {
         self.log[self.commit - 1]
     }
 
+    /// Returns how often this log was forced into a new cluster. A forced member rejects its former peers.
+    pub fn forced(&self) -> u8 {
+        self.log[self.commit - 1].list.forced
+    }
+
     pub fn last(&self) -> LogEntry {
         self.log[self.log.len() - 1]
     }
@@ -123,6 +144,10 @@ impl Data {
             }
             Payload::ClusterVersion(minor) => entry.cluster_version = minor,
             Payload::Downgrade(to) => entry.downgrade = to,
+            Payload::List(change) => entry.list.apply(change),
+            Payload::Publish { no, serial } => {
+                entry.list.seats[no].iter_mut().for_each(|seat| seat.has_started |= seat.serial == serial);
+            }
         }
         self.log.push(entry);
     }
@@ -155,7 +180,7 @@ pub struct Node {
     pub heard: u64,
     election_due: u64,
     /// On a leader, the index that each member has acknowledged.
-    matched: [usize; MAX_MEMBERS],
+    pub matched: [usize; MAX_MEMBERS],
     pub next_version_check: u64,
 }
 
@@ -202,10 +227,26 @@ fn replicate(from: &Data, to: &mut Data, max_entries: usize) -> usize {
     to.log.len()
 }
 
+/// Commits the entries of the leader's term that a quorum of voters has.
+fn commit(data: &mut Data, mut matched: [usize; MAX_MEMBERS], quorum: usize) {
+    let list = data.applied().list;
+    for (no, index) in matched.iter_mut().enumerate() {
+        if !list.is_voter(no) {
+            *index = 0;
+        }
+    }
+    matched.sort_unstable_by(|a, b| b.cmp(a));
+    let Some(&common) = matched.get(quorum - 1) else { return };
+    let common = common.min(data.log.len());
+    if common > data.commit && data.log[common - 1].term == data.term {
+        data.commit = common;
+    }
+}
+
 impl World {
     /// Returns the number of listed voters, including any that were added externally.
     pub fn voters(&self) -> usize {
-        self.members.len() + self.added_voters
+        self.voters_in(&self.list())
     }
 
     pub fn quorum(&self) -> usize {
@@ -215,7 +256,9 @@ impl World {
     /// Returns the true leader, which is the one with the newest term.
     pub fn leader(&self) -> Option<MemberNo> {
         let leads = |no: &MemberNo| self.members[*no].node().is_some_and(|node| node.role == Role::Leader);
-        (0..self.members.len()).filter(leads).max_by_key(|&no| self.members[no].data.term)
+        (0..self.members.len())
+            .filter(leads)
+            .max_by_key(|&no| (self.members[no].data.forced(), self.members[no].data.term))
     }
 
     /// Returns whether messages from one member reach the other.
@@ -254,9 +297,15 @@ impl World {
         self.members[leader].data.cluster = data.cluster;
         let mut matched = self.members[leader].node().map(|node| node.matched).unwrap_or_default();
         matched[leader] = data.log.len();
-        let mut reached = 1;
+        let list = data.applied().list;
+        let quorum = self.voters_in(&list) / 2 + 1;
+        let mut reached = usize::from(list.is_voter(leader));
         let (mut deposed, mut newest_term) = (false, data.term);
         for to in (0..self.members.len()).filter(|&to| to != leader) {
+            if self.seat_in(&list, to).is_none() || self.members[to].data.forced() > list.forced {
+                matched[to] = 0;
+                continue;
+            }
             if !self.members[to].takes_part() || !self.heard_by(leader, to) {
                 continue;
             }
@@ -285,15 +334,14 @@ impl World {
             }
             if responds {
                 matched[to] = match_index;
-                reached += 1;
+                reached += usize::from(list.is_voter(to));
             }
         }
-        self.commit(&mut data, &matched);
+        commit(&mut data, matched, quorum);
         if newest_term > data.term {
             data.term = newest_term;
             data.vote = None;
         }
-        let quorum = self.quorum();
         let now = self.now;
         self.members[leader].data = data;
         if let Some(node) = self.members[leader].node_mut() {
@@ -309,19 +357,12 @@ impl World {
         }
     }
 
-    /// Commits the entries of the leader's term that a quorum has.
-    fn commit(&self, data: &mut Data, matched: &[usize; MAX_MEMBERS]) {
-        let mut indexes = *matched;
-        indexes.sort_unstable_by(|a, b| b.cmp(a));
-        let Some(&common) = indexes.get(self.quorum() - 1) else { return };
-        let common = common.min(data.log.len());
-        if common > data.commit && data.log[common - 1].term == data.term {
-            data.commit = common;
-        }
-    }
-
     /// Has a candidate request votes from every member that it can reach. Returns whether it wins.
     pub fn campaign(&mut self, candidate: MemberNo) -> bool {
+        let list = self.members[candidate].data.applied().list;
+        if !self.votes_in(&list, candidate) {
+            return false;
+        }
         let timeout = self.rng.between(2, 10) * TICK;
         let now = self.now;
         let pre_votes = self.members[candidate].runs().is_some_and(|release| self.releases[release].pre_vote);
@@ -335,6 +376,8 @@ impl World {
                 node.leader.is_some() && node.leader != Some(candidate) && node.heard + ELECTION_TIMEOUT > now
             });
             let grants = member.takes_part()
+                && self.votes_in(&list, voter)
+                && member.data.forced() <= list.forced
                 && self.connected(candidate, voter)
                 && (voter == candidate || !has_leader || self.handing_over)
                 && (member.data.term < term || (member.data.term == term && member.data.vote.is_none()))
@@ -344,7 +387,7 @@ impl World {
                 count += 1;
             }
         }
-        let wins = count >= self.quorum();
+        let wins = count > self.voters_in(&list) / 2;
         if let Some(node) = self.members[candidate].node_mut() {
             node.election_due = now + timeout;
             node.leader = None;

@@ -5,12 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{
     Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
-    ListedMember, ListedMembers, MemberFacts, MemberView, Observed, RollbackPointFacts, SnapFile, UnitFacts,
+    ListedMember, ListedMembers, MemberFacts, MemberView, NextStart, Observed, RollbackPointFacts, SnapFile, UnitFacts,
 };
-use crate::sim::member::{Member, Point};
+use crate::observe::options::Sources;
+use crate::observe::wal::LogEnd;
+use crate::sim::member::{Declared, Member, Point};
+use crate::sim::member_list::{Roster, address, member_id};
 use crate::sim::raft::UNDECIDED;
 use crate::sim::replacement_files::{point_path, run_id};
-use crate::sim::scenario::DATA_SIZE;
+use crate::sim::scenario::{DATA_SIZE, KNOWLEDGE};
 use crate::sim::world::{MemberNo, World};
 use crate::spec::model::{Cluster, Runtime};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Version};
@@ -25,20 +28,23 @@ pub const DATA_DIR: &str = "/var/lib/etcd";
 /// Caches what does not change between observations.
 #[derive(Default)]
 pub struct Renderer {
-    listed: Option<(crate::sim::invariants::Listed, ListedMembers)>,
+    listed: Option<((crate::sim::invariants::Listed, Roster), ListedMembers)>,
 }
 
 fn unreachable_reason(world: &World, no: MemberNo) -> String {
     if world.reachable(no) { "nothing listens on its client port".to_owned() } else { "no route to host".to_owned() }
 }
 
-fn listed(world: &World) -> ListedMembers {
-    let own = world.members.iter().enumerate().map(|(no, member)| ListedMember {
-        id: member.id,
-        name: member.name.to_string(),
-        peer_urls: vec![format!("http://10.{}.0.{}:2380", u8::from(world.moved[no]), 11 + no)],
-        client_urls: vec![format!("http://10.0.0.{}:2379", 11 + no)],
-        is_learner: false,
+fn listed(world: &World, list: &Roster) -> ListedMembers {
+    let own = world.members.iter().enumerate().filter_map(|(no, member)| {
+        let seat = list.seats[no]?;
+        Some(ListedMember {
+            id: member_id(no, seat.serial),
+            name: if seat.has_started { member.name.to_string() } else { String::new() },
+            peer_urls: vec![format!("http://10.{}.0.{}:2380", u8::from(world.moved[no]), 11 + no)],
+            client_urls: seat.has_started.then(|| format!("http://{}:2379", address(no))).into_iter().collect(),
+            is_learner: seat.is_learner,
+        })
     });
     let added = |number: usize, is_learner: bool| ListedMember {
         id: MemberId(ADDED + number as u64 + if is_learner { 100 } else { 0 }),
@@ -103,7 +109,7 @@ fn refresh(world: &World, no: MemberNo, facts: &mut EtcdFacts) {
     }
 }
 
-fn etcd(world: &World, no: MemberNo, members: &ListedMembers) -> EtcdFacts {
+fn etcd(world: &World, no: MemberNo, members: ListedMembers) -> EtcdFacts {
     let member = &world.members[no];
     let release = &world.releases[member.runs().unwrap_or(0)];
     let mut facts = EtcdFacts {
@@ -121,8 +127,8 @@ fn etcd(world: &World, no: MemberNo, members: &ListedMembers) -> EtcdFacts {
         revision: None,
         db_size: release.v3.then(|| Bytes::mebi(41)),
         db_size_in_use: None,
-        is_learner: false,
-        members: members.clone(),
+        is_learner: world.seat_in(&member.data.applied().list, no).is_some_and(|seat| seat.is_learner),
+        members,
         alarms: Vec::new(),
         v2_others: Vec::new(),
         v2_keys: release.v2.then_some(if release.v3 { 0 } else { 1_204 }),
@@ -139,14 +145,15 @@ fn etcd(world: &World, no: MemberNo, members: &ListedMembers) -> EtcdFacts {
 }
 
 impl Renderer {
-    fn members(&mut self, world: &World) -> ListedMembers {
-        let now = world.listed();
+    /// The member list that a member has applied.
+    fn members(&mut self, world: &World, no: MemberNo) -> ListedMembers {
+        let now = (world.listed(), world.members[no].data.applied().list);
         if let Some((then, members)) = &self.listed
             && *then == now
         {
             return members.clone();
         }
-        let members = listed(world);
+        let members = listed(world, &now.1);
         self.listed = Some((now, members.clone()));
         members
     }
@@ -154,20 +161,19 @@ impl Renderer {
     /// What a member reports about itself.
     pub fn answer(&mut self, world: &World, no: MemberNo) -> Observed<EtcdFacts> {
         if world.responds(no) {
-            Observed::Known(etcd(world, no, &self.members(world)))
+            Observed::Known(etcd(world, no, self.members(world, no)))
         } else {
             Observed::Unknown { why: unreachable_reason(world, no) }
         }
     }
 
-    /// Observes all hosts and members, for a plan.
+    /// Observes all declared hosts and members, including the absent ones, for a plan.
     pub fn inventory(&mut self, world: &World, cluster: &Cluster) -> Inventory {
-        let members = self.members(world);
         let hashes = hashes(world, cluster);
         let view = |no: MemberNo| {
             let member = &world.members[no];
             let etcd = if world.responds(no) {
-                let mut facts = etcd(world, no, &members);
+                let mut facts = etcd(world, no, self.members(world, no));
                 facts.hash_kv = hashes.get(no).copied().flatten();
                 Observed::Known(facts)
             } else {
@@ -186,17 +192,31 @@ impl Renderer {
                 etcd,
             }
         };
+        let declared = cluster.members.iter().chain(&cluster.absent);
         Inventory {
             places_here: Vec::new(),
             cluster: cluster.name.clone(),
             taken_at: String::new(),
-            members: (0..world.members.len()).map(view).collect(),
+            members: declared.filter_map(|member| number_of(world, &member.name)).map(view).collect(),
         }
     }
 }
 
+/// Returns the host at the address that the spec gives a member.
 pub fn number_of(world: &World, name: &MemberName) -> Option<MemberNo> {
-    world.members.iter().position(|member| member.name == *name)
+    world.members.iter().position(|member| member.name == *name && member.declared != Declared::No)
+}
+
+/// Returns the end of the log of each declared member that has data and does not respond.
+pub fn log_ends(world: &World) -> BTreeMap<MemberName, LogEnd> {
+    let is_read = |no: &MemberNo| world.reachable(*no) && !world.responds(*no) && world.members[*no].has_data;
+    let end = |no: MemberNo| {
+        let Member { name, id, data, .. } = &world.members[no];
+        let index = |entries: usize| RaftIndex(entries as u64 * world.scale);
+        let (commit, last) = (index(data.commit), index(data.log.len()));
+        (name.clone(), LogEnd { member_id: *id, cluster_id: cluster_id(data.cluster), commit, last })
+    };
+    world.present().filter(is_read).map(end).collect()
 }
 
 /// Returns every member's `HashKV` at a common revision, if the spec enables the comparison.
@@ -247,11 +267,11 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
         arch: ARCH.to_owned(),
         os: "Debian GNU/Linux 12 (bookworm)".to_owned(),
         systemd,
-        unit: systemd.then(|| unit(member.unit_enabled, process.is_some())),
+        unit: systemd.then(|| unit(member)),
         processes: process.into_iter().collect(),
         managed: None,
         beside: Vec::new(),
-        member: Some(facts(world, no)),
+        member: member.has_service.then(|| facts(world, no)),
         store_read_only: false,
         unprivileged: false,
         store_free: Some(free(world, no)),
@@ -279,11 +299,12 @@ fn free(world: &World, no: MemberNo) -> Bytes {
     if world.disk_is_full(no) { Bytes(0) } else { Bytes::mebi(20 * 1024) }
 }
 
-fn unit(enabled: bool, active: bool) -> UnitFacts {
+fn unit(member: &Member) -> UnitFacts {
+    let (enabled, active) = (member.unit_enabled, member.process.is_some());
     UnitFacts {
         takes_along: Vec::new(),
         name: "etcd.service".to_owned(),
-        load_state: "loaded".to_owned(),
+        load_state: if member.has_service { "loaded" } else { "not-found" }.to_owned(),
         active_state: if active { "active" } else { "inactive" }.to_owned(),
         sub_state: if active { "running" } else { "dead" }.to_owned(),
         file_state: if enabled { "enabled" } else { "disabled" }.to_owned(),
@@ -326,6 +347,8 @@ fn point_facts(world: &World, member: &Member, point: &Point) -> RollbackPointFa
 fn facts(world: &World, no: MemberNo) -> MemberFacts {
     let member = &world.members[no];
     let binary = member.binary.map(|release| &world.releases[release]);
+    let extra = member.process.as_ref().map_or(&[][..], |process| &process.extra_args);
+    let running = Sources { args: [member.settings.args().as_slice(), extra].concat(), environment: Vec::new() };
     MemberFacts {
         container: None,
         binary: BinaryFacts {
@@ -338,23 +361,23 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             sha256: binary.map(|release| release.digest),
             print: None,
             size: Some(Bytes(17_000_000)),
-            owner: "root:root".to_owned(),
+            owner: "root".to_owned(),
             mode: "755".to_owned(),
             unseen: false,
             free: Some(free(world, no)),
             device: Some(DISK),
         },
-        options: member.settings.options(),
+        options: running.options(None, &KNOWLEDGE),
         config_file: None,
         started_by_other: false,
         restart: Default::default(),
         environment_unread: false,
-        args: member.settings.args(),
+        args: running.args.clone(),
         options_sha256: Sha256::of(member.settings.text.as_bytes()),
         data_dir: DataDirFacts {
             path: DATA_DIR.to_owned(),
             has_member: member.has_data,
-            owner: "etcd:etcd".to_owned(),
+            owner: "etcd".to_owned(),
             mode: "700".to_owned(),
             size: DATA_SIZE,
             db_size: Some(Bytes::mebi(41)),
@@ -387,7 +410,8 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             cluster_id: None,
         },
         certificates: Vec::new(),
-        next_start: None,
+        next_start: (!extra.is_empty())
+            .then(|| NextStart { args: member.settings.args(), options: member.settings.options() }),
         files: member.settings.files(),
     }
 }

@@ -96,6 +96,44 @@ impl ActiveRun<'_> {
     }
 }
 
+impl SimMember<'_> {
+    /// `more` are arguments for this process only.
+    async fn start_with(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let (no, is_supervised) = (self.no, self.is_supervised);
+        let launched = self.command("start", |run| {
+            if more.is_empty() {
+                return Ok(run.launch(no));
+            }
+            run.sim.world.members[no].next_start_args = more.to_vec();
+            let was_running = run.launch(no);
+            run.sim.world.members[no].next_start_args.clear();
+            Ok(was_running)
+        });
+        let was_running = launched.await?;
+        let is_over = |world: &World| {
+            let member = &world.members[no];
+            member.process.is_none() || if is_supervised { world.is_ready(no) } else { was_running }
+        };
+        self.bridge.wait_until(millis(watch), is_over).await;
+        self.end_wait("start").await?;
+        Ok(self.bridge.world(|world| match process(world, no) {
+            Some(ProcessNow { pid, started, exe, exe_replaced, .. }) => StartOutcome::Running(Started {
+                pid,
+                started,
+                ready: !is_supervised || world.is_ready(no),
+                exe,
+                exe_replaced,
+                // systemd does not report this.
+                already: was_running && !is_supervised,
+                unit: None,
+            }),
+            None => {
+                StartOutcome::Died(Death { exit: Some(Exit::Code(1)), said: Vec::new(), log: Vec::new(), unit: None })
+            }
+        }))
+    }
+}
+
 #[async_trait]
 impl MemberRuntime for SimMember<'_> {
     fn installer(&self) -> &dyn Installer {
@@ -124,7 +162,10 @@ impl MemberRuntime for SimMember<'_> {
 
     async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
         let no = self.no;
-        self.bridge.with(|run| run.check_planned_stop(no));
+        self.bridge.with(|run| {
+            run.check_planned_stop(no);
+            run.check_membership_stop(no);
+        });
         let signaled = self.command("stop", |run| if run.is_faked() { Ok(None) } else { run.terminate(no, room) });
         let Some(pid) = signaled.await? else { return Ok(StopOutcome::AlreadyStopped { last_exit: None }) };
         let is_gone = self.bridge.wait_until(millis(timeout), |world| world.members[no].process.is_none()).await;
@@ -138,37 +179,34 @@ impl MemberRuntime for SimMember<'_> {
     }
 
     async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        let (no, is_supervised) = (self.no, self.is_supervised);
-        let was_running = self.command("start", |run| Ok(run.launch(no))).await?;
-        let is_over = |world: &World| {
-            let member = &world.members[no];
-            member.process.is_none() || if is_supervised { member.serves() } else { was_running }
-        };
-        self.bridge.wait_until(millis(watch), is_over).await;
-        self.end_wait("start").await?;
-        Ok(self.bridge.world(|world| match process(world, no) {
-            Some(ProcessNow { pid, started, exe, exe_replaced, .. }) => StartOutcome::Running(Started {
-                pid,
-                started,
-                ready: !is_supervised || world.members[no].serves(),
-                exe,
-                exe_replaced,
-                // systemd does not report this.
-                already: was_running && !is_supervised,
-                unit: None,
-            }),
-            None => {
-                StartOutcome::Died(Death { exit: Some(Exit::Code(1)), said: Vec::new(), log: Vec::new(), unit: None })
-            }
-        }))
+        self.start_with(&[], watch).await
     }
 
-    async fn start_joining(&self, _more: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        Err(self.not_modeled("start as a new member"))
+    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let no = self.no;
+        if !self.is_supervised {
+            return self.start_with(more, watch).await;
+        }
+        self.change("write the drop-in", |world| {
+            world.members[no].next_start_args = more.to_vec();
+            Ok(())
+        })
+        .await?;
+        self.start(watch).await
+    }
+
+    async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.bridge.with(|run| run.check_copied(self.no));
+        self.start_with(more, watch).await
     }
 
     async fn end_joining(&self) -> Result<(), RuntimeError> {
-        Err(self.not_modeled("start as a new member"))
+        let no = self.no;
+        self.change("remove the drop-in", |world| {
+            world.members[no].next_start_args.clear();
+            Ok(())
+        })
+        .await
     }
 
     /// The model has no other services.
@@ -181,8 +219,9 @@ impl MemberRuntime for SimMember<'_> {
         Ok(LogLines { lines: Vec::new(), cursor: LogCursor(String::new()) })
     }
 
-    async fn create(&self, _spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
-        Err(self.not_modeled("create"))
+    async fn create(&self, spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
+        let (no, is_supervised) = (self.no, self.is_supervised);
+        self.change("create", |world| world.create(no, spec, is_supervised)).await
     }
 
     async fn remove(&self) -> Result<(), RuntimeError> {
@@ -192,14 +231,27 @@ impl MemberRuntime for SimMember<'_> {
     async fn retire(
         &self,
         _at: crate::runtime::DataPaths<'_>,
-        _keeps_service: bool,
-        _id: &str,
+        keeps_service: bool,
+        id: &str,
     ) -> Result<Vec<String>, RuntimeError> {
-        Err(self.not_modeled("retire"))
+        let no = self.no;
+        self.command("retire", |run| {
+            if !run.is_forcing() {
+                run.sim.world.check_retirement(no);
+            }
+            run.sim.world.retire(no, keeps_service, id)
+        })
+        .await?;
+        Ok(Vec::new())
     }
 
     async fn enable(&self) -> Result<(), RuntimeError> {
-        Err(self.not_modeled("enable"))
+        let (no, is_supervised) = (self.no, self.is_supervised);
+        self.change("enable", |world| {
+            world.members[no].unit_enabled = is_supervised;
+            Ok(())
+        })
+        .await
     }
 }
 

@@ -11,10 +11,11 @@ use crate::sim::faults::{self, Fault};
 use crate::sim::history::History;
 use crate::sim::invariants::Invariants;
 use crate::sim::member::Member as ModelMember;
+use crate::sim::member_list::{Roster, address};
 use crate::sim::raft::Data;
 use crate::sim::rng::Rng;
 use crate::sim::settings;
-use crate::sim::world::{MAX_MEMBERS, Release, ReleaseNo, TICK, World};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, Release, ReleaseNo, TICK, World};
 use crate::spec::model::{
     Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, HoldPoint, Member, OnFailure, Ownership,
     PreReleases, Process, ReleaseSource, RollbackPoints, Rollout, Runtime, SettingsPolicy, Systemd, Toggle, Verify,
@@ -56,6 +57,7 @@ fn release(version: &Version) -> Release {
         applied_index: features.has(Feature::AppliedIndexInStatus),
         storage_version: features.has(Feature::StorageVersion),
         downgrade_api: features.has(Feature::DowngradeApi),
+        learners: features.has(Feature::Learners),
     }
 }
 
@@ -69,14 +71,17 @@ pub enum Weather {
 }
 
 pub struct Scenario {
+    pub work: Work,
     pub cluster: Cluster,
     /// The versions that are declared, in order.
     pub targets: Vec<ReleaseNo>,
+    /// The members that `-replace` names.
+    pub replace: Vec<MemberName>,
     /// One pin for each release.
     pub pins: Vec<ReleasePin>,
     /// The instruction at which the controller dies in the upgrade that precedes a rollback trial.
     pub upgrade_dies_at: Option<u32>,
-    /// Faults that start only with the rollback or restore.
+    /// Faults that start only with the rollback, restore or membership change.
     pub later_faults: Vec<Fault>,
     /// For each attempt while faults are active, the instruction at which the controller dies.
     pub crash_points: Vec<Option<u32>>,
@@ -92,14 +97,25 @@ pub struct Scenario {
 pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario, World) {
     let mut rng = Rng::new(seed);
     let is_multi_version = work == Work::Climb;
-    let members = match work {
+    let mut members = match work {
         Work::Upgrade | Work::Climb => rng.pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7]),
         Work::Rollback | Work::Restore | Work::Descent => rng.pick(&[3, 3, 3, 4, 5, 7]),
+        Work::Add => rng.pick(&[1, 1, 2, 3, 3, 3, 4, 5]),
+        Work::Remove => rng.pick(&[2, 3, 3, 4, 4, 5, 5, 5]),
+        Work::Replace | Work::Recover => rng.pick(&[2, 3, 3, 3, 3, 4, 5, 5]),
     };
     let (releases, targets) = match work {
         Work::Upgrade | Work::Climb => ladder(&mut rng, is_multi_version),
         Work::Rollback | Work::Restore => one_rung(&mut rng),
         Work::Descent => downgrade_path(&mut rng),
+        Work::Add | Work::Remove | Work::Replace | Work::Recover => {
+            let releases = membership_releases(&mut rng, work != Work::Recover);
+            if releases.len() > 1 || !releases[0].learners {
+                members = members.max(3);
+            }
+            let declared = releases.len() - 1;
+            (releases, vec![declared])
+        }
     };
     let runs = if work == Work::Descent { releases.len() - 1 } else { 0 };
     let mut cluster = cluster(&mut rng, members, &releases[targets[0]].version);
@@ -143,14 +159,18 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     let mut later_faults = Vec::new();
     match work {
         Work::Upgrade | Work::Climb | Work::Descent => world.faults = faults,
-        Work::Rollback | Work::Restore => later_faults = faults,
+        Work::Rollback | Work::Restore | Work::Add | Work::Remove | Work::Replace | Work::Recover => {
+            later_faults = faults
+        }
     }
     let is_supervised = matches!(cluster.runtime, Runtime::Systemd(_));
     (
         Scenario {
+            work,
             is_supervised,
             cluster,
             targets,
+            replace: Vec::new(),
             pins,
             upgrade_dies_at,
             crash_points,
@@ -162,12 +182,21 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     )
 }
 
-/// Returns whether a binary swap can roll back the rung from this minor version. The model has a fixed member list, so
+/// Returns whether a binary swap can roll back the rung from this minor version. The model has no v2 members API, so
 /// rungs that roll back by leaving and rejoining the cluster are not drawn.
 fn allows_binary_rollback(at: usize) -> bool {
     let minor = |at: usize| Some(MINOR_RELEASES.get(at)?[1].version.minor());
     let rung = minor(at).zip(minor(at + 1)).and_then(|(from, to)| KNOWLEDGE.rung(from, to));
     rung.is_some_and(|rung| rung.rollback.mixed == MixedRollback::SwapBinary)
+}
+
+/// Draws the release that runs during a membership change, mostly one with learners, and sometimes one to upgrade to.
+fn membership_releases(rng: &mut Rng, may_upgrade: bool) -> Vec<Release> {
+    let learners = rng.percent(80);
+    let fits = |at: &usize| MINOR_RELEASES[*at][1].v3 && MINOR_RELEASES[*at][1].learners == learners;
+    let at = rng.pick(&(0..MINOR_RELEASES.len()).filter(fits).collect::<Vec<_>>());
+    let end = if rng.percent(20) && may_upgrade && allows_binary_rollback(at) { at + 1 } else { at };
+    MINOR_RELEASES[at..=end].iter().map(|[_, latest]| latest.clone()).collect()
 }
 
 /// Draws two adjacent minor versions between which members can be rolled back.
@@ -222,23 +251,27 @@ fn toggle(on: bool) -> Toggle {
     if on { Toggle::On } else { Toggle::Off }
 }
 
-fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
-    let member = |number: usize| Member {
-        name: name(number),
+/// Returns the block of a member on this host.
+pub fn declared_member(name: MemberName, no: MemberNo) -> Member {
+    Member {
+        name,
         connection: Connection::Local { become_: Become::No },
-        address: format!("10.0.0.{}", 11 + number),
+        address: address(no),
         client_url: None,
         peer_url: None,
         data_dir: None,
         unit: None,
-    };
+    }
+}
+
+fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
     Cluster {
         absent: Vec::new(),
         // The constant is a valid name.
         name: "prod".parse().unwrap_or_else(|_| unreachable!()),
         version: declared.clone(),
         via: BTreeMap::new(),
-        members: (0..members).map(member).collect(),
+        members: (0..members).map(|no| declared_member(name(no), no)).collect(),
         runtime: if rng.percent(70) {
             Runtime::Systemd(Systemd {
                 unit: "etcd.service".to_owned(),
@@ -287,7 +320,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
     }
 }
 
-fn name(number: usize) -> MemberName {
+pub fn name(number: usize) -> MemberName {
     // The letter m followed by digits is a valid name.
     format!("m{}", number + 1).parse().unwrap_or_else(|_| unreachable!())
 }
@@ -314,6 +347,7 @@ fn world(
     let systemd = matches!(cluster.runtime, Runtime::Systemd(_));
     let points = &cluster.rollback_points;
     let mut data = Data::new(minor);
+    data.log[0].list = Roster::founders(members);
     // There has been no raft snapshot since the upgrade from the previous minor version.
     data.oldest_format = KNOWLEDGE.previous_minor(minor).or(Some(minor));
     for id in 1..=rng.between(2, 30) {
@@ -330,6 +364,8 @@ fn world(
     let mut world = World {
         now: 0,
         members: (0..members).map(|number| member(number, &mut rng)).collect(),
+        changes_members: false,
+        learners_respond_early: false,
         releases,
         ladder: KNOWLEDGE.minors().to_vec(),
         added_voters: 0,
@@ -363,6 +399,7 @@ fn world(
         second_controller: false,
         injected: 0,
         faults: Vec::new(),
+        outages: 0,
         instructions: 0,
         invariants: Invariants {
             points_expected: points.enabled == Toggle::On && points.max_size >= DATA_SIZE,

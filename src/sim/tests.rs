@@ -44,6 +44,15 @@ const DOWNGRADE_REGRESSIONS: [u64; 13] = [
     1_796_064_101_000_060, 1_796_064_103_000_216,
 ];
 
+const MEMBERSHIP: [Work; 4] = [Work::Add, Work::Remove, Work::Replace, Work::Recover];
+
+/// The number of seeds for each kind of membership change, by default and in the full suite.
+const FIXED_MEMBERSHIP_SEEDS: u64 = 20;
+const FULL_MEMBERSHIP_SEEDS: u64 = 1_000;
+
+/// The number of seeds of each kind of membership change that the full suite crashes at every instruction.
+const FULL_CRASH_SEEDS: usize = 12;
+
 /// The number of seeds that are run once for each instruction of their first controller.
 const CRASH_SEEDS: usize = 3;
 
@@ -121,6 +130,24 @@ fn downgrades_keep_every_invariant() {
     );
 }
 
+/// Adds, removes and replaces members, and recovers from a lost quorum.
+#[test]
+fn membership_changes_keep_every_invariant() {
+    let seeds = if is_full_suite() { FULL_MEMBERSHIP_SEEDS } else { FIXED_MEMBERSHIP_SEEDS };
+    for work in MEMBERSHIP {
+        let (mut changes, mut deaths) = (0, 0);
+        for counts in (0..seeds).map(|seed| run_seed(work, seed)) {
+            changes += u64::from(counts.list_changes);
+            deaths += u64::from(counts.deaths);
+        }
+        assert!(changes > seeds && deaths > seeds / 4, "{work:?}: {changes} changes, {deaths} deaths");
+    }
+}
+
+fn is_full_suite() -> bool {
+    std::env::var_os("QUORATE_TEST_FULL").is_some_and(|value| !value.is_empty())
+}
+
 /// Runs a seed and returns its counts. Panics with the history if an invariant is violated.
 #[track_caller]
 fn run_seed(work: Work, seed: u64) -> Counts {
@@ -175,6 +202,18 @@ fn a_controller_may_die_at_every_instruction_of_a_restore() {
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_downgrade() {
     dies_at_every_instruction(Work::Descent, 1, |counts| counts.swapped_back > 2);
+}
+
+/// The next run of the same command must finish, without a refusal or any help.
+#[test]
+fn a_controller_may_die_at_every_instruction_of_a_membership_change() {
+    if is_full_suite() {
+        for work in MEMBERSHIP {
+            dies_at_every_instruction(work, FULL_CRASH_SEEDS, |counts| counts.list_changes > 0);
+        }
+    }
+    // One replacement removes, retires, adds, starts and promotes a member.
+    dies_at_every_instruction(Work::Replace, 1, |counts| counts.list_changes == 3);
 }
 
 fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Counts) -> bool) {

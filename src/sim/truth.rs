@@ -2,6 +2,7 @@
 //! the state at the time of that observation.
 
 use crate::sim::invariants::Listed;
+use crate::sim::member_list::Roster;
 use crate::sim::world::{MemberNo, ReleaseNo, World};
 use crate::units::Minor;
 
@@ -13,6 +14,7 @@ pub struct Truth {
     /// The leader's term, or 0 without a leader.
     pub term: u32,
     pub voters: usize,
+    pub list: Roster,
     pub listed: Listed,
     pub alarm: Option<(MemberNo, &'static str)>,
 }
@@ -48,13 +50,14 @@ impl World {
             runs: member.runs(),
             cluster_version: member.data.applied().cluster_version,
         });
-        let leader = self.leader();
+        let (leader, list) = (self.leader(), self.list());
         Truth {
             at: self.now,
             members: members.collect(),
             leader,
             term: leader.map_or(0, |leader| self.members[leader].data.term),
-            voters: self.voters(),
+            voters: self.voters_in(&list),
+            list,
             listed: self.listed(),
             alarm: self.alarm,
         }

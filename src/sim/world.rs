@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use crate::sim::faults::Fault;
 use crate::sim::history::History;
 use crate::sim::invariants::Invariants;
-use crate::sim::member::{Behavior, Member, Process, State};
+use crate::sim::member::{Behavior, Declared, Member, Process, Publication, State};
 use crate::sim::raft::{Data, Node};
 use crate::sim::rng::Rng;
 use crate::sim::settings::accepts_cluster_version;
@@ -21,7 +21,7 @@ pub const MAX_MEMBERS: usize = 7;
 /// The number of times that systemd restarts a unit before it gives up.
 const MAX_RESTARTS: u32 = 5;
 
-/// An index into the declared members.
+/// An index into the hosts, each of which has one member at a time.
 pub type MemberNo = usize;
 
 /// An index into the world's releases.
@@ -42,6 +42,7 @@ pub struct Release {
     pub applied_index: bool,
     pub storage_version: bool,
     pub downgrade_api: bool,
+    pub learners: bool,
 }
 
 /// A backup on the controller.
@@ -59,6 +60,10 @@ pub struct World {
     /// All known minor versions, lowest first.
     pub ladder: Vec<Minor>,
     pub members: Vec<Member>,
+    /// Whether the trial changes the member list. Only then do members join, publish their names and leave.
+    pub changes_members: bool,
+    /// Part of a mutation: a learner responds before it has applied its own name.
+    pub learners_respond_early: bool,
     /// The number of voters and learners that were added externally and never started.
     pub added_voters: usize,
     pub added_learners: usize,
@@ -106,6 +111,8 @@ pub struct World {
     pub injected: u32,
     /// The faults that have not been injected yet.
     pub faults: Vec<Fault>,
+    /// The number of outages that may still occur during membership changes.
+    pub outages: u64,
     /// The number of instructions that controllers have executed.
     pub instructions: u32,
     pub invariants: Invariants,
@@ -130,6 +137,10 @@ impl World {
         for no in 0..self.members.len() {
             self.boot(no);
             self.advance_process(no);
+            if self.changes_members {
+                self.exit_if_removed(no);
+                self.publish(no);
+            }
         }
         self.raft_tick();
         let chance = self.writes;
@@ -150,13 +161,24 @@ impl World {
         self.releases.iter().position(|release| release.digest == digest)
     }
 
+    /// Returns the hosts of the members that the spec declares present.
+    pub fn present(&self) -> impl Iterator<Item = MemberNo> + Clone {
+        (0..self.members.len()).filter(|&no| self.members[no].declared == Declared::Present)
+    }
+
     pub fn reachable(&self, no: MemberNo) -> bool {
         self.members[no].boots_at.is_none() && self.now >= self.cut_until[no]
     }
 
     /// Returns whether the member responds to the controller.
     pub fn responds(&self, no: MemberNo) -> bool {
-        self.reachable(no) && self.now >= self.port_closed_until[no] && self.members[no].serves()
+        self.reachable(no) && self.now >= self.port_closed_until[no] && self.is_ready(no)
+    }
+
+    /// Returns whether the member accepts clients.
+    pub fn is_ready(&self, no: MemberNo) -> bool {
+        let member = &self.members[no];
+        member.is_ready_for_clients() || (self.learners_respond_early && member.serves() && !self.list().is_voter(no))
     }
 
     /// Returns whether a member can serve writes, which requires a leader with a quorum.
@@ -245,6 +267,8 @@ impl World {
             pid: member.next_pid,
             dies_at: None,
             node: Node::started(now, election_timeout),
+            publication: if self.changes_members { Publication::Pending } else { Publication::Applied },
+            extra_args: member.next_start_args.clone(),
         });
         self.log(|world| format!("{} starts {}", world.members[no].name, world.releases[release].version));
     }
@@ -254,8 +278,13 @@ impl World {
         let now = self.now;
         let Some(release) = self.members[no].runs() else { return };
         let minor = self.releases[release].version.minor();
-        self.bootstrap_if_empty(no);
         let behavior = self.members[no].behavior_of(release);
+        if self.changes_members && !self.join_if_empty(no) {
+            self.log(|world| format!("{} exits because it has no data and cannot join", world.members[no].name));
+            self.die(no);
+            return;
+        }
+        self.bootstrap_if_empty(no);
         if self.cannot_read_log(no, minor) {
             self.check_log_readable(no, release);
             self.log(|world| format!("{} exits because it cannot read entries in its log", world.members[no].name));
@@ -267,6 +296,9 @@ impl World {
             self.log(|world| format!("{} exits at startup", world.members[no].name));
             self.die(no);
             return;
+        }
+        if self.members[no].is_forced() {
+            self.force_new_cluster(no);
         }
         let election_timeout = self.rng.between(2, 12) * TICK;
         let member = &mut self.members[no];
@@ -373,7 +405,7 @@ impl World {
         if let Some(process) = &mut self.members[no].process {
             process.dies_at = None;
         }
-        if let Some(at) = &mut self.members[no].boots_at {
+        if let Some(at) = self.members[no].boots_at.as_mut().filter(|at| **at != Member::NEVER) {
             *at = (*at).min(self.now + TICK);
         }
     }

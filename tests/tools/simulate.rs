@@ -5,6 +5,8 @@
 //!     … --rollbacks --seeds 100000        rollbacks of interrupted or completed upgrades
 //!     … --restores --seeds 100000         restores of whole clusters from a backup
 //!     … --descents --seeds 100000         downgrades by one or two minor versions
+//!     … --adds --seeds 100000             new members; --removals and --replacements are similar
+//!     … --recoveries --seeds 100000       recoveries from a lost quorum
 //!     … --seed 4711                       the history of one seed, line by line
 //!     … --mutations --seeds 20000         violates each invariant on purpose, and reports how many seeds it takes to detect
 //!     … --mutation no-backup --seed 4711  the history of one seed with that mutation
@@ -81,6 +83,10 @@ fn options(mut arguments: impl Iterator<Item = String>) -> Result<Options, Strin
             "--rollbacks" => options.work = Work::Rollback,
             "--restores" => options.work = Work::Restore,
             "--descents" => options.work = Work::Descent,
+            "--adds" => options.work = Work::Add,
+            "--removals" => options.work = Work::Remove,
+            "--replacements" => options.work = Work::Replace,
+            "--recoveries" => options.work = Work::Recover,
             "--mutation" => {
                 let name = value()?;
                 let found = Mutation::ALL.iter().find(|mutation| mutation.name() == name);
