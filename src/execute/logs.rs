@@ -66,6 +66,10 @@ impl Logs {
                     if !unexpected.is_empty() {
                         let causes = known_causes(world.knowledge, plan, &unexpected);
                         let mut groups = group_similar(unexpected);
+                        if groups.len() > MAX_GROUPS_SHOWN {
+                            // Earlier warnings must not push out the reason why the member exited.
+                            groups.sort_by_key(|group| !is_fatal(&group.text));
+                        }
                         let others = groups.split_off(groups.len().min(MAX_GROUPS_SHOWN));
                         report(groups, others.iter().map(|line| line.times).sum(), None, causes);
                     }
@@ -122,6 +126,12 @@ fn describe_unreachable_peer(leader: &MemberName, listed: &ListedMember, lines: 
     let line = lines.iter().rev().find(|line| is_about(line))?;
     let urls = listed.peer_urls.join(", ");
     Some(format!("{} does not respond to the leader {leader} on its peer URL ({urls}): {line}", listed.name))
+}
+
+/// Whether etcd exits after this line, in any of its log formats.
+fn is_fatal(line: &str) -> bool {
+    line.starts_with("panic: ")
+        || [r#""level":"fatal""#, r#""level":"panic""#, " C | "].iter().any(|level| line.contains(level))
 }
 
 /// Groups similar lines, in order of first appearance.
