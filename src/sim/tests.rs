@@ -63,7 +63,7 @@ const FRESH_SEED_TIME: Duration = Duration::from_secs(5);
 const MAX_SEEDS: u64 = 4_000;
 
 /// A seed that detects each mutation that early seeds miss. If it stops working, all seeds are tried.
-const FOUND_LATE: [(&str, u64); 10] = [
+const FOUND_LATE: [(&str, u64); 11] = [
     ("no-quorum-gate", 30),
     ("no-health-gate", 30),
     ("put-back-swallowed", 48),
@@ -74,6 +74,7 @@ const FOUND_LATE: [(&str, u64); 10] = [
     ("points-without-catch-up", 73),
     ("no-joining-note", 45),
     ("stop-while-down", 359),
+    ("removes-without-quorum", 454),
 ];
 
 /// Also checks that the seeds exercise completed rungs, rolled-back members, controller deaths and refusals.
