@@ -29,6 +29,7 @@ pub mod journal;
 pub mod knowledge;
 mod legacy;
 pub mod observe;
+mod pki;
 pub mod plan;
 pub mod runtime;
 pub mod s3;

@@ -143,6 +143,12 @@ feature "unix-client-sockets" {
   sources = ["changelog 3.1", "observed 3.1.20 to 3.7.1, 3.4.45"]
 }
 
+feature "reloads-certificates" {
+  in      = "3.2.19..3.2, 3.3.4+"
+  what    = "A member reads its certificate and key for every new connection, but its CAs only at startup. Earlier 3.2 and 3.3 releases reload only for clients that connect by host name."
+  sources = ["changelog 3.2", "changelog 3.3"]
+}
+
 feature "move-leader" {
   in      = "3.3+"
   what    = "MoveLeader transfers leadership to a given member. It must be sent to the leader."

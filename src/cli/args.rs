@@ -74,6 +74,8 @@ pub enum Command {
     Defrag(DefragArgs),
     /// Back up a cluster that quorate created, stop it, and move its members aside.
     Destroy(super::destroy::DestroyArgs),
+    /// Create a CA, or issue a client certificate.
+    Cert(super::cert::CertArgs),
     /// Show a saved plan.
     Show(ShowArgs),
     /// Generate a graph of a plan's steps, rollbacks and point of no return.
@@ -676,7 +678,7 @@ impl Parsed {
             Command::Unlock(args) => args.json.json,
             Command::Explain(args) => args.json.json,
             Command::Version(args) => args.json.json,
-            Command::Fmt(_) | Command::Graph(_) | Command::Completion(_) | Command::Man(_) => false,
+            Command::Cert(_) | Command::Fmt(_) | Command::Graph(_) | Command::Completion(_) | Command::Man(_) => false,
         }
     }
 }

@@ -136,6 +136,27 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ],
     ),
     (
+        "cert",
+        &[
+            example("quorate cert init", "Create a CA."),
+            example("quorate cert client app", "Issue a client certificate."),
+        ],
+    ),
+    (
+        "cert init",
+        &[
+            example("quorate cert init", "Write ca.pem and ca-key.pem."),
+            example("quorate cert init -out=new-ca", "Create a second CA, for a rotation."),
+        ],
+    ),
+    (
+        "cert client",
+        &[
+            example("quorate cert client app", "Write app.pem and app-key.pem."),
+            example("quorate cert client root -validity=8h -out=admin", "Issue a short-lived certificate for root."),
+        ],
+    ),
+    (
         "validate",
         &[
             example("quorate validate", "Validate the spec in the current directory."),

@@ -10,6 +10,7 @@ mod approve;
 mod args;
 mod argv;
 mod backup;
+mod cert;
 mod clean;
 mod completion;
 mod context;
@@ -150,6 +151,12 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
         Command::Graph(args) => run_on_spec(with_values(&args.declared)?, |context| graph::run(args, context)),
         Command::Validate(args) => validate::run(&context(&args.declared)?),
         Command::Output(args) => output::run(args, &with_values(&args.declared)?),
+        Command::Cert(args) => match &args.what {
+            cert::CertCommand::Init(args) => cert::init(args, screen),
+            cert::CertCommand::Client(args) => {
+                run_on_spec(with_values(&args.declared)?, |context| cert::client(args, context))
+            }
+        },
         Command::Fmt(args) => fmt::run(args, screen),
         Command::Backup(args) => match &args.what {
             None => run_on_spec(with_values(&args.declared)?, |context| backup::run(args, context)),

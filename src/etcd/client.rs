@@ -70,6 +70,15 @@ impl Client {
         self.detached(deadline)
     }
 
+    pub(crate) fn tls(&self) -> Option<&super::TlsAccess> {
+        self.inner.endpoint.tls.as_ref()
+    }
+
+    /// Returns a client for the same member with changed TLS material.
+    pub(crate) fn with_tls(&self, change: &dyn Fn(&mut super::TlsAccess)) -> Self {
+        Self::new(self.inner.endpoint.clone().with_tls(change))
+    }
+
     /// Returns the timeout for a response, or for the next part of one.
     #[must_use]
     pub fn deadline(&self) -> std::time::Duration {

@@ -16,6 +16,7 @@ mod error;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 mod grpc;
+mod handshake;
 mod http;
 mod key_ranges;
 mod login;
@@ -48,6 +49,7 @@ pub use client::Client;
 pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
 pub(crate) use error::quote_untrusted;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
+pub(crate) use handshake::{Handshake, handshake};
 pub use login::Login;
 pub(crate) use members::MemberRequest;
 pub(crate) use snapshot_db::SnapshotDb;
@@ -75,6 +77,14 @@ pub struct TlsAccess {
     pub server_name: String,
 }
 
+impl TlsAccess {
+    /// Adds CAs to those that the member's certificate is verified with.
+    pub(crate) fn also_trust(&mut self, pem: &str) {
+        let present = self.ca_pem.as_deref().or(self.shown_pem.as_deref()).unwrap_or_default();
+        self.ca_pem = Some(format!("{present}\n{pem}"));
+    }
+}
+
 /// A port on which a member serves `/version`, `/health` and the v2 API.
 #[derive(Clone)]
 pub struct HttpPort {
@@ -99,6 +109,14 @@ pub struct Endpoint {
     /// retry have the same timeout. For a streamed response (snapshot, v2 tree), it limits the wait for the headers and
     /// is the window in which the stream must make progress.
     pub deadline: Duration,
+}
+
+impl Endpoint {
+    /// Changes the TLS material of every port that has any.
+    pub(crate) fn with_tls(mut self, change: &dyn Fn(&mut TlsAccess)) -> Self {
+        self.http.iter_mut().filter_map(|port| port.tls.as_mut()).chain(&mut self.tls).for_each(change);
+        self
+    }
 }
 
 /// A summary of the v2 store's contents.

@@ -92,7 +92,11 @@ fn verifier(access: &TlsAccess, provider: Arc<CryptoProvider>) -> Result<Verifie
         .map_err(|error| problem(format!("the CA file cannot be used: {error}"), FIX))
 }
 
-fn client_identity(cert: &str, key: &str, provider: &CryptoProvider) -> Result<SingleCertAndKey, TlsProblem> {
+pub(super) fn client_identity(
+    cert: &str,
+    key: &str,
+    provider: &CryptoProvider,
+) -> Result<SingleCertAndKey, TlsProblem> {
     let chain = CertificateDer::pem_slice_iter(cert.as_bytes()).collect::<Result<Vec<_>, _>>().map_err(|error| {
         problem(format!("the client certificate is not valid PEM: {error}"), "check `cert` in the `client` block")
     })?;

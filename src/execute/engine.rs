@@ -234,6 +234,9 @@ impl<'p> Engine<'p> {
     /// for that, unless the plan records that it has already paused there. Members that already run the new minor
     /// version, for whatever reason, count as done.
     fn pauses_before(&self, step: &Step, at_target: &[MemberName]) -> bool {
+        if let Action::Certificates(action) = &step.action {
+            return action.pauses;
+        }
         let is_left = |other: &Step| self.member_of(other.id).is_some_and(|member| !at_target.contains(&member));
         let is_last = matches!(step.action, Action::Member(_)) && !self.other_members_of_rung(step).any(is_left);
         is_last
@@ -525,6 +528,7 @@ pub fn effects(step: &Step) -> Vec<Effect> {
                 .map(|how| Effect::Operate { member: member(), operation: Operation::HandOver { how } });
             transfer.into_iter().chain([Effect::Defragment { member: member() }]).collect()
         }
+        Action::Certificates(_) => vec![Effect::Certificates],
         Action::DisarmNoSpace { .. } => vec![Effect::DisarmNoSpace],
         Action::Stage { .. } => vec![Effect::Stage],
         Action::Preflight { .. } => vec![Effect::Preflight],

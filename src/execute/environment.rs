@@ -19,7 +19,7 @@ use crate::journal::{Detail, Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
 use crate::observe::inventory::{EtcdFacts, MemberFacts, Observed};
-use crate::plan::model::{BackupAction, Plan, ReleasePin, RestoreAction, StepId};
+use crate::plan::model::{BackupAction, CertificateAction, CreateAction, Plan, ReleasePin, RestoreAction, StepId};
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
@@ -35,6 +35,8 @@ pub(crate) struct Environment<'a> {
     pub clock: &'a dyn Clock,
     pub observer: &'a dyn Observer,
     pub backups: &'a dyn Backups,
+    /// `None` unless the run has a CA.
+    pub certificates: Option<&'a dyn Certificates>,
 }
 
 /// One member's interfaces, and what was known about it when the plan was made.
@@ -93,6 +95,14 @@ pub(crate) trait Observer: Send + Sync {
     ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError>;
     /// Fails with the reason if the run has lost a host lock.
     async fn check_locks(&self) -> Result<(), String>;
+}
+
+/// The members' certificate files. Replaced files are kept under the ID of `run`.
+#[async_trait]
+pub(crate) trait Certificates: Send + Sync {
+    async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError>;
+    /// Installs the CAs, keys and certificates that a new member's options name.
+    async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError>;
 }
 
 /// A backup that was taken and verified.

@@ -49,6 +49,10 @@ pub enum ExecuteError {
     NoHeir { member: MemberName },
     #[error("{member} is still the leader {waited:?} after the leadership transfer was requested")]
     StillLeads { member: MemberName, waited: Duration },
+    #[error("the CAs in the `certificates` block have changed since the plan was made")]
+    CaChanged,
+    #[error("{member}: {path}: {problem}")]
+    Certificate { member: MemberName, path: String, problem: String },
     #[error("this kind of plan is not allowed to stop all members at once")]
     MayNotStopAll,
     #[error("cannot write the marker file next to the data directories: {reason}")]

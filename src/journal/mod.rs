@@ -168,6 +168,7 @@ pub enum Effect {
         member: MemberName,
     },
     DisarmNoSpace,
+    Certificates,
     Stage,
     Preflight,
     Prepare,

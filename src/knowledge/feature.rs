@@ -73,6 +73,8 @@ features! {
     LoginTellsOff = "login-tells-off",
     /// `listen-client-urls` accepts a Unix socket.
     UnixClientSockets = "unix-client-sockets",
+    /// The member reads its certificate and key for every new connection.
+    ReloadsCertificates = "reloads-certificates",
     MoveLeader = "move-leader",
     /// The leader transfers leadership by itself when it is stopped.
     HandsOverAtStop = "hands-over-at-stop",

@@ -117,6 +117,13 @@ pub fn http_targets(
     if endpoints.len() > 1 { endpoints } else { Vec::new() }
 }
 
+/// Returns the address and port of the first `https` URL in a listen option, as the member's host dials it.
+pub fn tls_listener(facts: &MemberFacts, option: &str) -> Option<(String, u16)> {
+    let urls = facts.option(option)?.value.split(',').filter(|url| url.trim().starts_with("https://"));
+    let target = dial_target(&reachable(Some(facts), &urls.collect::<Vec<_>>().join(","))?, String::new());
+    Some((target.address, target.port))
+}
+
 /// Returns the first listen URL that the member's host can dial, which for a container with its own network is a published port.
 fn reachable(facts: Option<&MemberFacts>, listen: &str) -> Option<Url> {
     let mut urls = listen.split(',').filter_map(|url| parse(url.trim()));

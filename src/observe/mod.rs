@@ -39,6 +39,7 @@ pub(crate) mod systemd;
 #[cfg(test)]
 mod tests;
 mod text;
+pub(crate) mod tls_files;
 pub mod v2_left;
 pub(crate) mod wal;
 pub(crate) mod yaml;

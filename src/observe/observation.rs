@@ -244,7 +244,11 @@ async fn observe_host(
     let endpoint = wanted
         .map_err(not_asked)
         .and_then(|(target, http, materials)| endpoint(&output, host, member, (&target, &http), &materials, options))
-        .map(|endpoint| Endpoint { login: access::login(&cluster.client), ..endpoint });
+        .map(|endpoint| Endpoint { login: access::login(&cluster.client), ..endpoint })
+        .map(|endpoint| match cluster.certificates.as_ref().map(|policy| &policy.ca_cert) {
+            Some(Pem::Inline(ca)) => endpoint.with_tls(&|access| access.also_trust(ca)),
+            _ => endpoint,
+        });
     let version = running_version(&output, &setup);
     let mut seen_files = FileCache::default();
     seen_files.record(&member.name, options.now, &output, options.seen_files);
@@ -279,7 +283,10 @@ fn wanted_materials(
     let target = access::target(known, &cluster.client_url(member), member, knowledge)?;
     let http = access::http_targets(known, &cluster.settings, &target, member);
     let materials = if http.iter().chain([&target]).any(|endpoint| endpoint.tls_server_name.is_some()) {
-        access::materials(known, (&cluster.client, &cluster.settings), &setup.base)?
+        // The files of a new member do not exist yet if the run is to issue them.
+        let none = BTreeMap::new();
+        let settings = if cluster.certificates.is_some() { &none } else { &cluster.settings };
+        access::materials(known, (&cluster.client, settings), &setup.base)?
     } else {
         Materials::default()
     };

@@ -50,7 +50,7 @@ impl RunEffect {
             _ => false,
         };
         match plan.kind {
-            Kind::Restart | Kind::Defrag => Self::Start,
+            Kind::Restart | Kind::Defrag | Kind::Certificates => Self::Start,
             Kind::Backup | Kind::NothingToDo => Self::Nothing,
             // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {

@@ -6,6 +6,7 @@
 //! refusal gives the observation, the rule and the fix.
 
 pub mod basis;
+pub(crate) mod certificates;
 pub(crate) mod checks;
 mod create;
 pub(crate) mod destroy;

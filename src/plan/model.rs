@@ -1,6 +1,7 @@
 //! The plan's data model: each step's action, member and reason, its gates, and how to roll it back.
 
 mod action;
+mod certificates;
 mod gate;
 mod maintenance;
 mod member;
@@ -22,6 +23,7 @@ pub use action::{
     Action, BackupAction, BinaryRepair, CreateAction, DowngradeOrder, FIRST_KEY, FirstWrite, Moment, RaftSnapshots,
     V2Backup, V2KeysInSnapshot, V3Backup,
 };
+pub use certificates::{CertificateAction, CertificateChange, CertificateFile};
 pub use gate::Gate;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
@@ -97,7 +99,11 @@ impl Plan {
     /// Drops the rungs after `minor`, or all rungs if the cluster is already at `minor`. Returns `false` if no rung
     /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
-        let reached = self.summary.from.clone().filter(|from| from.minor() == minor && self.kind != Kind::Membership);
+        let reached = self
+            .summary
+            .from
+            .clone()
+            .filter(|from| from.minor() == minor && !matches!(self.kind, Kind::Membership | Kind::Certificates));
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
         let continues = self.summary.to.minor() != minor || only_restarts;
@@ -214,6 +220,7 @@ impl Plan {
                 Action::CreateMember(action) => members.extend([&action.member]),
                 Action::StartTogether { members: started } => members.extend(started),
                 Action::ReplaceData(action) => members.extend([&action.member]),
+                Action::Certificates(action) => members.extend(action.files.iter().map(|file| &file.member)),
                 Action::Membership(action) => members.extend([&action.member]),
                 _ => {}
             }
@@ -231,7 +238,7 @@ impl Plan {
             Kind::Backup => "backup",
             Kind::Rollback => "rollback",
             Kind::Restore => "restore",
-            Kind::Membership => "apply",
+            Kind::Membership | Kind::Certificates => "apply",
             Kind::Recover => "recover",
         };
         let backup = self.restored_from().map(|backup| {
@@ -312,6 +319,8 @@ pub enum Kind {
     Restore,
     /// All members are stopped and moved aside.
     Destroy,
+    /// Certificates are renewed, or the trusted CAs change.
+    Certificates,
     /// Members are added, removed or replaced.
     Membership,
     /// A cluster without quorum is rebuilt from one of its members.
@@ -321,7 +330,7 @@ pub enum Kind {
 impl Kind {
     /// Returns whether the plan may stop all members at once, which the user must have requested explicitly.
     pub fn may_stop_all(self) -> bool {
-        matches!(self, Self::Destroy | Self::Rollback | Self::Restore)
+        matches!(self, Self::Certificates | Self::Destroy | Self::Rollback | Self::Restore)
     }
 }
 

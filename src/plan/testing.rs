@@ -123,6 +123,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             keep: 7,
             verify: Verify::Restore,
         },
+        certificates: None,
         rollback_points: RollbackPoints { enabled: Toggle::On, max_size: Bytes::mebi(20 * 1024) },
     }
 }

@@ -9,6 +9,7 @@
 //! replaces a file or directory that it cannot identify.
 
 mod binary;
+mod certificates;
 mod container;
 mod copy_progress;
 mod create;
@@ -47,6 +48,7 @@ pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
     find_kept, keep_binary, prepare_swap, swap_back, swap_binary,
 };
+pub(crate) use certificates::{PemTarget, read_certificates, read_key, write_certificates, write_key};
 pub use container::ContainerSite;
 pub use copy_progress::CopyProgress;
 pub use create::{create, remove_created};

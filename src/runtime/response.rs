@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::host::{Host, HostError, Privilege, Script};
+use crate::host::{Command, Host, HostError, Privilege, Script};
 use crate::units::{Sha256, without_secrets};
 
 use super::error::{Refusal, RuntimeError};
@@ -48,6 +48,20 @@ pub(super) async fn run_script(
             output => break output?,
         }
     };
+    Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
+}
+
+/// Like [`run_script`], for a script that reads a secret from standard input, which no process list shows.
+pub(super) async fn run_script_with_input(
+    host: &Host,
+    script: Text,
+    args: &[&str],
+    input: &[u8],
+    deadline: Duration,
+) -> Result<Response, RuntimeError> {
+    let nonce = nonce(host, script)?;
+    let words = [["-c", script.text, "sh", nonce.as_str()].as_slice(), args].concat();
+    let output = host.run(&Command::new("sh", &words).stdin(input).deadline(deadline)).await?;
     Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
 }
 

@@ -49,7 +49,9 @@ scripts! {
     END_JOINING = "remove the join options", ["lib-common.sh", "lib-systemd.sh", "end-joining.sh"];
     NOW_SYSTEMD = "check the member", ["lib-common.sh", "lib-systemd.sh", "status-systemd.sh"];
     LOG_SYSTEMD = "read the log", ["lib-common.sh", "lib-systemd.sh", "log-systemd.sh"];
-    CREATE_SYSTEMD = "create the member", ["lib-common.sh", "lib-systemd.sh", "create-systemd.sh"];
+    CREATE_SYSTEMD = "create the member", ["lib-common.sh", "lib-systemd.sh", "lib-user.sh", "create-systemd.sh"];
+    READ_PEM = "read certificates", ["lib-common.sh", "read-pem.sh"];
+    WRITE_PEM = "write a certificate file", ["lib-common.sh", "lib-user.sh", "write-pem.sh"];
     STOP_PROCESS = "stop", ["lib-common.sh", "lib-process.sh", "stop-process.sh"];
     START_PROCESS = "start", ["lib-common.sh", "lib-process.sh", "start-process.sh"];
     NOW_PROCESS = "check the member", ["lib-common.sh", "lib-process.sh", "status-process.sh"];

@@ -167,6 +167,8 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
         ExecuteError::Etcd(error) => etcd_hint(error),
         ExecuteError::State(error) => state_hint(error),
         ExecuteError::Backup(error) => backup_hint(error),
+        ExecuteError::CaChanged => "create a new plan",
+        ExecuteError::Certificate { .. } => "check the file and the member's log, then run `quorate apply` again",
         ExecuteError::NoCluster => "plan again when a member responds",
         ExecuteError::UnknownMember { .. } | ExecuteError::WrongStep { .. } => {
             "create a new plan; this one does not match the spec"

@@ -30,12 +30,7 @@ impl Session {
     ) -> Result<Option<Plan>, SessionError> {
         let creation = self.creation();
         let Some(first) = membership::plan(&self.input(live, creation), replace) else {
-            live.scope = Scope::Present;
-            for absent in &self.cluster.absent {
-                live.observation.inventory.members.retain(|view| view.name != absent.name);
-                live.observation.clients.remove(&absent.name);
-                live.hosts.remove(&absent.name);
-            }
+            self.drop_absent(live);
             return Ok(None);
         };
         self.observe_new_members(&mut live.observation, &live.hosts).await;
@@ -56,6 +51,16 @@ impl Session {
             self.add_test_restore_releases(plan, live, events).await?;
         }
         Ok(plan)
+    }
+
+    /// Narrows `live` to the present members.
+    pub(super) fn drop_absent(&self, live: &mut Live) {
+        live.scope = Scope::Present;
+        for absent in &self.cluster.absent {
+            live.observation.inventory.members.retain(|view| view.name != absent.name);
+            live.observation.clients.remove(&absent.name);
+            live.hosts.remove(&absent.name);
+        }
     }
 
     /// Observes the empty hosts of an adopted cluster again. Which paths and certificates matter there, and how to reach

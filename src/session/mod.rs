@@ -6,6 +6,7 @@
 
 mod backup;
 mod baseline;
+mod certificates;
 mod choose;
 mod clean;
 mod connect;

@@ -102,8 +102,22 @@ impl Session {
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
-        if let Some(plan) = self.plan_membership(&mut live, replace, events).await? {
-            return Ok(Planned { plan, live });
+        let plan = match &self.cluster.certificates {
+            Some(policy) => self.plan_with_certificates(policy, &mut live, replace, events).await?,
+            None => self.plan_observed(&mut live, replace, events).await?,
+        };
+        Ok(Planned { plan, live })
+    }
+
+    /// Plans the changes of members, version and settings.
+    pub(super) async fn plan_observed(
+        &self,
+        live: &mut Live,
+        replace: &[MemberName],
+        events: Events<'_>,
+    ) -> Result<Plan, SessionError> {
+        if let Some(plan) = self.plan_membership(live, replace, events).await? {
+            return Ok(plan);
         }
         let members = &mut live.observation.inventory.members;
         let changes =
@@ -131,30 +145,30 @@ impl Session {
             })
         };
         // Download nothing for a plan that is empty, or that would be refused for other reasons.
-        let first = decide(&live, &FetchedReleases::default());
+        let first = decide(live, &FetchedReleases::default());
         let wanted = wanted_releases(&self.cluster, &live.observation.inventory, knowledge);
         let refusals = match first {
             Ok(plan) if plan.releases_needed() => Vec::new(),
-            Ok(plan) => return Ok(Planned { plan: self.with_adjusted_estimates(plan), live }),
+            Ok(plan) => return Ok(self.with_adjusted_estimates(plan)),
             Err(refusals) => refusals.into_iter().filter(|refusal| !refusal.is(PlanRule::ReleaseAvailable)).collect(),
         };
         if !refusals.is_empty() {
-            return match self.back_to_declared(&mut live, events).await? {
-                Some(plan) => Ok(Planned { plan: self.with_adjusted_estimates(plan), live }),
+            return match self.back_to_declared(live, events).await? {
+                Some(plan) => Ok(self.with_adjusted_estimates(plan)),
                 None => Err(SessionError::Refused(self.with_destroy_hint(refusals))),
             };
         }
         tracing::debug!("fetching the releases");
-        let found = get(self, &live, wanted, events).await?;
+        let found = get(self, live, wanted, events).await?;
         if !ends_v2_content {
             live.count_hidden_v2_keys().await;
         }
         tracing::debug!("planning");
-        match decide(&live, &found) {
+        match decide(live, &found) {
             Ok(mut plan) => {
                 live.found = found;
-                self.add_test_restore_releases(&mut plan, &mut live, events).await?;
-                Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
+                self.add_test_restore_releases(&mut plan, live, events).await?;
+                Ok(self.with_adjusted_estimates(plan))
             }
             Err(refusals) => Err(SessionError::Refused(refusals)),
         }

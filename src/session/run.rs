@@ -39,7 +39,8 @@ impl Session {
             return Err(SessionError::HostsNotLocked { missing: live.locks.missing.clone() });
         }
         // Do this before creating the run, so that a failure to start leaves no record.
-        let world = self.world(plan, live)?;
+        let mut world = self.world(plan, live)?;
+        self.add_authority(&mut world, plan, live).await?;
         let run = match &lock.holder.run {
             Some(id) if !self.state.run_ids()?.contains(id) => self.state.begin_run_as(id, plan)?,
             _ => self.state.begin_run(plan)?,
@@ -122,6 +123,7 @@ impl Session {
             members,
             release_dirs: live.found.releases.iter().map(by_version).collect(),
             scratch_dir: self.state.scratch_dir()?,
+            authority: None,
             restore: live.restore.clone(),
             // A run that takes no backup must work while their store is down.
             needed_backups: match plan.backup_member() {

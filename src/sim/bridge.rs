@@ -305,6 +305,7 @@ impl Sim {
         }
         let backups = SimBackups::new(&bridge);
         let environment = Environment {
+            certificates: None,
             cluster: &cluster,
             knowledge: &KNOWLEDGE,
             members,

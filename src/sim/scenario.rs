@@ -313,6 +313,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             keep: 7,
             verify: Verify::Restore,
         },
+        certificates: None,
         rollback_points: RollbackPoints {
             enabled: toggle(rng.percent(90)),
             max_size: if rng.percent(95) { Bytes::mebi(20 * 1024) } else { Bytes::mebi(100) },

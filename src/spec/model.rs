@@ -71,6 +71,9 @@ pub struct Cluster {
     /// The store that holds its runs and its lock, unless the state is local.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared_state: Option<SharedState>,
+    /// If unset, certificates are left alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificates: Option<Certificates>,
 }
 
 /// One `member` block, with the cluster's defaults applied.
@@ -359,7 +362,9 @@ impl Cluster {
     #[must_use]
     pub fn has_sealed(&self) -> bool {
         let is_sealed = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
-        self.client.has_sealed() || self.releases.iter().any(is_sealed)
+        self.client.has_sealed()
+            || self.certificates.as_ref().is_some_and(Certificates::has_sealed)
+            || self.releases.iter().any(is_sealed)
     }
 
     /// Returns a copy without secrets, for storing in a plan.
@@ -369,7 +374,12 @@ impl Cluster {
             ReleaseSource::Upstream | ReleaseSource::Image(_) => source.clone(),
             ReleaseSource::Url(source) => ReleaseSource::Url(source.sealed()),
         };
-        Self { client: self.client.sealed(), releases: self.releases.iter().map(seal).collect(), ..self.clone() }
+        Self {
+            client: self.client.sealed(),
+            certificates: self.certificates.as_ref().map(Certificates::sealed),
+            releases: self.releases.iter().map(seal).collect(),
+            ..self.clone()
+        }
     }
 }
 
@@ -433,6 +443,35 @@ impl ClientAccess {
         let seal = |pem: &Option<Pem>| pem.as_ref().map(Pem::sealed);
         let login = self.login.as_ref().map(|login| UserLogin { user: login.user.clone(), password: Password::Sealed });
         Self { ca: seal(&self.ca), cert: seal(&self.cert), key: seal(&self.key), login }
+    }
+}
+
+/// The `certificates` block.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Certificates {
+    pub ca_cert: Pem,
+    pub ca_key: Pem,
+    #[cfg_attr(test, schemars(with = "String"))]
+    pub validity: Age,
+    #[cfg_attr(test, schemars(with = "String"))]
+    pub renew_before: Age,
+    /// Further CAs that members accept.
+    pub trust: Vec<Pem>,
+    /// Further host names and addresses for every server certificate.
+    pub names: Vec<String>,
+    /// Whether a rotation pauses before the members present certificates from the new CA.
+    pub holds_before_reissue: bool,
+}
+
+impl Certificates {
+    fn has_sealed(&self) -> bool {
+        [&self.ca_cert, &self.ca_key].into_iter().chain(&self.trust).any(|pem| matches!(pem, Pem::Sealed(_)))
+    }
+
+    fn sealed(&self) -> Self {
+        let trust = self.trust.iter().map(Pem::sealed).collect();
+        Self { ca_cert: self.ca_cert.sealed(), ca_key: self.ca_key.sealed(), trust, ..self.clone() }
     }
 }
 

@@ -155,7 +155,8 @@ fn parse_duration(text: &str) -> Result<Duration, ParseDurationError> {
 
 /// A maximum age or a minimum remaining lifetime. It is written like a [`Span`], such as `30d`, but can be up to ten
 /// years.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
 pub struct Age(Duration);
 
 /// The maximum age.
@@ -191,6 +192,20 @@ impl FromStr for Age {
             ParseDurationError::TooLong(text) => AgeError::TooLong(text),
         })?;
         if age > MAX_AGE { Err(AgeError::TooLong(text.to_owned())) } else { Ok(Self(age)) }
+    }
+}
+
+impl From<Age> for String {
+    fn from(age: Age) -> Self {
+        age.to_string()
+    }
+}
+
+impl TryFrom<String> for Age {
+    type Error = AgeError;
+
+    fn try_from(text: String) -> Result<Self, AgeError> {
+        text.parse()
     }
 }
 

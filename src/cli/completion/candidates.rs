@@ -99,6 +99,7 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
         },
         Command::Explain(args) => explain::names(args.modules.as_ref().map(|subdir| dir.join(subdir)).as_deref()).ok(),
         Command::Restart(_)
+        | Command::Cert(_)
         | Command::Defrag(_)
         | Command::Destroy(_)
         | Command::Plan(_)

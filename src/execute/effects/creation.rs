@@ -25,6 +25,10 @@ const MAX_SHUTDOWN_TIME: Duration = Duration::from_secs(15);
 impl Performer<'_> {
     pub(super) async fn create(&self, action: &CreateAction) -> Result<EffectResult, ExecuteError> {
         let member = self.world.member(&action.member)?;
+        // The certificates come first, so that a member that exists can always be started.
+        if let Some(certificates) = self.world.certificates {
+            certificates.provision(self.run, action).await?;
+        }
         member.runtime.create(&action.spec, &Templates::default()).await?;
         Ok(done(Detail::Nothing))
     }

@@ -156,6 +156,12 @@ impl<'a> Performer<'a> {
         let result = match effect {
             Effect::Compact => defrag::compact(self, step).await,
             Effect::Defragment { .. } => defrag::defragment(self, step, observer).await,
+            Effect::Certificates => match (&step.action, self.world.certificates) {
+                (Action::Certificates(action), Some(files)) => {
+                    files.apply(self.run, action).await.map(|()| done(Detail::Nothing))
+                }
+                _ => Err(ExecuteError::WrongStep { step: step.id }),
+            },
             Effect::DisarmNoSpace => defrag::disarm(self, step).await,
             Effect::Operate { member, operation: Operation::HandOver { how } }
                 if matches!(step.action, Action::Defragment(_)) =>

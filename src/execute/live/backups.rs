@@ -45,7 +45,7 @@ impl Backups for World {
             keep: self.cluster.backup.keep,
             needed: &self.needed_backups,
             before: Some(&plan.summary.to)
-                .filter(|_| !matches!(plan.kind, Kind::Backup | Kind::Restart | Kind::Defrag)),
+                .filter(|_| !matches!(plan.kind, Kind::Backup | Kind::Restart | Kind::Defrag | Kind::Certificates)),
             verify: action.verify,
             source: Source {
                 name: &action.member,

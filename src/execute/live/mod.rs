@@ -1,6 +1,7 @@
 //! Connects the driver to real hosts, etcd members, files and time.
 
 mod backups;
+mod certificates;
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -49,6 +50,7 @@ pub async fn execute(
         clock: &SystemClock,
         observer: world,
         backups: world,
+        certificates: if world.authority.is_some() { Some(world) } else { None },
     };
     let started = Entry::RunStarted {
         run: run.id.clone(),

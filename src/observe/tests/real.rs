@@ -231,6 +231,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
             keep: 1,
             verify: Verify::Hash,
         },
+        certificates: None,
         rollback_points: RollbackPoints { enabled: Toggle::Off, max_size: Bytes(0) },
     }
 }

@@ -58,7 +58,7 @@ fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
+pub fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         if let MemberState::HostUnknown { why } = member.standing {
             findings.refuse(

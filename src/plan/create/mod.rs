@@ -105,7 +105,12 @@ pub(super) fn check_new_members(input: &Input<'_>, survey: &Survey<'_>, findings
     disks_mounted(survey, findings);
     let fix = certificate_hint(cluster);
     for (view, host) in survey.members.iter().filter_map(|member| Some((member.view, member.host()?))) {
-        check_certificate_files(view, &host.certificates_without_member, &fix, findings);
+        let mut files = host.certificates_without_member.clone();
+        if cluster.certificates.is_some() {
+            // The run issues missing certificates and renews the others, so only an unusable key is in the way.
+            files.retain(|file| file.problem.is_some() && !file.not_after.is_empty());
+        }
+        check_certificate_files(view, &files, &fix, findings);
     }
     for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
         let text = "the search for an existing member on its host timed out, so check by hand that there is none";
@@ -145,7 +150,10 @@ pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
 
 /// Returns the hint for a certificate or key that a new member could not use.
 fn certificate_hint(cluster: &Cluster) -> String {
-    let files = "copy the certificates and keys to the host first, because quorate does not generate them";
+    if cluster.certificates.is_some() {
+        return "fix the file, or remove it to have a new key and certificate issued".to_owned();
+    }
+    let files = "add a `certificates` block to have them issued, or copy the certificates and keys to the host first";
     match cluster.runtime.service_account() {
         Some(user) => {
             format!(

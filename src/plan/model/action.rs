@@ -123,6 +123,8 @@ pub enum Action {
         version: Version,
         minor: Minor,
     },
+    /// Write or check certificate files. Does not disrupt a member.
+    Certificates(super::CertificateAction),
     /// One step of adding or removing a member.
     Membership(super::MembershipAction),
 }
@@ -137,6 +139,7 @@ impl Action {
             // Its steps must not be reordered, and it checks its gates again before each request.
             Self::Membership(_) => None,
             Self::Compact { .. }
+            | Self::Certificates(_)
             | Self::DisarmNoSpace { .. }
             | Self::Stage { .. }
             | Self::Preflight { .. }

@@ -1,6 +1,7 @@
 //! Descriptions of quorate's built-in checks and gates, each under a stable rule name. Facts about etcd itself are in
 //! `modules/etcd`.
 
+mod certificates;
 mod destroy;
 mod gates;
 mod hosts;
@@ -68,8 +69,12 @@ plan_rules! {
     BinaryOfOthers => hosts::BINARY_OF_OTHERS,
     BinaryOfTheData => hosts::BINARY_OF_THE_DATA,
     BinaryOnDisk => hosts::BINARY_ON_DISK,
+    CaRotation => certificates::CA_ROTATION,
+    CaUsable => certificates::CA_USABLE,
     CertificateReadable => settings::CERTIFICATE_READABLE,
     CertificateValid => settings::CERTIFICATE_VALID,
+    CertificatesExpired => certificates::CERTIFICATES_EXPIRED,
+    CertificatesManaged => certificates::CERTIFICATES_MANAGED,
     ClusterAnswers => members::CLUSTER_ANSWERS,
     ClusterVersionAboutToMove => versions::CLUSTER_VERSION_ABOUT_TO_MOVE,
     ClusterVersionDecided => versions::CLUSTER_VERSION_DECIDED,

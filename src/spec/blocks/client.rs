@@ -85,8 +85,11 @@ fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
 }
 
 /// Reads a path on the host, or inline PEM text.
-fn pem(section: &Section, name: &str, pem_type: &str, cx: &mut Cx) -> Option<Pem> {
-    let Placed { value, site } = section.secret_text(name, cx)?;
+pub(super) fn pem(section: &Section, name: &str, pem_type: &str, cx: &mut Cx) -> Option<Pem> {
+    pem_from(section.secret_text(name, cx)?, name, pem_type, cx)
+}
+
+pub(super) fn pem_from(Placed { value, site }: Placed<String>, name: &str, pem_type: &str, cx: &mut Cx) -> Option<Pem> {
     if value.starts_with('/') {
         check_characters(site, name, &value, cx).ok()?;
         return match paths::check_host_path(&value) {

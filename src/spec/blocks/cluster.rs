@@ -13,12 +13,23 @@ use super::super::source::Site;
 use super::super::text;
 use super::connection::{self, ConnectionConfig};
 use super::shared::UsedEndpoint;
-use super::{client, drift, member, placement, policies, release, runtime, settings};
+use super::{certificates, client, drift, member, placement, policies, release, runtime, settings};
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {
     attributes: &["version", "via", "settings", "name", "for_each", "labels", "wave"],
-    blocks: &["connection", "runtime", "release", "client", "member", "rollout", "backup", "rollback_points", "drift"],
+    blocks: &[
+        "connection",
+        "runtime",
+        "release",
+        "client",
+        "member",
+        "rollout",
+        "backup",
+        "rollback_points",
+        "drift",
+        "certificates",
+    ],
 };
 
 /// A decoded cluster and the location of its name.
@@ -71,9 +82,13 @@ fn read_body(
     taken.extend(members.iter().map(|read| UsedEndpoint::new(read, &runtime)));
     let releases = releases(section, version.as_ref(), &runtime, cx);
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
-    let settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
+    let mut settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
+    let certificates = section.block("certificates", cx).map(|block| certificates::read(file, block, cx));
     if runtime.is_managed() {
         let settings_unknown = section.has("settings") && settings.is_empty();
+        if certificates.is_some() {
+            certificates::add_settings(&mut settings, &runtime);
+        }
         check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }
     let backup = section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx));
@@ -92,6 +107,7 @@ fn read_body(
         client,
         settings,
         rollout,
+        certificates: certificates.flatten(),
         rollback_points: points.unwrap_or_else(policies::default_rollback_points),
     })
 }

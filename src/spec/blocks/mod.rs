@@ -1,6 +1,7 @@
 //! The blocks of a spec. Each module decodes and validates one block and returns its part of the model.
 
 mod address;
+mod certificates;
 mod client;
 mod cluster;
 mod cluster_group;
@@ -25,7 +26,7 @@ mod tool;
 use super::section::Schema;
 
 /// The header and schema of each block in a cluster.
-const CLUSTER_BLOCKS: [(&str, &Schema); 10] = [
+const CLUSTER_BLOCKS: [(&str, &Schema); 11] = [
     ("member \"NAME\"", &member::SCHEMA),
     ("rollout", &policies::ROLLOUT),
     ("connection \"ssh\"", &connection::SSH),
@@ -35,6 +36,7 @@ const CLUSTER_BLOCKS: [(&str, &Schema); 10] = [
     ("backup", &policies::BACKUP),
     ("rollback_points", &policies::ROLLBACK_POINTS),
     ("drift", &drift::SCHEMA),
+    ("certificates", &certificates::SCHEMA),
     ("cluster \"NAME\"", &cluster::SCHEMA),
 ];
 

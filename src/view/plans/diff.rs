@@ -11,12 +11,12 @@ use crate::plan::rules::PlanRule;
 use crate::spec::model::Verify;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
-use crate::view::plans::membership;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{
     alone, is_downgrade, last_line, later_title, mixed_versions, step_after_no_return, unresponsive, version_path,
 };
 use crate::view::plans::step::{database_size, diff_tone, member_list, settings_of, subject};
+use crate::view::plans::{certificates, membership};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, grouped, listed, names, span};
 
@@ -136,6 +136,12 @@ fn write_changes(page: &mut Page, plan: &Plan) {
             write_attribute(page, 2, "~", "database", &format!("of {}: {}", action.member, database_size(action)));
         }
     }
+    for (name, text) in certificates::changes(plan) {
+        write_attribute(page, 2, "~", name, &text);
+    }
+    if plan.declared.certificates.is_some() && plan.steps().any(|step| matches!(step.action, Action::CreateMember(_))) {
+        write_attribute(page, 2, "+", "tls", "certificates from ca_cert for each new member");
+    }
     write_options(page, 2, plan.steps());
 }
 
@@ -192,6 +198,9 @@ fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
             rung.no_return.as_ref().filter(|line| step_after_no_return(rung, line) == Some(step.id))
         {
             page.text(STEP_INDENT, Tone::Warn, &no_return_line(rung, no_return, step));
+        }
+        if matches!(&step.action, Action::Certificates(action) if action.pauses) {
+            page.text(STEP_INDENT, Tone::Warn, "-- the run pauses here (hold_before) --");
         }
         let number = format!("{:>2}", step.id.0);
         let text = describe(plan, &step.action) + role(&step.action);
@@ -272,6 +281,7 @@ fn marker(action: &Action) -> Option<&'static str> {
     match action {
         Action::Compact { .. } => Some("-"),
         Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
+        Action::Certificates(action) => certificates::writes(action).then_some("~"),
         Action::CreateMember(_) => Some("+"),
         Action::DeleteV2Keys { .. } => Some("-"),
         Action::Membership(action) => membership::marker(action),
@@ -314,6 +324,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
     match action {
         Action::Compact { revision, .. } => format!("discard the history before revision {}", grouped(revision.0)),
         Action::Defragment(action) => format!("defragment {}", action.member),
+        Action::Certificates(action) => certificates::describe(plan, action),
         Action::DisarmNoSpace { .. } => "disarm NOSPACE once every member has room".to_owned(),
         Action::Stage { version, members, .. } => format!("stage etcd {version} on {}", member_list(plan, members)),
         Action::Preflight { version, .. } => format!("check that etcd {version} accepts each member's options"),

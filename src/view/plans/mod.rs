@@ -1,5 +1,6 @@
 //! Plans and refusals, as text, Markdown and graphs.
 
+mod certificates;
 pub(crate) mod choices;
 pub(crate) mod diff;
 pub(crate) mod graph;

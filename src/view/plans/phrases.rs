@@ -184,6 +184,9 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
 /// How a step is undone, and whether a failure does that automatically.
 pub fn undo(step: &Step) -> String {
     match (&step.undo, &step.action) {
+        (_, Action::Certificates(action)) if super::certificates::writes(action) => {
+            "declare the previous CAs and apply; each old file is also kept as FILE.quorate-RUN".to_owned()
+        }
         (_, Action::Defragment(_) | Action::DisarmNoSpace { .. }) => "nothing to undo: no key changes".to_owned(),
         (Undo::NothingToUndo, Action::Member(action)) if action.readds().is_some() => {
             "none: it rejoins as a new member, and the cluster cannot use its old data, which is kept; run a new \
@@ -251,6 +254,7 @@ pub fn verb(action: &Action) -> &'static str {
     match action {
         Action::Compact { .. } => "compact",
         Action::Defragment(_) => "defragment",
+        Action::Certificates(action) => super::certificates::verb(action),
         Action::DisarmNoSpace { .. } => "disarm",
         Action::Stage { .. } => "stage",
         Action::Preflight { .. } => "preflight",
@@ -293,6 +297,7 @@ pub fn title(action: &Action) -> String {
     let object = match action {
         Action::Compact { revision, .. } => format!("at revision {}", grouped(revision.0)),
         Action::Defragment(action) => action.member.to_string(),
+        Action::Certificates(action) => names_or_count(&action.members()),
         Action::DisarmNoSpace { .. } => "NOSPACE".to_owned(),
         Action::Stage { version, .. } | Action::Preflight { version, .. } => version.to_string(),
         Action::Prepare { members } => names_or_count(members),
@@ -328,6 +333,12 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
     match effect {
         Effect::Compact => (None, "discard old revisions".to_owned()),
         Effect::Defragment { member } => (Some(member), "defragment its database".to_owned()),
+        Effect::Certificates => match action {
+            Some(Action::Certificates(action)) if super::certificates::writes(action) => {
+                (None, "write the certificate files".to_owned())
+            }
+            _ => (None, "connect to the members' ports".to_owned()),
+        },
         Effect::DisarmNoSpace => (None, "disarm NOSPACE".to_owned()),
         Effect::Stage => (None, "stage the release on the hosts".to_owned()),
         Effect::Prepare => (None, "save the old binaries and stage the new ones next to them".to_owned()),
@@ -370,6 +381,7 @@ pub fn effect_name(effect: &Effect) -> &'static str {
     match effect {
         Effect::Compact => "compaction",
         Effect::Defragment { .. } => "defragmentation",
+        Effect::Certificates => "certificates",
         Effect::DisarmNoSpace => "disarming NOSPACE",
         Effect::Stage => "staging",
         Effect::Preflight => "preflight",

@@ -92,6 +92,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     let started_down = if downgrades { started_down } else { 0 };
     let parts: Vec<String> = [
         (tally(|action| usize::from(matches!(action, Action::Defragment(_)))), "to defragment"),
+        (tally(super::certificates::renewed), "to get new certificates"),
         (created, "to create"),
         (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
         (replaced, if plan.kind == Kind::Restore { "to restore, all at once" } else { "to roll back, all at once" }),
@@ -143,6 +144,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
     match (&plan.kind, &summary.from) {
         (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
         (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
+        (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
         (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
         (Kind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {

@@ -135,6 +135,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
             format!("all members: discard the history before revision {}", grouped(revision.0))
         }
         Action::Defragment(action) => format!("{}: {}", action.member, database_size(action)),
+        Action::Certificates(action) => super::certificates::describe(plan, action),
         Action::DisarmNoSpace { .. } => "all members: disarm NOSPACE, if each is below its quota".to_owned(),
         Action::Preflight { version, members } if plan.kind == Kind::Rollback => {
             format!("{}: check each member's options with the saved etcd {version} binary", member_list(plan, members))
@@ -307,7 +308,7 @@ pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
 pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
     match action {
         Action::Defragment(action) => Some(&action.member),
-        Action::Compact { .. } | Action::DisarmNoSpace { .. } => None,
+        Action::Certificates(_) | Action::Compact { .. } | Action::DisarmNoSpace { .. } => None,
         Action::Member(member) => Some(&member.member),
         Action::CreateMember(create) => Some(&create.member),
         Action::ReplaceData(replace) => Some(&replace.member),
@@ -342,6 +343,7 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
             let defragment = format!("defragment its database, within {}", span(action.within));
             vec![("does", joined(transfer.into_iter().chain([defragment])))]
         }
+        Action::Certificates(action) => super::certificates::details(action),
         Action::DisarmNoSpace { quotas } => {
             vec![("quotas", joined(quotas.iter().map(|(member, quota)| format!("{member} {quota}"))))]
         }

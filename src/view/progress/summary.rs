@@ -334,6 +334,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
             let what = match summary.kind {
                 Kind::Restart => "is restarted".to_owned(),
                 Kind::Defrag => "is defragmented".to_owned(),
+                Kind::Certificates => "has its new certificate files".to_owned(),
                 Kind::Destroy => "is destroyed".to_owned(),
                 Kind::Create => format!("is created at {to}"),
                 Kind::Upgrade if summary.only_starts => "is started".to_owned(),
@@ -368,6 +369,9 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
         (Kind::Recover, _) => {
             "stop all members, and move the survivor's copy and the other members' data back by hand".to_owned()
+        }
+        (Kind::Certificates, _) => {
+            "declare the previous CA as ca_cert, keep the new one in trust, and apply".to_owned()
         }
         (Kind::Membership, _) => {
             "declare the previous members and apply: a removed member joins again as a new one".to_owned()

@@ -139,9 +139,12 @@ impl RunRecord {
             let is_same = self.cluster == earlier.cluster && self.kind == earlier.kind;
             return is_same && self.has_succeeded() && !earlier.has_succeeded();
         }
-        let changes =
-            |run: &Self| run.kind.is_some_and(|kind| !matches!(kind, Kind::Backup | Kind::Restart | Kind::Defrag));
-        let is_repeat = self.kind == earlier.kind && matches!(self.kind, Some(Kind::Restart | Kind::Defrag));
+        let changes = |run: &Self| {
+            run.kind
+                .is_some_and(|kind| !matches!(kind, Kind::Backup | Kind::Restart | Kind::Defrag | Kind::Certificates))
+        };
+        let is_repeat =
+            self.kind == earlier.kind && matches!(self.kind, Some(Kind::Restart | Kind::Defrag | Kind::Certificates));
         same_target
             && (is_repeat || changes(self) && changes(earlier))
             && self.has_succeeded()
@@ -157,7 +160,9 @@ impl RunRecord {
                 let goal = self.on_the_way_to.as_ref().map(|goal| format!(" (target {goal})"));
                 format!("{from} to {to}{}", goal.unwrap_or_default())
             }
-            (Some(kind @ (Kind::Restart | Kind::Defrag)), _) => format!("{} at {to}", kind_word(kind)),
+            (Some(kind @ (Kind::Restart | Kind::Defrag | Kind::Certificates)), _) => {
+                format!("{} at {to}", kind_word(kind))
+            }
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Membership), _) => format!("membership change at {to}"),

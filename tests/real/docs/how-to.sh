@@ -4,6 +4,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/certificates.sh
+. "$TESTS/specs/certificates.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec how-to 'release = "3.1.20"' 'hold_before = null' 'verify = "hash"' 'soak = "0s"'
@@ -114,6 +116,16 @@ for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: 
 
 # real/fleet/basic.sh runs these, and checks that it has run them all.
 for page in fleets sweep-in-shards; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
+
+# real/certificates/basic.sh applies these.
+use_process_spec certificates 'release = "3.1.20"'
+run_documented certificates 0 "quorate cert init"
+run_documented rotate-ca 0 "quorate cert init -out=new-ca"
+declare_ca new-ca
+sed -i 's|"http://|"https://|' "$SPEC"/*.hcl
+run_documented certificates 0 "quorate cert client app"
+run_documented rotate-ca 0 "quorate cert client app -out=new-app"
+printf '%s: quorate apply\n' certificates rotate-ca >>"$WORK/typed"
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)

@@ -1,0 +1,176 @@
+//! Signs certificates on the controller, installs them, and checks by connecting that members have loaded them.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+use tonic::async_trait;
+
+use crate::etcd::{Handshake, handshake};
+use crate::execute::ExecuteError;
+use crate::execute::environment::Certificates;
+use crate::execute::world::World;
+use crate::observe::tls_files::{Purpose, Side, TLS_OPTIONS};
+use crate::pki::{Certificate, PkiError, Usage, to_pem};
+use crate::plan::certificates::tls_hosts;
+use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, CreateAction};
+use crate::runtime::{PemTarget, layout, read_certificates, write_certificates, write_key};
+use crate::units::{MemberName, absolute};
+
+/// How often a port that does not complete a handshake is tried, and the pause between the attempts.
+const MAX_HANDSHAKES: u32 = 5;
+const HANDSHAKE_PAUSE: Duration = Duration::from_millis(500);
+
+/// Local tools and etcd's own gRPC gateway connect by these.
+const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+
+#[async_trait]
+impl Certificates for World {
+    async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError> {
+        let authority = self.authority.as_ref().filter(|it| it.digest() == action.authority);
+        let authority = authority.ok_or(ExecuteError::CaChanged)?;
+        for file in &action.files {
+            let host = &self.member(&file.member)?.host;
+            let target = PemTarget { path: &file.path, run, account: None };
+            match action.change {
+                CertificateChange::Trust => write_certificates(host, target, &to_pem(&authority.bundle)).await?,
+                CertificateChange::CheckTrust => {
+                    let has_loaded = |it: &Handshake| it.has_loaded(&authority.bundle) != Some(false);
+                    self.check_listeners(file, &has_loaded).await?;
+                }
+                CertificateChange::Renew => {
+                    let old = self.read_certificate(&file.member, &file.path).await?;
+                    let old = old.ok_or_else(|| failure(&file.member, &file.path, "it contains no certificate"))?;
+                    let new = authority.renew(&old, &file.names, OffsetDateTime::now_utc());
+                    let new = new.map_err(|error| failure(&file.member, &file.path, error))?;
+                    write_certificates(host, target, &new).await?;
+                    let new = Certificate::all_in(&new);
+                    self.check_listeners(file, &|it| it.presented.first() == new.first()).await?;
+                }
+                CertificateChange::CheckServed => {
+                    let own = self.read_certificate(&file.member, &file.path).await?;
+                    self.check_listeners(file, &|it| it.presented.first() == own.as_ref()).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError> {
+        let Some(authority) = &self.authority else { return Ok(()) };
+        let (name, now) = (&action.member, OffsetDateTime::now_utc());
+        let host = &self.member(name)?.host;
+        let account = action.user.as_deref().map(|user| (user, action.data_dir.as_str()));
+        let mut written = Vec::new();
+        for (option, side, purpose) in TLS_OPTIONS {
+            let Some(path) = self.new_path(action, option) else { continue };
+            let target = PemTarget { path: &path, run, account };
+            let (Purpose::Serve { key } | Purpose::Dial { key }) = purpose else {
+                if !written.contains(&path) {
+                    write_certificates(host, target, &to_pem(&authority.bundle)).await?;
+                    written.push(path);
+                }
+                continue;
+            };
+            let hosts = self.new_names(action, side);
+            let failed = |error: PkiError| failure(name, &path, error);
+            let certificate = match (self.read_certificate(name, &path).await?, self.new_path(action, key)) {
+                (Some(old), _) => authority.renew(&old, &hosts, now).map_err(failed)?,
+                (None, Some(key_path)) => {
+                    let like = self.shared_certificate(name, option).await?;
+                    let subject = (common_name(action, side), like.as_ref());
+                    let new = authority.issue(subject, Usage::Member, &hosts, now).map_err(failed)?;
+                    // The key comes first, so that a certificate on the host always has its key.
+                    write_key(host, PemTarget { path: &key_path, run, account }, &new.key).await?;
+                    new.certificate
+                }
+                (None, None) => return Err(failure(name, &path, format!("{key} is not set"))),
+            };
+            write_certificates(host, target, &certificate).await?;
+        }
+        Ok(())
+    }
+}
+
+impl World {
+    async fn read_certificate(&self, name: &MemberName, path: &str) -> Result<Option<Certificate>, ExecuteError> {
+        let texts = read_certificates(&self.member(name)?.host, &[path]).await?;
+        Ok(Certificate::all_in(&texts.concat()).into_iter().next())
+    }
+
+    async fn check_listeners(
+        &self,
+        file: &CertificateFile,
+        has_loaded: &(dyn Fn(&Handshake) -> bool + Sync),
+    ) -> Result<(), ExecuteError> {
+        let member = self.member(&file.member)?;
+        for listener in &file.listeners {
+            let mut observed = None;
+            for _ in 0..MAX_HANDSHAKES {
+                observed = handshake(&member.host, listener, member.client.tls()).await;
+                if observed.is_some() {
+                    break;
+                }
+                tokio::time::sleep(HANDSHAKE_PAUSE).await;
+            }
+            let problem = match observed {
+                Some(observed) if has_loaded(&observed) => continue,
+                Some(_) => "still uses the previous content, so the next apply restarts the member",
+                None => "does not complete a TLS handshake",
+            };
+            return Err(failure(&file.member, &file.path, format!("port {} {problem}", listener.1)));
+        }
+        Ok(())
+    }
+
+    /// Returns where the host of a new member has the file that an option names.
+    fn new_path(&self, action: &CreateAction, option: &str) -> Option<String> {
+        let value = action.spec.settings.get(option).filter(|value| !value.is_empty())?;
+        let path = absolute(value, &layout(&action.spec.runtime).working_dir(&action.member));
+        // A new container has the same mounts as the others.
+        let mounted =
+            self.members.values().find_map(|other| other.facts.as_ref()?.container.as_ref()?.host_path(&path));
+        Some(mounted.unwrap_or(path))
+    }
+
+    fn new_names(&self, action: &CreateAction, side: Side) -> Vec<String> {
+        let spec = &action.spec;
+        let urls = if side == Side::Client { &spec.advertise_client_urls } else { &spec.advertise_peer_urls };
+        let mut names = tls_hosts(&urls.join(","));
+        let declared = self.cluster.members.iter().find(|member| member.name == action.member);
+        names.extend(declared.map(|member| member.address.trim_matches(['[', ']']).to_owned()));
+        names.extend(LOOPBACK.map(str::to_owned));
+        match side {
+            Side::Client => names.extend(self.cluster.certificates.iter().flat_map(|policy| policy.names.clone())),
+            Side::Peer => names.extend(first_value(action, "peer-cert-allowed-hostname").map(str::to_owned)),
+        }
+        names
+    }
+
+    /// Returns another member's certificate, if several members exist and all have the same subject. Authentication
+    /// may then depend on it.
+    async fn shared_certificate(&self, new: &MemberName, option: &str) -> Result<Option<Certificate>, ExecuteError> {
+        let others = self.members.iter().filter(|(name, _)| *name != new).filter_map(|(name, member)| {
+            Some((name, member.facts.as_ref()?.certificates.iter().find(|it| it.option == option)?))
+        });
+        let others: Vec<_> = others.collect();
+        match others.as_slice() {
+            [(name, first), _, ..] if others.iter().all(|(_, other)| other.subject == first.subject) => {
+                self.read_certificate(name, &first.path).await
+            }
+            _ => Ok(None),
+        }
+    }
+}
+
+fn common_name(action: &CreateAction, side: Side) -> &str {
+    let required = first_value(action, "peer-cert-allowed-cn").filter(|_| side == Side::Peer);
+    required.unwrap_or(action.member.as_str())
+}
+
+fn first_value<'a>(action: &'a CreateAction, option: &str) -> Option<&'a str> {
+    action.spec.settings.get(option)?.split(',').next().filter(|value| !value.is_empty())
+}
+
+fn failure(member: &MemberName, path: &str, problem: impl ToString) -> ExecuteError {
+    ExecuteError::Certificate { member: member.clone(), path: path.to_owned(), problem: problem.to_string() }
+}

@@ -1,0 +1,87 @@
+//! The certificate and CA files of a member, and the ports on which they are in use.
+
+use crate::etcd::Handshake;
+use crate::observe::access;
+use crate::observe::inventory::MemberFacts;
+use crate::pki::Certificate;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Side {
+    Client,
+    Peer,
+}
+
+impl Side {
+    pub fn advertise_option(self) -> &'static str {
+        match self {
+            Self::Client => "advertise-client-urls",
+            Self::Peer => "initial-advertise-peer-urls",
+        }
+    }
+
+    fn listen_option(self) -> &'static str {
+        match self {
+            Self::Client => "listen-client-urls",
+            Self::Peer => "listen-peer-urls",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The member presents it on its port. `key` is the option for its key.
+    Serve {
+        key: &'static str,
+    },
+    /// The member presents it only when it connects.
+    Dial {
+        key: &'static str,
+    },
+    Trust,
+}
+
+pub(crate) const TLS_OPTIONS: [(&str, Side, Purpose); 8] = [
+    ("trusted-ca-file", Side::Client, Purpose::Trust),
+    ("ca-file", Side::Client, Purpose::Trust),
+    ("peer-trusted-ca-file", Side::Peer, Purpose::Trust),
+    ("peer-ca-file", Side::Peer, Purpose::Trust),
+    ("cert-file", Side::Client, Purpose::Serve { key: "key-file" }),
+    ("client-cert-file", Side::Client, Purpose::Dial { key: "client-key-file" }),
+    ("peer-cert-file", Side::Peer, Purpose::Serve { key: "peer-key-file" }),
+    ("peer-client-cert-file", Side::Peer, Purpose::Dial { key: "peer-client-key-file" }),
+];
+
+/// The file that one option names. Several options may name the same file.
+#[derive(Debug, Clone)]
+pub(crate) struct TlsFile {
+    pub option: &'static str,
+    pub side: Side,
+    pub purpose: Purpose,
+    /// The path on the host.
+    pub path: String,
+    /// The address and port at which a handshake shows whether the file is loaded.
+    pub listener: Option<(String, u16)>,
+    /// Empty if the file cannot be read.
+    pub content: Vec<Certificate>,
+    pub handshake: Option<Handshake>,
+}
+
+/// Returns the member's files, still without their content and handshakes.
+pub(crate) fn tls_files(facts: &MemberFacts) -> Vec<TlsFile> {
+    let file = |(option, side, purpose): (&'static str, Side, Purpose)| {
+        let value = &facts.option(option).filter(|set| !set.value.is_empty())?.value;
+        let resolved = facts.certificates.iter().find(|it| it.option == option).map(|it| it.path.clone());
+        let mounted = || facts.container.as_ref()?.host_path(value);
+        let is_on_port = !matches!(purpose, Purpose::Dial { .. });
+        Some(TlsFile {
+            option,
+            side,
+            purpose,
+            path: resolved.or_else(mounted).unwrap_or_else(|| value.clone()),
+            listener: access::tls_listener(facts, side.listen_option()).filter(|_| is_on_port),
+            content: Vec::new(),
+            handshake: None,
+        })
+    };
+    TLS_OPTIONS.into_iter().filter_map(file).collect()
+}

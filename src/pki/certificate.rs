@@ -1,0 +1,108 @@
+//! A parsed certificate, and how it relates to others.
+
+use std::net::IpAddr;
+
+use base64::Engine as _;
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
+use time::OffsetDateTime;
+use x509_parser::error::X509Error;
+use x509_parser::extensions::GeneralName;
+use x509_parser::prelude::{FromDer as _, X509Certificate};
+
+use crate::units::Sha256;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Certificate {
+    der: Vec<u8>,
+    pub subject: String,
+    /// The encoded subject, as a TLS server lists the CAs that it accepts.
+    pub subject_der: Vec<u8>,
+    pub not_before: OffsetDateTime,
+    pub not_after: OffsetDateTime,
+}
+
+impl Certificate {
+    pub fn from_der(der: &[u8]) -> Option<Self> {
+        let (_, parsed) = X509Certificate::from_der(der).ok()?;
+        Some(Self {
+            der: der.to_vec(),
+            subject: parsed.subject().to_string(),
+            subject_der: parsed.subject().as_raw().to_vec(),
+            not_before: parsed.validity().not_before.to_datetime(),
+            not_after: parsed.validity().not_after.to_datetime(),
+        })
+    }
+
+    /// Returns the distinct certificates of a PEM text, in order. Like etcd, it skips everything else.
+    pub fn all_in(pem: &str) -> Vec<Self> {
+        let mut all = Vec::new();
+        for der in CertificateDer::pem_slice_iter(pem.as_bytes()).map_while(Result::ok) {
+            let new = Self::from_der(&der).filter(|certificate| !all.contains(certificate));
+            all.extend(new);
+        }
+        all
+    }
+
+    pub(super) fn parsed(&self) -> X509Certificate<'_> {
+        // `from_der` has parsed the same bytes.
+        X509Certificate::from_der(&self.der).expect("a valid certificate").1
+    }
+
+    /// The subject and the start of the fingerprint, because two CAs may have the same subject.
+    pub fn label(&self) -> String {
+        format!("{}, sha256 {}", self.subject, Sha256::of(&self.der).short())
+    }
+
+    pub fn is_valid_at(&self, now: OffsetDateTime) -> bool {
+        self.not_before <= now && now <= self.not_after
+    }
+
+    pub fn is_signed_by(&self, issuer: &Self) -> bool {
+        let (own, issuer) = (self.parsed(), issuer.parsed());
+        own.issuer().as_raw() == issuer.subject().as_raw()
+            && matches!(
+                own.verify_signature(Some(issuer.public_key())),
+                Ok(()) | Err(X509Error::SignatureUnsupportedAlgorithm)
+            )
+    }
+
+    /// Returns whether trusting this certificate makes the chain trusted.
+    pub fn anchors(&self, chain: &[Self]) -> bool {
+        chain.iter().any(|link| link == self || link.is_signed_by(self))
+    }
+
+    /// Returns whether the certificate is valid for a host name or an IP address.
+    pub fn covers(&self, host: &str) -> bool {
+        let parsed = self.parsed();
+        let Ok(Some(names)) = parsed.subject_alternative_name() else { return false };
+        let address = host.parse::<IpAddr>().ok();
+        names.value.general_names.iter().any(|name| match (name, address) {
+            (GeneralName::IPAddress(bytes), Some(address)) => ip_address(bytes) == Some(address),
+            (GeneralName::DNSName(name), None) => {
+                let parents = name.strip_prefix("*.").zip(host.split_once('.'));
+                name.eq_ignore_ascii_case(host) || parents.is_some_and(|(own, (_, its))| own.eq_ignore_ascii_case(its))
+            }
+            _ => false,
+        })
+    }
+}
+
+pub(super) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
+    let v6 = || <[u8; 16]>::try_from(bytes).ok().map(IpAddr::from);
+    <[u8; 4]>::try_from(bytes).ok().map(IpAddr::from).or_else(v6)
+}
+
+pub(crate) fn to_pem(certificates: &[Certificate]) -> String {
+    const BYTES_PER_LINE: usize = 48;
+    let mut pem = String::new();
+    for certificate in certificates {
+        pem.push_str("-----BEGIN CERTIFICATE-----\n");
+        for line in certificate.der.chunks(BYTES_PER_LINE) {
+            pem.push_str(&base64::engine::general_purpose::STANDARD.encode(line));
+            pem.push('\n');
+        }
+        pem.push_str("-----END CERTIFICATE-----\n");
+    }
+    pem
+}

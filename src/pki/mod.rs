@@ -1,0 +1,31 @@
+//! Reads and issues X.509 certificates, in memory. The caller supplies the time.
+
+mod authority;
+mod certificate;
+mod der;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use authority::{Authority, KeyAndCertificate, Usage, new_ca};
+pub(crate) use certificate::{Certificate, to_pem};
+
+/// Why a CA cannot be used, or a certificate cannot be issued. No message quotes a key.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PkiError {
+    #[error("{0} contains no valid PEM certificate")]
+    NoCertificate(&'static str),
+    #[error("ca_cert ({0}) is not a CA certificate: it lacks CA:TRUE, or may not sign certificates")]
+    NotCa(String),
+    #[error("ca_cert ({subject}) is only valid from {from} to {until}")]
+    NotValid { subject: String, from: time::Date, until: time::Date },
+    #[error("ca_key is not an unencrypted ECDSA key, or RSA key of at least 2048 bits, in PKCS#1, SEC1 or PKCS#8")]
+    BadKey,
+    #[error("ca_key is not the key of ca_cert ({0})")]
+    KeyMismatch(String),
+    #[error("the certificate has an alternative name that is not a DNS name, IP address, URI or email address")]
+    UnsupportedName,
+    #[error("cannot generate random numbers: {0}")]
+    Random(getrandom::Error),
+    #[error("cannot create the certificate: {0}")]
+    Signing(#[from] rcgen::Error),
+}

@@ -1,0 +1,110 @@
+//! Refuses certificate changes that would cut off a member or quorate itself, and warns of those that affect clients.
+
+use super::Observed;
+use super::needs::Needs;
+use crate::observe::tls_files::Side;
+use crate::pki::Certificate;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::rules::PlanRule;
+
+/// Checks that a member has files that can be renewed.
+pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings) {
+    let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: &str| {
+        let text = RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() };
+        findings.refuse(rule, Some(needs.member.view), text, None);
+    };
+    if needs.own_files().next().is_none() {
+        refuse(
+            PlanRule::CertificatesManaged,
+            "it has no cert-file and no peer-cert-file".to_owned(),
+            "an existing member must already use TLS, because quorate does not change its URLs",
+            "enable TLS on the members, or remove the `certificates` block",
+        );
+    }
+    for file in needs.files {
+        let facts = needs.member.facts().and_then(|it| it.certificates.iter().find(|it| it.option == file.option));
+        let problem = facts.and_then(|facts| facts.problem.as_deref());
+        if let Some(problem) = problem.or(file.content.is_empty().then_some("it cannot be read")) {
+            refuse(
+                PlanRule::CertificateReadable,
+                format!("{} ({}): {problem}", file.path, file.option),
+                "a member's certificates and keys must be readable and match each other",
+                "fix the files (owner, mode, content), or correct the path",
+            );
+        } else if file.path.starts_with("/proc/") {
+            refuse(
+                PlanRule::CertificatesManaged,
+                format!("{} is inside the container", file.option),
+                "certificates must be on a volume of the host, or a restart would discard the new ones",
+                "mount their directory from the host",
+            );
+        }
+    }
+    let ca = &observed.authority.certificate;
+    let is_foreign = |chain: &[Certificate]| chain.first().is_some_and(|own| !own.is_signed_by(ca));
+    if needs.own_files().any(|file| file.side == Side::Peer && is_foreign(&file.content))
+        && needs.ca_files().all(|file| file.side != Side::Peer)
+    {
+        refuse(
+            PlanRule::CaRotation,
+            "its peer certificate is from another CA, and it has no peer-trusted-ca-file".to_owned(),
+            "members must be able to trust the new CA",
+            "set peer-trusted-ca-file on the members first",
+        );
+    }
+}
+
+/// Checks the CAs that would be removed from the members' files.
+pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings) {
+    let bundle = &observed.authority.bundle;
+    let mut removed: Vec<(&Certificate, &str)> = Vec::new();
+    for file in all.iter().flat_map(Needs::ca_files) {
+        for ca in file.content.iter().filter(|ca| !bundle.contains(ca) && ca.is_valid_at(observed.now)) {
+            if removed.iter().all(|(other, _)| *other != ca) {
+                removed.push((ca, &file.path));
+            }
+        }
+    }
+    for (ca, path) in removed {
+        let depends = |chain: &[Certificate]| ca.anchors(chain) && !bundle.iter().any(|kept| kept.anchors(chain));
+        let is_used = all
+            .iter()
+            .flat_map(Needs::own_files)
+            .any(|file| depends(&file.content) || file.handshake.as_ref().is_some_and(|it| depends(&it.presented)));
+        let (user, fix) = if is_used {
+            (
+                "the members' certificates",
+                format!("add it to `trust` in the `certificates` block; the hosts have it in {path}"),
+            )
+        } else if depends(&observed.client) {
+            ("`cert` of the client block", "issue a new one with `quorate cert client NAME`".to_owned())
+        } else {
+            let text = format!(
+                "clients with a certificate from {} will be rejected. To keep them, list it in `trust`",
+                ca.label()
+            );
+            findings.warn(PlanRule::CaRotation, None, text, None);
+            continue;
+        };
+        let seen = format!("the CA that signed {user} ({}) is neither in ca_cert nor in trust", ca.label());
+        let must = "a CA must stay trusted until its certificates are replaced".to_owned();
+        findings.refuse(PlanRule::CaRotation, None, RefusalText { seen, must, fix }, None);
+    }
+}
+
+/// Refuses to exchange a CA for one with the same subject in a single pass. A handshake lists only subjects, so after
+/// an interruption it could not show which members still need their restart.
+pub fn distinguishable(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings) {
+    let bundle = &observed.authority.bundle;
+    for file in needs.ca_files() {
+        let looks_loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(bundle)) == Some(true);
+        if let Some(new) = bundle.iter().find(|ca| looks_loaded && !file.content.contains(ca)) {
+            let text = RefusalText {
+                seen: format!("{} would replace a CA with the same subject", new.label()),
+                must: "adding one and removing the other take separate passes".to_owned(),
+                fix: "keep the old CA in `trust` for this apply, and remove it afterwards".to_owned(),
+            };
+            findings.refuse(PlanRule::CaRotation, None, text, None);
+        }
+    }
+}

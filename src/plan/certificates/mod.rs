@@ -1,0 +1,242 @@
+//! Plans the renewal of certificates and the rotation of their CA.
+//!
+//! Each pass follows from the members' files and from handshakes with their processes, so an interrupted run needs no
+//! record: CA files that differ from the spec are written, members that have loaded other CAs are restarted, and only
+//! then are certificates from another CA replaced.
+
+mod checks;
+mod needs;
+mod repair;
+
+use std::collections::BTreeMap;
+
+use time::OffsetDateTime;
+
+use crate::observe::tls_files::TlsFile;
+use crate::pki::{Authority, Certificate};
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::checks::health;
+use crate::plan::maintenance::{self, Job};
+use crate::plan::model::{
+    Action, CertificateAction, CertificateChange, CertificateFile, Gate, Kind, Plan, Refusal, Rung, Step, StepId, Undo,
+};
+use crate::plan::rules::PlanRule;
+use crate::plan::summary::estimate;
+use crate::plan::survey::Survey;
+use crate::plan::{Input, create};
+use crate::spec::model::Certificates;
+use crate::units::MemberName;
+
+use needs::Needs;
+pub(crate) use needs::tls_hosts;
+
+/// The planner's inputs besides the inventory.
+pub(crate) struct Observed<'a> {
+    pub policy: &'a Certificates,
+    pub authority: &'a Authority,
+    pub files: BTreeMap<MemberName, Vec<TlsFile>>,
+    /// The certificate chain of the `client` block, if it has one.
+    pub client: Vec<Certificate>,
+    pub now: OffsetDateTime,
+}
+
+/// What the existing members need, as far as the order of plans depends on it.
+pub(crate) struct Pending {
+    pub any: bool,
+    pub repair: bool,
+    /// Some member would reject a certificate from the declared CA.
+    pub distrusts_ca: bool,
+}
+
+fn all_needs<'a>(input: &Input<'_>, observed: &'a Observed<'_>, survey: &Survey<'a>) -> Vec<Needs<'a>> {
+    survey.members.iter().filter_map(|member| Needs::find(input, observed, *member)).collect()
+}
+
+pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
+    let all = all_needs(input, observed, &Survey::from_inventory(input.inventory));
+    let has_work = |it: &Needs<'_>| {
+        let is_plaintext = it.own_files().next().is_none();
+        is_plaintext || it.has_stale_trust || it.needs_restart_to_serve || it.trust.len() + it.renewals.len() > 0
+    };
+    Pending {
+        any: all.iter().any(has_work),
+        repair: all.iter().any(|needs| needs.is_expired),
+        distrusts_ca: all.iter().any(|needs| distrusts_ca(needs, observed)),
+    }
+}
+
+fn distrusts_ca(needs: &Needs<'_>, observed: &Observed<'_>) -> bool {
+    let ca = &observed.authority.certificate;
+    needs.ca_files().any(|file| {
+        let mut valid = file.content.iter().filter(|it| it.is_valid_at(observed.now));
+        let anchor = valid.find(|it| it.anchors(std::slice::from_ref(ca)));
+        // Another CA with the same subject may be the one that is listed.
+        let is_unsure = needs.changes_ca && needs.has_stale_trust;
+        anchor.is_none_or(|anchor| is_unsure || file.handshake.as_ref().and_then(|it| it.lists(anchor)) == Some(false))
+    })
+}
+
+/// Returns a refusal that concerns the whole cluster.
+pub(crate) fn refusal(rule: PlanRule, seen: String, must: &str, fix: &str) -> Vec<Refusal> {
+    let mut findings = Findings::default();
+    findings.refuse(rule, None, RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() }, None);
+    findings.refusals
+}
+
+/// Returns the plan for the existing members, or every reason to refuse.
+pub(crate) fn plan(input: &Input<'_>, observed: &Observed<'_>) -> Result<Plan, Vec<Refusal>> {
+    let survey = Survey::from_inventory(input.inventory);
+    let all = all_needs(input, observed, &survey);
+    let mut findings = Findings::default();
+    all.iter().for_each(|needs| checks::files(needs, observed, &mut findings));
+    let rungs = if all.iter().any(|needs| needs.is_expired) {
+        vec![repair::steps(input, observed, (&survey, &all), &mut findings)]
+    } else {
+        checks::removals(&all, observed, &mut findings);
+        if findings.refusals.is_empty() {
+            all.iter().for_each(|needs| checks::distinguishable(needs, observed, &mut findings));
+        }
+        passes(input, observed, (&survey, &all), &mut findings)
+    };
+    if !findings.refusals.is_empty() {
+        return Err(findings.refusals);
+    }
+    Ok(assemble(input, &survey, findings, rungs))
+}
+
+/// Returns the steps, in one list for each rolling restart.
+fn passes(
+    input: &Input<'_>,
+    observed: &Observed<'_>,
+    (survey, all): (&Survey<'_>, &[Needs<'_>]),
+    findings: &mut Findings,
+) -> Vec<Vec<Step>> {
+    let changes_ca = all.iter().any(|needs| needs.changes_ca);
+    let for_trust = |needs: &Needs<'_>| needs.has_stale_trust || (changes_ca && needs.has_unknown_trust);
+    let to_serve = |needs: &Needs<'_>| needs.needs_restart_to_serve;
+    let is_unprepared = all.iter().any(|it| it.has_stale_trust || !it.trust.is_empty() || !it.is_running);
+    let trusts_first = changes_ca && (is_unprepared || all.iter().any(for_trust));
+    let restarts = trusts_first || all.iter().any(|needs| for_trust(needs) || to_serve(needs));
+    let mut restart = Vec::new();
+    if restarts {
+        match maintenance::plan(input, Job::Restart) {
+            Ok(plan) => {
+                restart.extend(plan.steps().cloned());
+                findings.checks.extend(plan.checks);
+                findings.warnings.extend(plan.warnings);
+            }
+            Err(refusals) => findings.refusals.extend(refusals),
+        }
+    } else if changes_ca {
+        health::check(input.cluster, survey, input.knowledge, findings);
+    }
+    let restarting = |is_wanted: &dyn Fn(&Needs<'_>) -> bool| -> Vec<Step> {
+        let is_kept = |step: &&Step| match step.action.disrupts() {
+            Some(name) => all.iter().any(|needs| needs.name() == name && (!needs.is_running || is_wanted(needs))),
+            None => true,
+        };
+        restart.iter().filter(is_kept).cloned().collect()
+    };
+
+    // A renewal under the same CA cannot harm a member, so it does not wait for a healthy cluster.
+    let within = input.cluster.rollout.gate_timeout;
+    let gates = if changes_ca { vec![Gate::AllHealthy { within }, Gate::OneLeader { within }] } else { Vec::new() };
+    let mut renewals = Vec::new();
+    for needs in all {
+        let serves_at_once = !to_serve(needs) && (needs.is_running || trusts_first);
+        let step = renew(observed, needs, serves_at_once);
+        renewals.extend(step.map(|step| Step { before: gates.clone(), after: gates.clone(), ..step }));
+    }
+    if changes_ca {
+        let holds = is_unprepared && observed.policy.holds_before_reissue;
+        if let Some(Step { action: Action::Certificates(first), .. }) = renewals.first_mut() {
+            first.pauses = holds;
+        }
+        let advice = match (holds, is_unprepared) {
+            (true, _) => ". The run pauses before that; apply again to continue",
+            (false, true) => ". To pause before that, set hold_before = \"reissue\" in the `certificates` block",
+            (false, false) => ", which they do from this run on",
+        };
+        let ca = observed.authority.certificate.label();
+        let text = format!("clients must trust the new CA ({ca}) before the members present its certificates{advice}");
+        findings.warn(PlanRule::CaRotation, None, text, None);
+    }
+    let loaded = all.iter().filter(|needs| for_trust(needs)).flat_map(|needs| needs.to_check(needs.ca_files()));
+    let check_trust = step(observed, CertificateChange::CheckTrust, loaded.collect());
+    let check_served = check_served(observed, all.iter().filter(|needs| to_serve(needs)));
+
+    let mut first = Vec::from_iter(write_trust(observed, all));
+    if !trusts_first {
+        first.extend(renewals);
+        first.extend(restarting(&|needs| for_trust(needs) || to_serve(needs)));
+        first.extend(check_trust.into_iter().chain(check_served));
+        return vec![first];
+    }
+    first.extend(restarting(&for_trust));
+    first.extend(check_trust.into_iter().chain(renewals));
+    let mut second = restarting(&to_serve);
+    second.retain(|step| matches!(&step.action, Action::Member(action) if !action.only_starts()));
+    second.extend(check_served);
+    vec![first, second]
+}
+
+fn write_trust(observed: &Observed<'_>, all: &[Needs<'_>]) -> Option<Step> {
+    step(observed, CertificateChange::Trust, all.iter().flat_map(|needs| needs.trust.clone()).collect())
+}
+
+fn renew(observed: &Observed<'_>, needs: &Needs<'_>, serves_at_once: bool) -> Option<Step> {
+    let mut files = needs.renewals.clone();
+    if !serves_at_once {
+        files.iter_mut().for_each(|file| file.listeners.clear());
+    }
+    step(observed, CertificateChange::Renew, files)
+}
+
+fn check_served<'a, 'n: 'a>(observed: &Observed<'_>, members: impl Iterator<Item = &'a Needs<'n>>) -> Option<Step> {
+    let files = members.flat_map(|needs| needs.to_check(needs.own_files()));
+    step(observed, CertificateChange::CheckServed, files.collect())
+}
+
+/// Returns a step without gates, or `None` if there are no files.
+fn step(observed: &Observed<'_>, change: CertificateChange, files: Vec<CertificateFile>) -> Option<Step> {
+    if files.is_empty() {
+        return None;
+    }
+    let why = match change {
+        CertificateChange::Trust => "etcd loads its CAs only at startup, so the files change before any restart",
+        CertificateChange::Renew => "the key is kept, so a single rename replaces each certificate",
+        CertificateChange::CheckTrust | CertificateChange::CheckServed => {
+            "only a handshake shows what a process has loaded"
+        }
+    };
+    let action = Action::Certificates(CertificateAction {
+        change,
+        authority: observed.authority.digest(),
+        files,
+        pauses: false,
+    });
+    Some(create::step(action, why.to_owned(), Vec::new(), Undo::NothingToUndo, estimate::SHORT))
+}
+
+fn assemble(input: &Input<'_>, survey: &Survey<'_>, findings: Findings, mut rungs: Vec<Vec<Step>>) -> Plan {
+    let running = survey.serving().map(|(_, etcd)| &etcd.server_version).min();
+    let installed = || survey.members.iter().filter_map(|member| member.facts()?.binary.version.as_ref()).min();
+    let version = running.or_else(installed).unwrap_or(&input.cluster.version);
+    rungs.retain(|steps| !steps.is_empty());
+    for (number, step) in (1..).zip(rungs.iter_mut().flatten()) {
+        step.id = StepId(number);
+    }
+    let (from, to) = (Some(version.minor()), version.minor());
+    let rung = |steps| Rung { from, to, steps, no_return: None, clients: Vec::new(), advisories: Vec::new() };
+    let mut plan = create::assemble(input, survey, findings, Vec::new(), Vec::new());
+    plan.kind = Kind::Certificates;
+    plan.rungs = rungs.into_iter().map(rung).collect();
+    if plan.releases_needed() {
+        plan.releases = input.releases.to_vec();
+    }
+    plan.summary.estimate = estimate::total(plan.rungs.iter().flat_map(|rung| &rung.steps));
+    (plan.summary.from, plan.summary.to) = (Some(version.clone()), version.clone());
+    plan.summary.leader = survey.leader().cloned();
+    plan.summary.db_size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max();
+    plan
+}

@@ -1,0 +1,168 @@
+//! Compares a member's files, and what its process has loaded, with the declared CAs.
+
+use super::Observed;
+use crate::knowledge::Feature;
+use crate::observe::inventory::MemberFacts;
+use crate::observe::tls_files::{Purpose, Side, TlsFile};
+use crate::pki::Certificate;
+use crate::plan::model::CertificateFile;
+use crate::plan::survey::{MemberState, SurveyedMember};
+use crate::plan::{Input, host_of};
+use crate::units::MemberName;
+
+/// What one member needs.
+pub struct Needs<'a> {
+    pub member: SurveyedMember<'a>,
+    pub files: &'a [TlsFile],
+    pub is_running: bool,
+    /// The CA files to write.
+    pub trust: Vec<CertificateFile>,
+    /// The certificates to renew.
+    pub renewals: Vec<CertificateFile>,
+    /// A certificate is from another CA than the declared one.
+    pub changes_ca: bool,
+    /// The process has loaded other CAs than the declared ones, or will have once the files are written.
+    pub has_stale_trust: bool,
+    /// The process does not show which CAs it has loaded.
+    pub has_unknown_trust: bool,
+    /// The process presents the right certificates only after a restart.
+    pub needs_restart_to_serve: bool,
+    /// A certificate that it has or presents, or the CA behind it, has expired.
+    pub is_expired: bool,
+}
+
+impl<'a> Needs<'a> {
+    pub fn find(input: &Input<'_>, observed: &'a Observed<'_>, member: SurveyedMember<'a>) -> Option<Self> {
+        let (facts, name, authority) = (member.facts()?, &member.view.name, observed.authority);
+        let files = observed.files.get(name)?.as_slice();
+        let is_running = matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. });
+        let version = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
+        let reloads = version.is_some_and(|it| input.knowledge.features(it).has(Feature::ReloadsCertificates));
+        let mut needs = Self {
+            member,
+            files,
+            is_running,
+            trust: Vec::new(),
+            renewals: Vec::new(),
+            changes_ca: false,
+            has_stale_trust: false,
+            has_unknown_trust: false,
+            needs_restart_to_serve: false,
+            is_expired: false,
+        };
+        for file in files {
+            if file.purpose == Purpose::Trust {
+                let changes = trust_changes(&file.content, &authority.bundle);
+                let loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(&authority.bundle));
+                needs.has_stale_trust |= is_running && (!changes.is_empty() || loaded == Some(false));
+                needs.has_unknown_trust |= is_running && loaded.is_none();
+                if !changes.is_empty() {
+                    add(&mut needs.trust, name, file, changes.join("; "), Vec::new());
+                }
+                continue;
+            }
+            let Some(certificate) = file.content.first() else { continue };
+            let presented = file.handshake.as_ref().and_then(|it| it.presented.first());
+            let mut missing = required_names(input, observed, (name, facts), file);
+            missing.retain(|host| !certificate.covers(host));
+            let why = renewal_reason(observed, certificate, &missing);
+            // A container keeps seeing the old file if the file itself is mounted.
+            let is_pinned = facts.container.iter().flat_map(|it| &it.mounts).any(|mount| mount.host == file.path);
+            let is_stale = presented.is_some_and(|presented| presented != certificate);
+            needs.needs_restart_to_serve |= is_running && (is_stale || why.is_some() && (!reloads || is_pinned));
+            needs.changes_ca |= !certificate.is_signed_by(&authority.certificate);
+            needs.is_expired |= [certificate].into_iter().chain(presented).any(|it| it.not_after < observed.now)
+                || needs.has_only_expired_anchors(file, observed);
+            if let Some(why) = why {
+                add(&mut needs.renewals, name, file, why, missing);
+            }
+        }
+        Some(needs)
+    }
+
+    pub fn name(&self) -> &'a MemberName {
+        &self.member.view.name
+    }
+
+    pub fn ca_files(&self) -> impl Iterator<Item = &'a TlsFile> + use<'a> {
+        self.files.iter().filter(|file| file.purpose == Purpose::Trust)
+    }
+
+    pub fn own_files(&self) -> impl Iterator<Item = &'a TlsFile> + use<'a> {
+        self.files.iter().filter(|file| file.purpose != Purpose::Trust)
+    }
+
+    pub fn has_only_expired_anchors(&self, file: &TlsFile, observed: &Observed<'_>) -> bool {
+        let trusted = self.ca_files().flat_map(|it| &it.content);
+        let expiry = trusted.filter(|ca| ca.anchors(&file.content)).map(|ca| ca.not_after).max();
+        expiry.is_some_and(|expiry| expiry < observed.now)
+    }
+
+    /// Returns the files with their listeners, for a step that checks them.
+    pub fn to_check(&self, files: impl Iterator<Item = &'a TlsFile>) -> Vec<CertificateFile> {
+        let mut all = Vec::new();
+        files.for_each(|file| add(&mut all, self.name(), file, String::new(), Vec::new()));
+        all
+    }
+}
+
+/// Adds a file, or merges it with the entry of another option that has the same path.
+fn add(all: &mut Vec<CertificateFile>, member: &MemberName, file: &TlsFile, why: String, names: Vec<String>) {
+    let listeners = Vec::from_iter(file.listener.clone());
+    match all.iter_mut().find(|other| other.path == file.path) {
+        Some(other) => {
+            other.names.extend(names);
+            other.listeners.extend(listeners);
+        }
+        None => all.push(CertificateFile { member: member.clone(), path: file.path.clone(), why, names, listeners }),
+    }
+}
+
+fn trust_changes(present: &[Certificate], declared: &[Certificate]) -> Vec<String> {
+    let added = declared.iter().filter(|ca| !present.contains(ca)).map(|ca| format!("add {}", ca.label()));
+    added.chain(present.iter().filter(|ca| !declared.contains(ca)).map(|ca| format!("remove {}", ca.label()))).collect()
+}
+
+fn renewal_reason(observed: &Observed<'_>, certificate: &Certificate, missing: &[String]) -> Option<String> {
+    let (ca, expiry) = (&observed.authority.certificate, certificate.not_after);
+    if expiry < observed.now {
+        Some(format!("expired on {}", expiry.date()))
+    } else if !certificate.is_signed_by(ca) {
+        Some("is from another CA".to_owned())
+    } else if !missing.is_empty() {
+        Some(format!("lacks {}", missing.join(", ")))
+    } else {
+        // A renewal cannot extend a certificate beyond its CA.
+        let is_due = expiry <= observed.now + observed.policy.renew_before.duration() && expiry < ca.not_after;
+        is_due.then(|| format!("expires on {}", expiry.date()))
+    }
+}
+
+/// Returns the hosts by which others reach the member on the file's port.
+fn required_names(
+    input: &Input<'_>,
+    observed: &Observed<'_>,
+    (name, facts): (&MemberName, &MemberFacts),
+    file: &TlsFile,
+) -> Vec<String> {
+    if !matches!(file.purpose, Purpose::Serve { .. }) {
+        return Vec::new();
+    }
+    let declared = input.cluster.members.iter().find(|member| member.name == *name);
+    let (url, extra) = match file.side {
+        Side::Client => (declared.and_then(|it| it.client_url.as_deref()), observed.policy.names.as_slice()),
+        Side::Peer => (declared.and_then(|it| it.peer_url.as_deref()), [].as_slice()),
+    };
+    let advertised = facts.option(file.side.advertise_option()).map(|option| option.value.as_str());
+    let mut names: Vec<String> = advertised.into_iter().chain(url).flat_map(tls_hosts).collect();
+    names.extend_from_slice(extra);
+    names.sort();
+    names.dedup();
+    names
+}
+
+/// Returns the hosts of the `https` URLs in a list, except for wildcard addresses.
+pub(crate) fn tls_hosts(urls: &str) -> Vec<String> {
+    let hosts = urls.split(',').map(str::trim).filter(|url| url.starts_with("https://")).filter_map(host_of);
+    hosts.filter(|host| !["", "0.0.0.0", "::"].contains(host)).map(str::to_owned).collect()
+}

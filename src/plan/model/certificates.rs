@@ -1,0 +1,53 @@
+//! The parameters of the actions on certificate files. Certificates are signed during the run, so a plan has none.
+
+use serde::{Deserialize, Serialize};
+
+use crate::units::{MemberName, Sha256};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CertificateAction {
+    pub change: CertificateChange,
+    /// The digest of the declared CAs. The step fails if they have changed.
+    pub authority: Sha256,
+    pub files: Vec<CertificateFile>,
+    /// The run pauses before this step.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pauses: bool,
+}
+
+impl CertificateAction {
+    /// Returns the members that have one of the files.
+    pub(crate) fn members(&self) -> Vec<MemberName> {
+        let mut members: Vec<MemberName> = self.files.iter().map(|file| file.member.clone()).collect();
+        members.dedup();
+        members
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum CertificateChange {
+    /// Write the declared CAs to the files.
+    Trust,
+    /// Check that the listeners have loaded the declared CAs.
+    CheckTrust,
+    /// Renew the certificates, and check that the listeners present them.
+    Renew,
+    /// Check that the listeners present the certificates in the files.
+    CheckServed,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CertificateFile {
+    pub member: MemberName,
+    pub path: String,
+    /// What changes in the file, or why it is renewed. Informational only.
+    pub why: String,
+    /// The host names and addresses to add to the certificate.
+    pub names: Vec<String>,
+    /// The addresses and ports to check, as seen from the member's host.
+    pub listeners: Vec<(String, u16)>,
+}

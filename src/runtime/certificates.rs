@@ -1,0 +1,47 @@
+//! Reads and replaces certificate files. A private key travels only on standard input or output.
+
+use super::RuntimeError;
+use super::response::{run_script, run_script_with_input};
+use super::scripts;
+use super::service::MARGIN;
+use crate::host::Host;
+
+/// Returns the certificates in each file, without any key. The text of an unreadable file is empty.
+pub(crate) async fn read_certificates(host: &Host, paths: &[&str]) -> Result<Vec<String>, RuntimeError> {
+    read(host, "CERTIFICATE", paths).await
+}
+
+/// Returns the private key in a file, or an empty text.
+pub(crate) async fn read_key(host: &Host, path: &str) -> Result<String, RuntimeError> {
+    Ok(read(host, "PRIVATE KEY", &[path]).await?.concat())
+}
+
+async fn read(host: &Host, kind: &str, paths: &[&str]) -> Result<Vec<String>, RuntimeError> {
+    let response = run_script(host, scripts::READ_PEM, &[[kind].as_slice(), paths].concat(), MARGIN).await?;
+    Ok((0..paths.len()).map(|index| response.all(&format!("file{index}")).join("\n")).collect())
+}
+
+/// Where to write a PEM file.
+#[derive(Clone, Copy)]
+pub(crate) struct PemTarget<'a> {
+    pub path: &'a str,
+    /// An existing file is kept as `PATH.quorate-RUN`.
+    pub run: &'a str,
+    /// The owner of a new file, and its home directory in case the account has to be created.
+    pub account: Option<(&'a str, &'a str)>,
+}
+
+/// Replaces the certificates in a file with one rename. Its owner, mode and any key in it stay.
+pub(crate) async fn write_certificates(host: &Host, to: PemTarget<'_>, pem: &str) -> Result<(), RuntimeError> {
+    write(host, to, ("CERTIFICATE", "644"), pem).await
+}
+
+pub(crate) async fn write_key(host: &Host, to: PemTarget<'_>, pem: &str) -> Result<(), RuntimeError> {
+    write(host, to, ("PRIVATE KEY", "600"), pem).await
+}
+
+async fn write(host: &Host, to: PemTarget<'_>, (kind, mode): (&str, &str), pem: &str) -> Result<(), RuntimeError> {
+    let (user, home) = to.account.unwrap_or_default();
+    let args = [to.path, to.run, kind, mode, user, home];
+    run_script_with_input(host, scripts::WRITE_PEM, &args, pem.as_bytes(), MARGIN).await.map(drop)
+}

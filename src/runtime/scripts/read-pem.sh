@@ -1,0 +1,15 @@
+# Prints the PEM blocks of one kind in each file, under the keys file0, file1, ... Arguments: KIND PATH...
+main() {
+    kind=$1 index=0
+    shift
+    for path in "$@"; do
+        echo
+        case $path in
+            /*) [ ! -f "$path" ] || head -c 1048576 -- "$path" 2>/dev/null |
+                sed -n "/-----BEGIN .*$kind-----/,/-----END .*$kind-----/s/^/$nonce file$index /p" ;;
+        esac
+        index=$((index + 1))
+    done
+    finish ok
+}
+main "$@" </dev/null

@@ -1,0 +1,302 @@
+//! Loads the declared CA, observes the members' certificates, and orders their plan among the other changes.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+use time::OffsetDateTime;
+
+use crate::etcd::{TlsAccess, handshake};
+use crate::execute::ExecuteError;
+use crate::execute::world::{World, facts_of};
+use crate::observe::tls_files::{TlsFile, tls_files};
+use crate::pki::{Authority, Certificate, KeyAndCertificate, Usage, to_pem};
+use crate::plan::certificates::{self, Observed, refusal};
+use crate::plan::model::{Action, Foreseen, Kind, Note, Plan};
+use crate::plan::rules::PlanRule;
+use crate::plan::{Input, maintenance};
+use crate::runtime::{read_certificates, read_key};
+use crate::session::connect::Hosts;
+use crate::session::membership::Scope;
+use crate::session::plan::Live;
+use crate::session::releases::get;
+use crate::session::{Events, Session, SessionError};
+use crate::spec::model::{Certificates, Pem, Toggle};
+use crate::units::{Age, MemberName};
+
+impl Session {
+    /// Plans a cluster with a `certificates` block. The order is: expired certificates, members, other certificate
+    /// changes, and then the version and settings.
+    pub(super) async fn plan_with_certificates(
+        &self,
+        policy: &Certificates,
+        live: &mut Live,
+        replace: &[MemberName],
+        events: Events<'_>,
+    ) -> Result<Plan, SessionError> {
+        let authority = self.authority(policy, &live.hosts).await?;
+        let observed = self.observe_certificates(policy, &authority, live, replace).await?;
+        let pending = certificates::pending(&self.input(live, self.creation()), &observed);
+        let mut plan = if pending.repair {
+            self.drop_absent(live);
+            self.plan_certificates(&observed, live, events).await?
+        } else {
+            match self.plan_observed(live, replace, events).await {
+                Ok(plan) if pending.distrusts_ca && plan.kind == Kind::Membership && creates_members(&plan) => {
+                    return Err(SessionError::Refused(refusal(
+                        PlanRule::CaRotation,
+                        "a member is to be added, but the others do not trust ca_cert yet".to_owned(),
+                        "the members must accept the new member's certificate",
+                        "change the members and the CA in separate applies",
+                    )));
+                }
+                other if !pending.any => other?,
+                Ok(plan) if matches!(plan.kind, Kind::Create | Kind::Membership) => postpone_certificates(plan),
+                Err(error) if live.scope == Scope::Membership || observed.files.len() < self.cluster.members.len() => {
+                    return Err(error);
+                }
+                rest => self.plan_before(rest, &observed, live, events).await?,
+            }
+        };
+        let ca = &authority.certificate;
+        if ca.not_after <= observed.now + policy.renew_before.duration() {
+            let text =
+                format!("ca_cert expires on {}, and its certificates with it: rotate the CA", ca.not_after.date());
+            warn(&mut plan, PlanRule::CaUsable, text);
+        }
+        Ok(plan)
+    }
+
+    /// Plans the certificate changes, with `rest` as the forecast of what follows.
+    async fn plan_before(
+        &self,
+        rest: Result<Plan, SessionError>,
+        observed: &Observed<'_>,
+        live: &mut Live,
+        events: Events<'_>,
+    ) -> Result<Plan, SessionError> {
+        let for_rest = std::mem::take(&mut live.found);
+        match (self.plan_certificates(observed, live, events).await, rest) {
+            // Members are not restarted in the middle of a version change.
+            (Err(SessionError::Refused(refusals)), Ok(rest))
+                if !rest.is_empty() && refusals.iter().any(|refusal| refusal.is(PlanRule::OneRelease)) =>
+            {
+                live.found = for_rest;
+                Ok(postpone_certificates(rest))
+            }
+            (Err(error), _) => Err(error),
+            (Ok(mut plan), Ok(rest)) => {
+                let (to, estimate) = (rest.summary.to, rest.summary.estimate);
+                let from = rest.summary.from.unwrap_or_else(|| to.clone());
+                // Stopped members are started by the certificate plan, if it restarts any.
+                let is_covered = from == to && plan.releases_needed() && rest.releases.is_empty();
+                let rungs = rest.rungs.into_iter().filter(|rung| !is_covered && !rung.steps.is_empty());
+                let next = rungs.map(|rung| Foreseen { from: from.clone(), to: to.clone(), rung, estimate });
+                plan.later = next.chain(rest.later).collect();
+                let new: Vec<Note> = rest.warnings.into_iter().filter(|it| !plan.warnings.contains(it)).collect();
+                plan.warnings.extend(new);
+                Ok(plan)
+            }
+            (Ok(mut plan), Err(SessionError::Refused(refusals))) => {
+                for refusal in refusals {
+                    let text = format!("only certificates change, because the rest would be refused: {}", refusal.seen);
+                    warn(&mut plan, PlanRule::CertificatesManaged, text);
+                }
+                Ok(plan)
+            }
+            (Ok(_), Err(error)) => Err(error),
+        }
+    }
+
+    async fn plan_certificates(
+        &self,
+        observed: &Observed<'_>,
+        live: &mut Live,
+        events: Events<'_>,
+    ) -> Result<Plan, SessionError> {
+        let creation = self.creation();
+        let decide = |live: &Live| {
+            let (releases, missing_releases) = (&live.found.pins(), &live.found.missing);
+            certificates::plan(&Input { releases, missing_releases, ..self.input(live, creation) }, observed)
+        };
+        // Only a rolling restart needs the running release.
+        let mut refusals = match decide(live) {
+            Ok(plan) if !plan.releases_needed() => return Ok(plan),
+            other => other.err().unwrap_or_default(),
+        };
+        refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
+        if !refusals.is_empty() {
+            return Err(SessionError::Refused(refusals));
+        }
+        live.found = get(self, live, maintenance::wanted_releases(&live.observation.inventory), events).await?;
+        live.count_hidden_v2_keys().await;
+        let mut plan = decide(live).map_err(SessionError::Refused)?;
+        self.add_test_restore_releases(&mut plan, live, events).await?;
+        Ok(plan)
+    }
+
+    async fn observe_certificates<'a>(
+        &self,
+        policy: &'a Certificates,
+        authority: &'a Authority,
+        live: &Live,
+        replace: &[MemberName],
+    ) -> Result<Observed<'a>, SessionError> {
+        let kept = self.cluster.members.iter().filter(|member| !replace.contains(&member.name));
+        let mut files = BTreeMap::new();
+        for (name, observed) in join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name).await))).await {
+            files.extend(observed?.map(|observed| (name.clone(), observed)));
+        }
+        let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
+        let declared = identities.next().filter(|_| self.cluster.client.cert.is_some());
+        let client = declared.map(Certificate::all_in).unwrap_or_default();
+        Ok(Observed { policy, authority, files, client, now: OffsetDateTime::now_utc() })
+    }
+
+    async fn authority(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authority, SessionError> {
+        let ca_cert = self.read_pem(&policy.ca_cert, PemKind::Certificate, hosts).await?;
+        let ca_key = self.read_pem(&policy.ca_key, PemKind::Key, hosts).await?;
+        let mut trust = Vec::new();
+        for pem in &policy.trust {
+            trust.push(self.read_pem(pem, PemKind::Certificate, hosts).await?);
+        }
+        Authority::new((&ca_cert, &ca_key), &trust, policy.validity.duration(), OffsetDateTime::now_utc())
+            .map_err(unusable_ca)
+    }
+
+    /// Returns the text from the spec, or from the first host that has the file.
+    async fn read_pem(&self, pem: &Pem, kind: PemKind, hosts: &Hosts) -> Result<String, SessionError> {
+        let path = match pem {
+            Pem::Inline(text) => return Ok(text.clone()),
+            Pem::Sealed(_) => return Err(unusable_ca("a saved plan does not contain the CA: it comes from the spec")),
+            Pem::OnHost(path) => path,
+        };
+        for member in &self.cluster.members {
+            let Some(Ok(host)) = hosts.get(&member.name) else { continue };
+            let text = match kind {
+                PemKind::Key => read_key(host, path).await,
+                PemKind::Certificate => read_certificates(host, &[path.as_str()]).await.map(|texts| texts.concat()),
+            };
+            let text = text.map_err(ExecuteError::from)?;
+            if !text.is_empty() {
+                return Ok(text);
+            }
+        }
+        Err(unusable_ca(format!("no reachable host has a readable PEM file at {path}")))
+    }
+
+    /// Gives a run the CA, and clients that will be accepted once the run has changed the members' certificates.
+    pub(super) async fn add_authority(&self, world: &mut World, plan: &Plan, live: &Live) -> Result<(), SessionError> {
+        let Some(policy) = &self.cluster.certificates else { return Ok(()) };
+        let accesses = || world.members.values().filter_map(|member| member.client.tls());
+        let lacks_identity = accesses().any(|access| access.cert_pem.is_none());
+        if plan.kind != Kind::Certificates && !creates_members(plan) && !lacks_identity {
+            return Ok(());
+        }
+        let (authority, now) = (self.authority(policy, &live.hosts).await?, OffsetDateTime::now_utc());
+        // A new member is reached under an existing member's name, which may be an etcd user.
+        let fallback = match accesses().find_map(|access| access.cert_pem.clone().zip(access.key_pem.clone())) {
+            Some(existing) => existing,
+            None => {
+                let new = authority.issue(("quorate", None), Usage::Client, &[], now).map_err(unusable_ca)?;
+                (new.certificate, new.key)
+            }
+        };
+        let may_renew = plan.kind == Kind::Certificates && self.cluster.client.cert.is_none();
+        let adapt = |access: &mut TlsAccess| {
+            access.also_trust(&to_pem(&authority.bundle));
+            if access.cert_pem.is_none() {
+                (access.cert_pem, access.key_pem) = (Some(fallback.0.clone()), Some(fallback.1.clone()));
+            }
+            let chain = Certificate::all_in(access.cert_pem.as_deref().unwrap_or_default());
+            let Some(own) = chain.first().filter(|_| may_renew) else { return };
+            // A valid certificate from the old CA is the only kind that all members accept throughout a rotation.
+            let stays_valid =
+                own.is_valid_at(now) && authority.bundle.iter().any(|ca| ca.is_valid_at(now) && ca.anchors(&chain));
+            if (!stays_valid || own.is_signed_by(&authority.certificate))
+                && let Ok(renewed) = authority.renew(own, &[], now)
+            {
+                access.cert_pem = Some(renewed);
+            }
+        };
+        for member in world.members.values_mut() {
+            member.client.close().await;
+            member.client = member.client.with_tls(&adapt);
+        }
+        world.authority = Some(authority);
+        Ok(())
+    }
+
+    /// Issues a client certificate. Hosts are contacted only if the CA is on them.
+    pub(crate) async fn issue_client(
+        &self,
+        name: &str,
+        validity: Option<Age>,
+    ) -> Result<KeyAndCertificate, SessionError> {
+        let declared = self.cluster.certificates.as_ref();
+        let declared = declared.ok_or_else(|| unusable_ca("the cluster has no `certificates` block"))?;
+        let policy =
+            Certificates { validity: validity.unwrap_or(declared.validity), trust: Vec::new(), ..declared.clone() };
+        let authority = if [&policy.ca_cert, &policy.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
+            let live = self.observe(Toggle::Off).await?;
+            let authority = self.authority(&policy, &live.hosts).await;
+            live.close().await;
+            authority?
+        } else {
+            self.authority(&policy, &Hosts::default()).await?
+        };
+        authority.issue((name, None), Usage::Client, &[], OffsetDateTime::now_utc()).map_err(unusable_ca)
+    }
+}
+
+#[derive(Clone, Copy)]
+enum PemKind {
+    Certificate,
+    Key,
+}
+
+/// Returns `None` if the member is not on its host, or the host cannot be observed.
+async fn observe_files(live: &Live, name: &MemberName) -> Result<Option<Vec<TlsFile>>, SessionError> {
+    let inventory = &live.observation.inventory;
+    let (Some(facts), Some(Ok(host))) = (facts_of(inventory, name), live.hosts.get(name)) else { return Ok(None) };
+    let mut files = tls_files(facts);
+    let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
+    let texts = read_certificates(host, &paths).await.map_err(ExecuteError::from)?;
+    let on_host = inventory.member(name).and_then(|view| view.host.known());
+    let is_running = on_host.is_some_and(|it| it.processes.iter().any(|process| process.is_declared_member));
+    let identity = live.observation.clients.get(name).and_then(|client| client.tls());
+    let mut handshakes = BTreeMap::new();
+    for (file, text) in files.iter_mut().zip(texts) {
+        file.content = Certificate::all_in(&text);
+        let Some(listener) = file.listener.as_ref().filter(|_| is_running) else { continue };
+        if !handshakes.contains_key(listener) {
+            handshakes.insert(listener.clone(), handshake(host, listener, identity).await);
+        }
+        file.handshake = handshakes.get(listener).cloned().flatten();
+    }
+    Ok(Some(files))
+}
+
+fn creates_members(plan: &Plan) -> bool {
+    plan.steps().any(|step| matches!(step.action, Action::CreateMember(_)))
+}
+
+/// Ends a plan after its first rung, because the next plan would be a certificate change that was not approved.
+fn postpone_certificates(mut plan: Plan) -> Plan {
+    plan.later.clear();
+    let text = "the existing members' certificates also need changes; apply again after this run".to_owned();
+    warn(&mut plan, PlanRule::CertificatesManaged, text);
+    plan
+}
+
+fn warn(plan: &mut Plan, rule: PlanRule, text: String) {
+    plan.warnings.push(Note { rule: rule.name().to_owned(), member: None, text, source: None });
+}
+
+fn unusable_ca(problem: impl ToString) -> SessionError {
+    SessionError::Refused(refusal(
+        PlanRule::CaUsable,
+        problem.to_string(),
+        "certificates are issued only by a valid CA with its key",
+        "correct the `certificates` block. `quorate cert init` creates a CA",
+    ))
+}

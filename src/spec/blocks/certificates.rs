@@ -1,0 +1,105 @@
+//! The `certificates` block: the CA that issues the members' certificates.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use hcl_edit::structure::Block;
+
+use super::super::eval::Cx;
+use super::super::model::{Certificates, Pem, Runtime};
+use super::super::rule::SpecRule;
+use super::super::section::{Placed, Schema, Section, wrong_type};
+use super::super::source::FileId;
+use super::super::text;
+use super::super::value::Value;
+use super::client;
+use crate::units::Age;
+
+pub const SCHEMA: Schema = Schema {
+    attributes: &["ca_cert", "ca_key", "validity", "renew_before", "trust", "names", "hold_before"],
+    blocks: &[],
+};
+
+const VALIDITY: Age = Age::from_days(365);
+const RENEW_BEFORE: Age = Age::from_days(30);
+
+pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
+    let section = Section::from_block(file, block, "certificates block", cx).checked_against(&SCHEMA, cx);
+    section.require("ca_cert", "ca_cert = file(\"ca.pem\")", cx);
+    section.require("ca_key", "ca_key = file(\"ca-key.pem\")", cx);
+    let ca_key = client::pem(&section, "ca_key", "PRIVATE KEY", cx);
+    if let Some(Pem::Inline(key)) = &ca_key {
+        cx.secrets.push(key.clone());
+    }
+    let ca_cert = client::pem(&section, "ca_cert", "CERTIFICATE", cx);
+    let mut age = |name| section.parsed::<Age>(name, SpecRule::Value, "Invalid duration", cx).map(|age| age.value);
+    let (validity, renew_before) = (age("validity").unwrap_or(VALIDITY), age("renew_before").unwrap_or(RENEW_BEFORE));
+    if renew_before >= validity {
+        let detail = format!(
+            "renew_before ({renew_before}) must be shorter than validity ({validity}), or every apply would renew \
+             the certificates."
+        );
+        cx.reports.error(SpecRule::Value, section.site_of_attribute("renew_before"), "Invalid duration", detail);
+    }
+    let trust = strings(&section, "trust", cx);
+    let trust = trust.into_iter().filter_map(|item| client::pem_from(item, "trust", "CERTIFICATE", cx)).collect();
+    let names = strings(&section, "names", cx).into_iter().filter_map(|name| host_name(name, cx)).collect();
+    let holds_before_reissue = section.choice("hold_before", &[("reissue", true)], cx).unwrap_or_default();
+    Some(Certificates {
+        ca_cert: ca_cert?,
+        ca_key: ca_key?,
+        validity,
+        renew_before,
+        trust,
+        names,
+        holds_before_reissue,
+    })
+}
+
+fn strings(section: &Section, name: &str, cx: &mut Cx) -> Vec<Placed<String>> {
+    let Some(Placed { value, site }) = section.plain_value(name, cx) else { return Vec::new() };
+    let (Value::List(items, _) | Value::Set(items)) = &value else {
+        wrong_type(site, name, "a list of strings", &value, cx);
+        return Vec::new();
+    };
+    let mut strings = Vec::new();
+    for item in items {
+        match item {
+            Value::String(value) => strings.push(Placed { value: value.clone(), site }),
+            other => {
+                wrong_type(site, name, "a list of strings", other, cx);
+            }
+        }
+    }
+    strings
+}
+
+fn host_name(Placed { value, site }: Placed<String>, cx: &mut Cx) -> Option<String> {
+    let is_label =
+        |label: &str| !label.is_empty() && label.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    if value.parse::<IpAddr>().is_ok() || value.strip_prefix("*.").unwrap_or(&value).split('.').all(is_label) {
+        return Some(value);
+    }
+    let detail = format!("{} is neither a host name nor an IP address.", text::quoted(&value));
+    cx.reports.error(SpecRule::Value, site, "Invalid name", detail);
+    None
+}
+
+/// Adds the options for mutual TLS, unless `settings` names the certificate files itself.
+pub fn add_settings(settings: &mut BTreeMap<String, String>, runtime: &Runtime) {
+    if settings.contains_key("cert-file") || settings.contains_key("peer-cert-file") {
+        return;
+    }
+    // Members that share a host each run in their own directory.
+    let dir = if runtime.has_dedicated_hosts() { "/etc/etcd/pki" } else { "pki" };
+    for (prefix, name) in [("", "server"), ("peer-", "peer")] {
+        for (option, value) in [
+            ("cert-file", format!("{dir}/{name}.crt")),
+            ("key-file", format!("{dir}/{name}.key")),
+            ("trusted-ca-file", format!("{dir}/ca.crt")),
+            ("client-cert-auth", "true".to_owned()),
+        ] {
+            settings.entry(format!("{prefix}{option}")).or_insert(value);
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! Describes the steps that change or check certificate files.
+
+use crate::plan::model::{Action, CertificateAction, CertificateChange, Plan};
+use crate::units::MemberName;
+use crate::view::plans::step::member_list;
+use crate::view::terminal::words::names;
+
+pub(super) fn writes(action: &CertificateAction) -> bool {
+    matches!(action.change, CertificateChange::Trust | CertificateChange::Renew)
+}
+
+pub(super) fn verb(action: &CertificateAction) -> &'static str {
+    match action.change {
+        CertificateChange::Trust => "trust",
+        CertificateChange::Renew => "renew",
+        CertificateChange::CheckTrust | CertificateChange::CheckServed => "check",
+    }
+}
+
+pub(super) fn describe(plan: &Plan, action: &CertificateAction) -> String {
+    let members = member_list(plan, &action.members());
+    match action.change {
+        CertificateChange::Trust => format!("write the trusted CAs on {members}"),
+        CertificateChange::CheckTrust => format!("check the CAs loaded by {members}"),
+        CertificateChange::Renew => format!("renew the certificates of {members}"),
+        CertificateChange::CheckServed => format!("check the certificates served by {members}"),
+    }
+}
+
+pub(super) fn details(action: &CertificateAction) -> Vec<(&'static str, String)> {
+    let files = action.files.iter().filter(|_| writes(action));
+    let files = files.map(|file| ("file", format!("{} on {}: {}", file.path, file.member, file.why)));
+    files.chain(action.pauses.then(|| ("hold", "the run pauses before this step".to_owned()))).collect()
+}
+
+/// Returns the name and text of each line of the diff. Members with the same change share a line.
+pub(super) fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
+    let mut lines: Vec<((&'static str, String), Vec<MemberName>)> = Vec::new();
+    for step in plan.steps() {
+        let Action::Certificates(action) = &step.action else { continue };
+        for file in action.files.iter().filter(|_| writes(action)) {
+            let change = match action.change {
+                CertificateChange::Trust => ("trust", file.why.clone()),
+                _ => ("renew", format!("{} {}", file.path.rsplit('/').next().unwrap_or_default(), file.why)),
+            };
+            match lines.iter_mut().find(|(other, _)| *other == change) {
+                Some((_, members)) if members.contains(&file.member) => {}
+                Some((_, members)) => members.push(file.member.clone()),
+                None => lines.push((change, vec![file.member.clone()])),
+            }
+        }
+    }
+    lines.into_iter().map(|((name, text), members)| (name, format!("{text} ({})", names(&members)))).collect()
+}
+
+/// The number of members whose certificates the action renews.
+pub(super) fn renewed(action: &Action) -> usize {
+    usize::from(matches!(action, Action::Certificates(action) if action.change == CertificateChange::Renew))
+}
