@@ -29,6 +29,13 @@ impl Opened {
     pub(crate) fn is_snapshot_file(&self) -> bool {
         self.snapshot.as_ref().is_some_and(|snapshot| snapshot.path == self.kept.path)
     }
+
+    /// Returns a path that [`open_path`] opens without a network or an identity, for as long as `self` exists.
+    pub(crate) async fn as_local_backup(&self) -> Result<&Path, BackupError> {
+        let Some(plain) = &self.plain else { return Ok(&self.kept.path) };
+        Manifest { encryption: None, ..self.kept.manifest.clone() }.write(&plain.dir).await?;
+        Ok(&plain.dir)
+    }
 }
 
 /// Opens a backup. `which` is an ID in `dir`, or the path of a backup directory or snapshot file.

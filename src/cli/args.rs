@@ -58,6 +58,8 @@ pub enum Command {
     Plan(PlanArgs),
     /// Create or update the cluster, or apply a saved plan.
     Apply(ApplyArgs),
+    /// Try the declared change on a throwaway clone of the cluster.
+    Rehearse(super::rehearse::RehearseArgs),
     /// Show the current status of the cluster and its members.
     Status(StatusArgs),
     /// Check the cluster for drift from the spec and for health problems.
@@ -635,6 +637,7 @@ impl Parsed {
             Command::Recover(args) => args.run.verbose,
             Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.verbose,
             Command::Destroy(args) => args.run.verbose,
+            Command::Rehearse(args) => args.verbose,
             Command::Plan(PlanArgs { verbose, .. })
             | Command::Apply(ApplyArgs { verbose, .. })
             | Command::Show(ShowArgs { verbose, .. })
@@ -651,6 +654,7 @@ impl Parsed {
             Command::Restart(run) | Command::Defrag(DefragArgs { run, .. }) => run.json.json,
             Command::Destroy(args) => args.run.json.json,
             Command::Plan(args) => args.json.json,
+            Command::Rehearse(args) => args.json.json,
             Command::Apply(args) => args.json.json,
             Command::Rollback(args) => args.json.json,
             Command::Restore(args) => args.json.json,

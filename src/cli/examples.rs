@@ -104,6 +104,13 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         ],
     ),
     (
+        "rehearse",
+        &[
+            example("quorate rehearse", "Apply the declared change to a clone made from a fresh backup."),
+            example("quorate rehearse -check=./smoke-test -rollback", "Also run your own test, and the rollback."),
+        ],
+    ),
+    (
         "destroy",
         &[
             example("quorate destroy", "Show the plan, and ask for the cluster's name."),

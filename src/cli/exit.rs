@@ -21,7 +21,7 @@ pub const MEANINGS: &[Meaning] = &[
     Meaning {
         codes: &[2],
         meaning: "`plan -detailed-exitcode`: there are changes. `drift`: drift was found. `status`: the cluster is \
-             unhealthy. `import`: the generated spec does not produce an empty plan.",
+             unhealthy. `import`: the generated spec does not produce an empty plan. `rehearse`: the rehearsal failed.",
     },
     Meaning { codes: &[3], meaning: "`fmt -check`: a file is not formatted." },
     Meaning {
@@ -37,7 +37,7 @@ pub enum Exit {
     Error,
     /// `plan -detailed-exitcode` found changes.
     Changes,
-    /// `drift` or `status` found drift or a health problem.
+    /// `drift` or `status` found drift or a health problem, or a rehearsal failed.
     Found,
     /// `fmt -check` found an unformatted file.
     Unformatted,

@@ -32,6 +32,7 @@ mod man;
 mod output;
 mod plan;
 mod recover;
+mod rehearse;
 mod report;
 mod restore;
 mod rollback;
@@ -66,6 +67,9 @@ use crate::session::CommandRule;
 
 /// The program's entry point.
 pub fn main() -> ExitCode {
+    if let Some(code) = crate::session::rehearse::work_if_asked() {
+        return code;
+    }
     guard::protect(|| run(std::env::args_os().collect())).into()
 }
 
@@ -137,6 +141,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
             run_on_spec(with_values(&run.declared)?, |context| maintenance::run(job, run, context))
         }
         Command::Destroy(args) => run_on_spec(with_values(&args.run.declared)?, |context| destroy::run(args, context)),
+        Command::Rehearse(args) => run_on_spec(with_values(&args.declared)?, |context| rehearse::run(args, context)),
         Command::Plan(args) => run_on_spec(with_values(&args.declared)?, |context| plan::run(args, context)),
         // A saved plan contains its variable values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),

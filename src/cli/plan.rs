@@ -11,7 +11,7 @@ use crate::plan::file;
 use crate::plan::model::Plan;
 use crate::session::{Session, run_under_way};
 use crate::units::{MemberName, Minor};
-use crate::view::{active_run_text, saved_text};
+use crate::view::{active_run_text, json_line, rehearsal, rehearsed_plan_json, saved_text};
 
 pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if args.fleet.is_fleet(context)? {
@@ -63,7 +63,14 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         plan.spec_dir = Some(context.dir.clone());
         file::save(&plan, path)?;
     }
-    screen.show_plan(&plan);
+    match (screen.format, session.rehearsal_of(&plan)) {
+        (_, None) => screen.show_plan(&plan),
+        (Format::Json, Some(latest)) => screen.out.write(&json_line(&rehearsed_plan_json(&plan, Some(&latest)))),
+        (Format::Human, Some(latest)) => {
+            screen.show_plan(&plan);
+            screen.out.write(&rehearsal::mention_text(&latest, screen.style()));
+        }
+    }
     if screen.format == Format::Human {
         screen.out.write(&saved_text(&plan, args.out.as_deref(), &again(&plan), screen.style()));
     }

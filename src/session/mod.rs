@@ -27,6 +27,7 @@ mod passwords;
 mod plan;
 mod records;
 mod recover;
+pub(crate) mod rehearse;
 mod releases;
 mod restore;
 mod rollback;

@@ -82,7 +82,7 @@ impl Session {
 
     /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
     /// backup, an earlier run may have recorded its path.
-    async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
+    pub(super) async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
         let (repository, policy) = (Repository::of(&self.cluster.backup), &self.cluster.backup);
         let path = Path::new(backup_ref);
         if backup_ref.contains('/') || (path.exists() && !policy.dir.join(backup_ref).is_dir()) {

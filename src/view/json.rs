@@ -14,7 +14,12 @@ pub const JSON_FORMAT: u32 = 1;
 /// Renders a plan with a summary of its changes.
 #[must_use]
 pub fn plan_json(plan: &Plan) -> Value {
+    rehearsed_plan_json(plan, None)
+}
+
+pub(crate) fn rehearsed_plan_json(plan: &Plan, rehearsal: Option<&crate::session::rehearse::Rehearsal>) -> Value {
     Output::Plan {
+        rehearsal,
         cluster: &plan.cluster,
         changes: !plan.is_empty(),
         members_changed: plan.members_changed(),

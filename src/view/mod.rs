@@ -18,6 +18,7 @@ pub(crate) mod outputs;
 pub(crate) mod plans;
 pub(crate) mod progress;
 pub(crate) mod records;
+pub(crate) mod rehearsal;
 mod report;
 mod suggested;
 pub(crate) mod terminal;
@@ -42,6 +43,7 @@ pub(crate) use health::status::verbose_status_text;
 pub use health::status::{status_json, status_text};
 pub(crate) use import::ignored_variables_text;
 pub use import::{import_json, import_text};
+pub(crate) use json::rehearsed_plan_json;
 pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
 pub(crate) use notes::question_text_for;
 pub use notes::{

@@ -12,6 +12,7 @@ use crate::plan::grounds::Grounds;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::rollback::PointSet;
 use crate::session::BackupSummary;
+use crate::session::rehearse::Rehearsal;
 use crate::state::Holder;
 use crate::units::{ClusterName, Minor, Revision, Sha256, Version};
 use crate::view::explain::Explained;
@@ -35,7 +36,12 @@ pub(crate) enum Output<'a> {
         /// The digest of the plan, by which a run refers to it.
         sha256: Sha256,
         plan: &'a Plan,
+        /// The latest rehearsal of the same change, without the checks' output. Only from `plan`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        rehearsal: Option<&'a Rehearsal>,
     },
+    /// The result of a rehearsal on a clone: `rehearse`.
+    Rehearsal { rehearsal: &'a Rehearsal },
     /// The current state of the cluster: `status`.
     Status {
         /// Whether the cluster is healthy.

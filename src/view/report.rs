@@ -35,6 +35,7 @@ use crate::view::terminal::page::Tone;
 use crate::view::terminal::words::{format_duration, grouped, milliseconds, sentence};
 
 const TEMPLATE: &str = include_str!("report/report.html.j2");
+const STYLE: &str = include_str!("report/style.css");
 
 /// The maximum number of raw journal bytes shown. The journal file has the rest.
 const MAX_JOURNAL_BYTES: usize = 256 * 1024;
@@ -68,12 +69,18 @@ pub struct ReportedBackup {
 
 /// Renders the page. Fails only if the built-in template is invalid.
 pub fn report_html(input: &ReportInput<'_>) -> Result<String, String> {
+    render(TEMPLATE, context(input))
+}
+
+/// Renders a page with the reports' style sheet and escaping.
+pub(super) fn render(template: &str, context: Value) -> Result<String, String> {
+    let template = template.replace("/* style.css */\n", STYLE);
     let mut environment = Environment::new();
     environment.set_auto_escape_callback(|_| AutoEscape::Html);
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
     environment.set_syntax(syntax.map_err(|error| error.to_string())?);
-    let rendered = environment.render_str(TEMPLATE, visible(context(input), false));
+    let rendered = environment.render_str(&template, visible(context, false));
     rendered.map_err(|error| format!("invalid report template: {error:#}"))
 }
 

@@ -103,6 +103,7 @@ fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
         | Command::Defrag(_)
         | Command::Destroy(_)
         | Command::Plan(_)
+        | Command::Rehearse(_)
         | Command::Apply(_)
         | Command::Status(_)
         | Command::Drift(_)
