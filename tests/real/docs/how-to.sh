@@ -76,6 +76,9 @@ run_documented upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
 run_documented drift 1 "quorate apply pr.plan"
 
+# real/rehearse/basic.sh rehearses with these options.
+echo "rehearse: quorate rehearse -check=./smoke-test -rollback" >>"$WORK/typed"
+
 run_documented restart 0 "quorate restart"
 run_documented defrag 0 "quorate defrag"
 run_documented defrag 0 "quorate defrag -compact"
