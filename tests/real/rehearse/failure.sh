@@ -8,7 +8,7 @@
 # shellcheck source=tests/specs/rehearse.sh
 . "$TESTS/specs/rehearse.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.3.27 3.4.31
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.3.27 3.4.23
 use_process_spec failure 'release = "3.3.27"' 'soak = "0s"' 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 write_check <<'CHECK'
@@ -17,16 +17,16 @@ for url in $(echo "$ETCDCTL_ENDPOINTS" | tr , ' '); do
 done
 CHECK
 
-run_expect 2 quorate rehearse -var release=3.4.31 -check=./smoke-test
+run_expect 2 quorate rehearse -var release=3.4.23 -check=./smoke-test
 assert_contains "$OUT" "404"
-assert_contains "$OUT" 'Rehearsal of 3.3.27 -> 3.4.31 failed at "check with mixed versions"'
+assert_contains "$OUT" 'Rehearsal of 3.3.27 -> 3.4.23 failed at "check with mixed versions"'
 assert_no_clone
 at_version 3.3.27
-run_expect 0 quorate plan -var release=3.4.31
+run_expect 0 quorate plan -var release=3.4.23
 assert_contains "$OUT" 'failed at "check with mixed versions"'
 
 log "a check that hangs"
-run_expect 2 quorate rehearse -json -var release=3.4.31 -check='sleep 600' -check-timeout=1s
+run_expect 2 quorate rehearse -json -var release=3.4.23 -check='sleep 600' -check-timeout=1s
 assert_phases restore check-before
 assert_contains "$(result '.phases[-1].failure')" "did not finish within 1s"
 assert_no_clone

@@ -8,10 +8,10 @@
 # shellcheck source=tests/specs/rehearse.sh
 . "$TESTS/specs/rehearse.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.31 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14
 "$TESTS/tools/pki" "$WORK/pki" all:127.0.0.1
 pki=$WORK/pki
-use_process_spec secured 'release = "3.4.31"' 'soak = "0s"' 'settings_policy = "rewrite"' "settings = {
+use_process_spec secured 'release = "3.4.23"' 'soak = "0s"' 'settings_policy = "rewrite"' "settings = {
   cert-file = \"$pki/all/server.crt\", key-file = \"$pki/all/server.key\", trusted-ca-file = \"$pki/ca.crt\"
   peer-cert-file = \"$pki/all/peer.crt\", peer-key-file = \"$pki/all/peer.key\", peer-trusted-ca-file = \"$pki/ca.crt\"
   client-cert-auth = true, peer-client-cert-auth = true, experimental-compaction-batch-limit = 500, log-outputs = \"stderr\"
@@ -19,7 +19,7 @@ use_process_spec secured 'release = "3.4.31"' 'soak = "0s"' 'settings_policy = "
 sed -i 's|"http://|"https://|; s|^  rollout {|  client {\n user = "root"\n password = "hush-hush"\n }\n&\n users = "frozen"|' "$SPEC"/*.hcl
 run_expect 0 quorate apply -auto-approve
 live() {
-  "$("$TESTS/fixtures/get" 3.4.31)/etcdctl" --endpoints "$(endpoint m1 | sed s/http/https/)" --command-timeout 30s \
+  "$("$TESTS/fixtures/get" 3.4.23)/etcdctl" --endpoints "$(endpoint m1 | sed s/http/https/)" --command-timeout 30s \
     --cacert "$pki/ca.crt" --cert "$pki/all/peer.crt" --key "$pki/all/peer.key" "$@" >/dev/null
 }
 live put greeting live
