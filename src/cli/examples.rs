@@ -240,7 +240,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
     ("state", &[example("quorate state migrate", "Copy the local state to the spec's S3 state.")]),
     (
         "state migrate",
-        &[example("quorate state migrate -from=/srv/old/.quorate", "Copy the state in another directory.")],
+        &[example("quorate state migrate -source=/srv/old/.quorate", "Copy the state in another directory.")],
     ),
     ("unlock", &[example("quorate unlock", "Show who holds the lock, and remove it after confirmation.")]),
     (

@@ -29,7 +29,7 @@ pub enum StateCommand {
 pub struct MigrateArgs {
     /// The local state directory. Defaults to `path` in the state block, or .quorate.
     #[arg(long, value_name = "DIR")]
-    pub from: Option<PathBuf>,
+    pub source: Option<PathBuf>,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -46,9 +46,9 @@ pub fn migrate(args: &MigrateArgs, context: &Context) -> Result<Exit, Failure> {
             "add `state \"s3\" { bucket = \"NAME\" }` to the spec's quorate block, then run `quorate state migrate`";
         return refuse("the spec names no store to copy the state to".to_owned(), todo);
     }
-    let from = args.from.as_ref().map_or_else(|| records.state.dir().to_owned(), |dir| expand_home(dir));
+    let from = args.source.as_ref().map_or_else(|| records.state.dir().to_owned(), |dir| expand_home(dir));
     if !["runs", "backups", "lock", "seen-files.json"].iter().any(|name| from.join(name).exists()) {
-        return refuse(format!("there is no local state in {}", from.display()), "name its directory with -from=DIR");
+        return refuse(format!("there is no local state in {}", from.display()), "name its directory with -source=DIR");
     }
     let migrated = super::runtime()?.block_on(records.migrate(&from)).map_err(failure_of)?;
     let (to, screen) = (records.state.location(), &context.screen);

@@ -59,7 +59,7 @@ encrypts_while_migrating() {
   local key
   for key in first second stranger; do age-keygen -o "$WORK/$key" 2>/dev/null; done
   set_backup 'to = "s3://quorate/vault"' "encrypt_to = [\"$(age-keygen -y "$WORK/first")\", \"$(age-keygen -y "$WORK/second")\"]"
-  run_expect 0 quorate state migrate -from="$WORK/old"
+  run_expect 0 quorate state migrate -source="$WORK/old"
   assert_eq "$(s3_keys quorate | sed -n 's|^vault/test/.*/||p' | sort -u | xargs)" \
     "manifest.json manifest.json.sha256 snapshot.db.age v2.tar.gz.age" "the files"
   s3 "quorate/$(s3_keys quorate | grep -m 1 '^vault/.*manifest.json$')" -o "$WORK/manifest.json"
