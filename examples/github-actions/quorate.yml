@@ -2,7 +2,7 @@
 # that holds your spec.
 #
 # The runner needs quorate and gh, and an SSH key and known_hosts for the members. A spec can run commands on those
-# hosts, so allow only trusted people to open pull requests. Use `state "s3"`, because each checkout starts empty.
+# hosts, so allow only trusted people to open pull requests.
 name: quorate
 
 on:

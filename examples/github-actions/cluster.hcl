@@ -1,0 +1,26 @@
+# The spec that quorate.yml plans and checks. Each job starts from an empty checkout, so the state is in S3.
+
+quorate {
+  state "s3" {
+    bucket = "quorate"
+    prefix = "prod"
+    region = "eu-west-1"
+  }
+}
+
+cluster "prod" {
+  version = "3.5.33"
+
+  connection "ssh" {
+    user   = "deploy"
+    become = "sudo"
+  }
+
+  runtime "systemd" {
+    adopt = true
+  }
+
+  member "m1" { address = "10.0.0.11" }
+  member "m2" { address = "10.0.0.12" }
+  member "m3" { address = "10.0.0.13" }
+}
