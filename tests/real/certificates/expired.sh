@@ -26,8 +26,9 @@ ctl put kept value
 expire() {
   local file member
   for file in "$SPEC"/members/*/pki/{server,peer}.crt; do
-    openssl x509 -in "$file" -CA "$SPEC/ca.pem" -CAkey "$SPEC/ca-key.pem" -days -1 -out "$WORK/expired"
-    cat "$WORK/expired" >"$file"
+    openssl x509 -in "$file" -x509toreq -key "${file%.crt}.key" -copy_extensions copy |
+      openssl x509 -req -CA "$SPEC/ca.pem" -CAkey "$SPEC/ca-key.pem" -copy_extensions copy -days -1 -out "$WORK/expired.crt"
+    cat "$WORK/expired.crt" >"$file"
   done
   for member in m1 m2; do stop_manually "$member" KILL; done
   start_manually m1
