@@ -82,17 +82,26 @@ impl Session {
     async fn drift_now(&self) -> Result<Drift, SessionError> {
         let inventory = self.observe_once(self.drift.compare_hashes).await?;
         let releases = self.releases_in_cache(&inventory).await?;
+        let (memory, unreadable) = self.load_memory();
         let mut drift = drift::find(&drift::Input {
             cluster: &self.cluster,
             policy: &self.drift,
             inventory: &inventory,
             knowledge: &self.modules.knowledge,
             releases: &releases,
-            memory: &self.load_memory(),
+            memory: &memory,
             now: OffsetDateTime::now_utc(),
         });
         drift.under_way = drift.under_way.or_else(|| run_on_hosts(&inventory));
-        if drift.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(drift) }
+        if drift.no_host_reached() {
+            return Err(self.nothing_observed_error(&inventory));
+        }
+        match unreadable {
+            // Without the baseline and the runs, "no drift" is not known. Findings are still reported, so that an
+            // outage of the store hides no failed member.
+            Some(error) if self.state.is_shared() && drift.is_none() => Err(error),
+            _ => Ok(drift),
+        }
     }
 
     pub(super) async fn observe_once(&self, hashes: Toggle) -> Result<Inventory, SessionError> {
@@ -118,10 +127,16 @@ impl Session {
         Ok(found)
     }
 
-    fn load_memory(&self) -> Memory {
+    /// Returns the cluster's history, and the error if its runs cannot be read.
+    fn load_memory(&self) -> (Memory, Option<SessionError>) {
         let newest_backup = self.newest_backups.clone().unwrap_or_default().of(&self.cluster);
-        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
-        Memory { last_run, newest_backup, as_left: self.baseline() }
+        // First, because only the next read reports a store that has gone away.
+        let as_left = self.baseline();
+        let (last_run, error) = match self.last_changing_run() {
+            Ok(run) => (Ok(run), None),
+            Err(error) => (Err(error.explain().seen), Some(error)),
+        };
+        (Memory { last_run, newest_backup, as_left }, error)
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.

@@ -28,6 +28,11 @@ from job run_expect 0 quorate runs -json
 assert_eq "$(json "$WORK/OUT" '[.runs[] | [.id, .state]]')" "$local_runs" "the runs in the store"
 from job run_expect 0 quorate drift
 
+log "a drift check that cannot read the state does not pass"
+AWS_SECRET_ACCESS_KEY=wrong from job run_expect 1 quorate drift -all
+assert_contains "$OUT$ERR" "the store denied access"
+AWS_SECRET_ACCESS_KEY=wrong from job run_expect 2 quorate drift -var release=3.3.27
+
 log "a job's backup outlives its directory, and is encrypted"
 age-keygen -o "$SPEC/key.txt" 2>/dev/null
 set_backup "encrypt_to = [\"$(age-keygen -y "$SPEC/key.txt")\"]"
