@@ -64,6 +64,15 @@ pub(crate) enum HostId {
     Name(String),
 }
 
+impl Plan {
+    /// Returns whether a successful run still leaves declared changes, because it starts members as they are.
+    pub(crate) fn leaves_changes(&self) -> bool {
+        use crate::plan::rules::PlanRule::{ClusterAnswers, MembersAbove, MembersOfTwoMinors, SettingsAsDeclared};
+        let rules = [ClusterAnswers, MembersAbove, MembersOfTwoMinors, SettingsAsDeclared].map(|rule| rule.name());
+        self.later.is_empty() && self.warnings.iter().any(|note| rules.contains(&note.rule.as_str()))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -140,7 +140,7 @@ fn run_one(
         apply::follow_path(context, &session, signals, plan.clone(), live).await
     });
     let verdict = match &ending {
-        Ok(Ending::Succeeded) => Verdict::Done,
+        Ok(Ending::Succeeded) if !plan.leaves_changes() => Verdict::Done,
         Ok(Ending::Failed { .. }) | Err(_) if has_begun && plan.kind != Kind::Create && !is_up(driver, &session) => {
             Verdict::Disrupted
         }

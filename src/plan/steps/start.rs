@@ -64,7 +64,9 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         .collect();
     let lowest = if has_data { lowest_of_several(survey, input.knowledge) } else { None };
     let above = if has_data { one_minor_above(survey, input) } else { None };
-    if !others.is_empty() && lowest.is_none() && above.is_none() {
+    let below = if has_data { left_down_below(survey, input) } else { None };
+    let installed = lowest.as_ref().or(above.as_ref()).or(below.as_ref());
+    if !others.is_empty() && installed.is_none() {
         findings.refuse(
             PlanRule::ClusterAnswers,
             None,
@@ -94,7 +96,19 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     }
     findings.pass(PlanRule::MembersMade, "every member exists as declared, and none is serving");
     settings::warn_not_restarted(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
-    let version = lowest.as_ref().or(above.as_ref()).unwrap_or(&input.cluster.version);
+    let version = installed.unwrap_or(&input.cluster.version);
+    if let Some(below) = &below {
+        findings.warn(
+            PlanRule::ClusterAnswers,
+            None,
+            format!(
+                "the last run did not finish, and the cluster is down on {below}. It is started unchanged; run \
+                 `quorate apply` again to upgrade to {}",
+                input.cluster.version
+            ),
+            None,
+        );
+    }
     if let Some(above) = &above {
         findings.warn(
             PlanRule::MembersAbove,
@@ -124,7 +138,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let mut steps = steps(input, survey, version);
     // Between two versions, starting the members does not finish a rung. Do not wait for the cluster version, which is
     // unknown until they are serving.
-    steps.retain(|step| above.is_none() && lowest.is_none() || !matches!(step.action, Action::Finish { .. }));
+    steps.retain(|step| installed.is_none() || !matches!(step.action, Action::Finish { .. }));
     let mut plan = create::assemble(input, survey, findings, steps, Vec::new());
     plan.summary.to = version.clone();
     for rung in &mut plan.rungs {
@@ -209,11 +223,23 @@ fn lowest_of_several(survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Versi
 /// Returns the release of the stopped members, if all have the same one, it is one minor version above the declared
 /// one, and etcd supports that downgrade. The hosts went down before or during the downgrade.
 fn one_minor_above(survey: &Survey<'_>, input: &Input<'_>) -> Option<Version> {
+    let release = common_release(survey)?;
+    let rung = input.knowledge.rung_down_from(release.minor())?;
+    (rung.from == input.cluster.version.minor()).then_some(release)
+}
+
+/// Returns the release of a small cluster that is below the declared one, if the last run did not finish. An upgrade
+/// stops such a cluster, so it stays down if the controller dies.
+fn left_down_below(survey: &Survey<'_>, input: &Input<'_>) -> Option<Version> {
+    let is_expected = input.cut_off && quorum::accepts_downtime(input.cluster, survey);
+    common_release(survey).filter(|release| is_expected && *release < input.cluster.version)
+}
+
+/// Returns the release of the members' binaries, if all have the same one.
+fn common_release(survey: &Survey<'_>) -> Option<Version> {
     let mut versions = survey.members.iter().map(|member| member.facts()?.binary.version.as_ref());
     let first = versions.next()??;
-    let rung = input.knowledge.rung_down_from(first.minor())?;
-    let is_uniform = versions.all(|version| version == Some(first));
-    (is_uniform && rung.from == input.cluster.version.minor()).then(|| first.clone())
+    versions.all(|version| version == Some(first)).then(|| first.clone())
 }
 
 /// Refuses to start empty members next to members with data. Only after an interrupted creation can they simply never

@@ -139,6 +139,9 @@ impl Row {
     pub(crate) fn of_run(plan: &Plan, ending: &Ending, took: Duration) -> Self {
         let described = || describe_state(&RunState::Ended { ending: ending.clone() }).1;
         let (outcome, detail) = match ending {
+            Ending::Succeeded if plan.leaves_changes() => {
+                (Outcome::Paused, "its members are started, but changes remain".to_owned())
+            }
             Ending::Succeeded => (Outcome::Applied, format!("took {}", format_duration(took))),
             Ending::Held { .. } => (Outcome::Paused, described()),
             Ending::Interrupted { .. } => (Outcome::Interrupted, described()),
