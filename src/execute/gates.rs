@@ -198,8 +198,8 @@ fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: boo
         }
         Gate::Serving { members, .. } => serving(observation, members, &mut judgement),
         Gate::DeclaredMembers { names, .. } => declared_members(observation, names, &mut judgement),
-        Gate::Voters { members, peer_urls, corrupt, .. } => {
-            voters(observation, members, peer_urls, corrupt, &mut judgement)
+        Gate::Voters { members, peer_urls, corrupt, no_space, .. } => {
+            voters(observation, members, peer_urls, corrupt, *no_space, &mut judgement)
         }
         Gate::Soak { .. } | Gate::V2Settle { .. } => {}
     }
@@ -469,6 +469,7 @@ fn voters(
     members: &[MemberName],
     peer_urls: &[String],
     corrupt: &[MemberId],
+    no_space: bool,
     judgement: &mut Judgement,
 ) {
     let responding = || members.iter().filter_map(|name| observation.facts(name));
@@ -483,7 +484,10 @@ fn voters(
         let mut listed: Vec<&str> = voters.flat_map(|listed| &listed.peer_urls).map(String::as_str).collect();
         listed.sort_unstable();
         let lag = newest.0.saturating_sub(applied(facts).unwrap_or(newest).0);
-        let is_allowed = |alarm: &Alarm| alarm.kind == Alarm::CORRUPT && corrupt.contains(&alarm.member);
+        let is_allowed = |alarm: &Alarm| {
+            (alarm.kind == Alarm::CORRUPT && corrupt.contains(&alarm.member))
+                || (alarm.kind == Alarm::NO_SPACE && no_space)
+        };
         let problem = if let Some(reason) = facts.unhealthy.as_ref().filter(|_| !facts.alarms.iter().any(is_allowed)) {
             format!("reports that it is unhealthy: {reason}")
         } else if let Some(alarm) = facts.alarms.iter().find(|alarm| !is_allowed(alarm)) {

@@ -138,7 +138,9 @@ impl Plan {
 
     /// Returns whether the steps run even while a NOSPACE alarm is active.
     pub(crate) fn tolerates_no_space(&self) -> bool {
-        self.steps().flat_map(|step| &step.before).any(|gate| matches!(gate, Gate::AllServe { .. }))
+        self.steps()
+            .flat_map(|step| &step.before)
+            .any(|gate| matches!(gate, Gate::AllServe { .. } | Gate::Voters { no_space: true, .. }))
     }
 
     /// Returns whether any step stages a release on a host.

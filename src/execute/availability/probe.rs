@@ -17,7 +17,7 @@ use crate::execute::event::Event;
 use crate::execute::world::World;
 use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
-use crate::plan::model::{Action, Kind, Plan, StepId};
+use crate::plan::model::{Action, Gate, Kind, Plan, StepId};
 use crate::spec::model::{Availability, Probe};
 use crate::units::{Hinted, MemberName};
 
@@ -60,6 +60,10 @@ struct Watched {
     policy: Availability,
     clients: BTreeMap<MemberName, Client>,
     tasks: JoinSet<()>,
+    /// The serving voters during each step that changes or checks the member list, and after it. Clients cannot expect
+    /// a response from any other member.
+    voters_during: BTreeMap<StepId, Vec<MemberName>>,
+    voters_after: BTreeMap<StepId, Vec<MemberName>>,
 }
 
 struct Shared {
@@ -97,6 +101,14 @@ fn is_rolling(plan: &Plan) -> bool {
         && !plan.steps().any(|step| stops_all(&step.action))
 }
 
+/// Returns the serving voters that these gates expect, if they check the member list.
+fn voters_of(gates: &[Gate]) -> Option<Vec<MemberName>> {
+    gates.iter().find_map(|gate| match gate {
+        Gate::Voters { members, .. } => Some(members.clone()),
+        _ => None,
+    })
+}
+
 impl Watcher {
     pub fn begin(plan: &Plan, world: &World) -> Self {
         let mut policy = world.cluster.rollout.availability;
@@ -114,7 +126,13 @@ impl Watcher {
             denied: watch::Sender::new(None),
             knowledge: world.knowledge.clone(),
         });
-        let mut watched = Watched { shared, policy, clients: BTreeMap::new(), tasks: JoinSet::new() };
+        if let Some(voters) = plan.steps().find_map(|step| voters_of(&step.before)) {
+            shared.record().restrict_to(&voters);
+        }
+        let voters_during = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.before)?))).collect();
+        let voters_after = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.after)?))).collect();
+        let mut watched =
+            Watched { shared, policy, clients: BTreeMap::new(), tasks: JoinSet::new(), voters_during, voters_after };
         let count = u32::try_from(world.members.len()).unwrap_or(u32::MAX).max(1);
         for (index, (name, member)) in (0..count).zip(&world.members) {
             let client = member.client.detached(CONNECT_TIMEOUT);
@@ -142,6 +160,9 @@ impl Watcher {
             watched.shared.update(|record, now| {
                 record.tick(now);
                 record.enter_step(step);
+                if let Some(voters) = watched.voters_during.get(&step) {
+                    record.restrict_to(voters);
+                }
             });
         }
     }
@@ -154,7 +175,12 @@ impl Watcher {
 
     /// Returns the statistics of a finished step.
     pub fn end_step(&self, step: StepId) -> Option<Answers> {
-        self.watched.as_ref()?.shared.record().end_step(step)
+        let watched = self.watched.as_ref()?;
+        let mut record = watched.shared.record();
+        if let Some(voters) = watched.voters_after.get(&step) {
+            record.restrict_to(voters);
+        }
+        record.end_step(step)
     }
 
     /// Returns the stall that exceeded the spec's limit, the longest stall so far, and the limit.
@@ -310,6 +336,9 @@ impl MemberProbe {
             tokio::time::sleep(self.longer_pause(failures).saturating_sub(self.pause)).await;
             if self.away.wait_for(|away| !*away).await.is_err() {
                 return;
+            }
+            if !self.shared.record().is_measured(&self.name) {
+                continue;
             }
             let started = Instant::now();
             let result = tokio::select! {

@@ -94,6 +94,8 @@ struct Tallies {
 
 #[derive(Debug, Default)]
 struct Member {
+    /// It has not joined yet, or has left.
+    is_left_out: bool,
     last: Option<Duration>,
     took: Option<Duration>,
     whole: RunStrip,
@@ -142,10 +144,24 @@ impl Record {
         self.enter_step(step)
     }
 
+    /// Measures only these members from now on.
+    pub(super) fn restrict_to(&mut self, voters: &[MemberName]) {
+        for (name, member) in &mut self.members {
+            member.is_left_out = !voters.contains(name);
+            if member.is_left_out {
+                (member.last, member.took) = (None, None);
+            }
+        }
+    }
+
+    pub(super) fn is_measured(&self, name: &MemberName) -> bool {
+        self.members.get(name).is_some_and(|member| !member.is_left_out)
+    }
+
     /// Records a request that ended at `now`.
     pub fn record_attempt(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
         self.tick(now);
-        let Some(member) = self.members.get_mut(name) else { return };
+        let Some(member) = self.members.get_mut(name).filter(|member| !member.is_left_out) else { return };
         let mark = match outcome {
             Outcome::Answered => Mark::of_answer(took),
             Outcome::Failed(_) => Mark::Failed,

@@ -224,3 +224,18 @@ proptest! {
         prop_assert!(recent.letters(ms(now)).len() < 60);
     }
 }
+
+#[test]
+fn members_count_only_between_joining_and_leaving() {
+    let mut record = record(None);
+    record.restrict_to(&[name(1), name(2)]);
+    answered(&mut record, 1, 0);
+    failed(&mut record, 3, 50);
+    record.restrict_to(&[name(2), name(3)]);
+    advance(&mut record, 50, 2000);
+    failed(&mut record, 1, 2000);
+    failed(&mut record, 3, 2000);
+    let answers = whole(&record);
+    assert_eq!((answers.members[&name(1)].errors, answers.members[&name(3)].errors), (0, 1));
+    assert_eq!(answers.members[&name(1)].stall_ms, 50);
+}

@@ -24,7 +24,12 @@ impl Change<'_> {
 
     /// Returns whether the member is a healthy voter, and so counts toward quorum until it is removed.
     pub fn is_up(&self) -> bool {
-        self.is_voting() && self.member.etcd().is_some_and(|etcd| etcd.unhealthy.is_none())
+        // Under a NOSPACE alarm, a member reports itself unhealthy although it votes and replicates.
+        let is_healthy = |etcd: &EtcdFacts| {
+            etcd.unhealthy.is_none()
+                || (!etcd.alarms.is_empty() && etcd.alarms.iter().all(|alarm| alarm.kind == Alarm::NO_SPACE))
+        };
+        self.is_voting() && self.member.etcd().is_some_and(is_healthy)
     }
 
     /// Returns whether the member responds as a voter of this cluster.

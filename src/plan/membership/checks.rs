@@ -4,7 +4,7 @@ use super::Purpose;
 use super::changes::{Change, Changes};
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::checks::health;
+use crate::plan::checks::{health, quota};
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{MemberState, Survey};
@@ -63,6 +63,7 @@ pub fn check(
         return;
     }
     health::check(cluster, kept, knowledge, findings);
+    allow_full_database(kept, knowledge, findings);
     for member in kept.stopped() {
         let name = &member.view.name;
         let text = RefusalText {
@@ -78,6 +79,18 @@ pub fn check(
     check_leader(changes, findings);
     check_version(kept, changes, purpose, knowledge, findings);
     warn_of_size(changes, findings);
+}
+
+/// Making room needs every member, so a lost one must be replaceable first. The member list is not subject to the quota.
+fn allow_full_database(kept: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    if quota::is_exhausted(kept, knowledge) {
+        quota::tolerate(kept, findings);
+        let text = format!(
+            "the database may be too large for its quota, and this plan makes no room. If etcd rejects writes afterwards, {}",
+            health::alarm_hint(health::NO_SPACE)
+        );
+        findings.warn(PlanRule::QuotaRoom, None, text, None);
+    }
 }
 
 fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {

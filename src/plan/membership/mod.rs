@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 use crate::observe::inventory::Inventory;
 use crate::plan::checks::findings::Findings;
-use crate::plan::checks::{disk_space, safe_start};
+use crate::plan::checks::{disk_space, quota, safe_start};
 use crate::plan::model::{Kind, Plan, Refusal};
 use crate::plan::path::releases;
 use crate::plan::steps::backup;
@@ -100,7 +100,9 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose) -> R
         Purpose::Recovery => Vec::new(),
     };
     let edits = bootstrap::edits(input, changes, &joiners, &mut findings);
-    let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits);
+    // A stopped survivor may have an alarm that nobody can report.
+    let no_space = purpose == Purpose::Recovery || quota::is_exhausted(&kept, input.knowledge);
+    let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits, no_space);
     let mut plan = create::assemble(input, &kept, findings, steps, pins.into_values().cloned().collect());
     plan.kind = Kind::Membership;
     plan.later = later;

@@ -31,6 +31,8 @@ struct Builder<'a> {
     serving: Vec<MemberName>,
     /// The members whose CORRUPT alarm is still active.
     corrupt: Vec<MemberId>,
+    /// Whether the gates allow a NOSPACE alarm.
+    no_space: bool,
     db_size: Bytes,
 }
 
@@ -41,6 +43,7 @@ pub fn build(
     (backup, pins): (Option<BackupAction>, &BTreeMap<String, &ReleasePin>),
     mut joiners: BTreeMap<MemberName, Joiner>,
     edits: Vec<(MemberName, SettingsChange)>,
+    no_space: bool,
 ) -> Vec<Step> {
     let up = changes.all.iter().filter(|change| change.is_up()).map(|change| change.name().clone());
     let voters = changes.list.iter().filter(|listed| !listed.is_learner);
@@ -51,6 +54,7 @@ pub fn build(
         voters: voters.flat_map(|listed| listed.peer_urls.clone()).collect(),
         serving: changes.kept.iter().map(|member| member.view.name.clone()).chain(up).collect(),
         corrupt: changes.corrupt.clone(),
+        no_space,
         db_size: kept.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default(),
     };
     builder.prepare(&joiners, backup.as_ref(), pins);
@@ -90,7 +94,13 @@ impl Builder<'_> {
         let mut peer_urls = self.voters.clone();
         peer_urls.sort();
         let within = self.input.cluster.rollout.gate_timeout;
-        Gate::Voters { members: self.serving.clone(), peer_urls, corrupt: self.corrupt.clone(), within }
+        Gate::Voters {
+            members: self.serving.clone(),
+            peer_urls,
+            corrupt: self.corrupt.clone(),
+            no_space: self.no_space,
+            within,
+        }
     }
 
     fn back_up(&mut self, action: Option<BackupAction>, kept: &Survey<'_>, why: &str) {

@@ -46,6 +46,9 @@ pub enum Gate {
         /// The members whose CORRUPT alarm is allowed, because the plan disarms it.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         corrupt: Vec<MemberId>,
+        /// A NOSPACE alarm is allowed.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        no_space: bool,
         within: Span,
     },
 }

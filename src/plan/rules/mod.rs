@@ -320,7 +320,7 @@ mod tests {
             Gate::Serving { members: vec![member], within },
             Gate::DeclaredMembers { names: Vec::new(), within },
             Gate::Soak { span: within },
-            Gate::Voters { members: Vec::new(), peer_urls: Vec::new(), corrupt: Vec::new(), within },
+            Gate::Voters { members: Vec::new(), peer_urls: Vec::new(), corrupt: Vec::new(), no_space: false, within },
         ];
         for gate in gates {
             let value = serde_json::to_value(&gate).unwrap();

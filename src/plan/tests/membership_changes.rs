@@ -339,3 +339,11 @@ fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
     assert_eq!(written(&kept), 0);
     assert!(kept.warnings.iter().any(|warning| warning.text.contains(&format!("initial-cluster={list} "))));
 }
+
+#[test]
+fn a_member_is_replaced_under_a_no_space_alarm() {
+    let full = healthy("3.5.33").managed().down("m3").alarm("NOSPACE", 1);
+    let plan = full.every_etcd(|etcd| etcd.unhealthy = Some("ALARM NOSPACE".to_owned())).changed(&["m3"]);
+    assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
+    assert!(!healthy("3.5.33").managed().down("m3").changed(&["m3"]).tolerates_no_space());
+}

@@ -131,3 +131,11 @@ fn an_interrupted_recovery_keeps_its_survivor() {
     assert_eq!(outline(&still_forced.recovery(&request).unwrap()), ALL_STEPS_FROM_M1);
     assert_eq!(still_forced.rules_against(&["m2", "m3"]), ["no-forced-cluster"]);
 }
+
+#[test]
+fn a_full_database_does_not_prevent_a_recovery() {
+    let full = all_down().facts("m1", |facts| facts.data_dir.db_size = Some(crate::units::Bytes::mebi(2049)));
+    let plan = full.recovery(&with_logs(&[(1, 90)])).unwrap();
+    assert_eq!(outline(&plan), ALL_STEPS_FROM_M1);
+    assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
+}

@@ -179,7 +179,7 @@ fn with_forced_start(input: &Input<'_>, request: &Request, survivor: &Survivor<'
     let mut peer_urls = survivor.peer_urls(input.cluster);
     peer_urls.sort();
     let within = input.cluster.rollout.gate_timeout;
-    let alone = Gate::Voters { members: vec![name.clone()], peer_urls, corrupt: Vec::new(), within };
+    let alone = Gate::Voters { members: vec![name.clone()], peer_urls, corrupt: Vec::new(), no_space: true, within };
     let why = format!("without quorum, the member list can only be rewritten by force; {}", survivor.reason);
     let force = create::step(force, why, vec![alone], Undo::MoveBack, estimate::START);
 

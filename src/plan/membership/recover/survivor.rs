@@ -67,6 +67,7 @@ impl<'a> Survivor<'a> {
     /// Returns what the member will report as a cluster of one, as far as that is known.
     pub fn alone(&self, cluster: &Cluster) -> EtcdFacts {
         let etcd = self.member.etcd();
+        let alarms = etcd.into_iter().flat_map(|etcd| &etcd.alarms);
         let entry = ListedMember {
             id: self.id,
             name: self.facts.option("name").map_or_else(|| self.name().to_string(), |name| name.value.clone()),
@@ -87,11 +88,11 @@ impl<'a> Survivor<'a> {
             raft_index: Some(self.commit),
             raft_applied_index: None,
             revision: etcd.and_then(|etcd| etcd.revision),
-            db_size: self.facts.data_dir.db_size,
+            db_size: etcd.and_then(|etcd| etcd.db_size).or(self.facts.data_dir.db_size),
             db_size_in_use: None,
             is_learner: false,
             members: vec![entry].into(),
-            alarms: Vec::new(),
+            alarms: alarms.filter(|alarm| alarm.kind == Alarm::NO_SPACE && alarm.member == self.id).cloned().collect(),
             v2_keys: etcd.and_then(|etcd| etcd.v2_keys),
             v2_size: etcd.and_then(|etcd| etcd.v2_size),
             v2_others: Vec::new(),
