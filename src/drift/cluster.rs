@@ -39,7 +39,8 @@ pub fn is_without_data(survey: &Survey<'_>) -> bool {
 fn has_data(member: &SurveyedMember<'_>) -> Option<bool> {
     match member.standing {
         MemberState::HostUnknown { .. } => None,
-        MemberState::Absent { .. } | MemberState::NeverStarted { .. } => Some(false),
+        MemberState::Absent { host } => Some(host.data_without_member.as_ref().is_some_and(|data| data.has_member)),
+        MemberState::NeverStarted { .. } => Some(false),
         MemberState::Stopped { .. } | MemberState::Silent { .. } | MemberState::Serving { .. } => Some(true),
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::observe::inventory::{ListedMember, MemberFacts};
+use crate::plan::checks::advice;
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
 use crate::plan::restore::RestoreInput;
@@ -44,7 +45,9 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
                             must: "a restored member must already exist (`adopt = true`), or have an empty host on \
                                  which quorate can create it (`adopt = false`)"
                                 .to_owned(),
-                            fix: "install etcd as on the other hosts, or remove its remains from the host".to_owned(),
+                            fix: advice::for_moved_manifest(host).unwrap_or_else(|| {
+                                "install etcd as on the other hosts, or remove its remains from the host".to_owned()
+                            }),
                         },
                         None,
                     );

@@ -144,7 +144,10 @@ impl RunSummary {
             not_back: left_on_newer_minor(plan),
             again,
             members: plan.declared.members.len(),
-            rewinds_kubernetes: plan.declared.runtime.serves_kubernetes() && plan.replacement().is_some(),
+            // A resumed run may have no marker left to write, but it always removes them.
+            rewinds_kubernetes: plan.declared.runtime.serves_kubernetes()
+                && (plan.replacement().is_some()
+                    || plan.steps().any(|step| matches!(step.action, Action::EndReplacement { gives_up: None, .. }))),
         }
     }
 
