@@ -92,7 +92,7 @@ impl Session {
         if wanted.is_empty() || !first.as_ref().is_err_and(only_lacks_binary) {
             return Ok(first);
         }
-        let found = get(self, &live, wanted, events).await?;
+        let found = get(self, live, wanted, events).await?;
         let input =
             Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
         let decided = plan(&RollbackInput { input, runs, backups, asked: request, is_unproved: is_unverified });

@@ -107,7 +107,7 @@ impl Reader<'_> {
         match files.len() {
             0 => Err(format!("{shown} contains no .hcl files.")),
             1..=MAX_FILES => Ok(self.directory(&path, &files)),
-            _ => Err(format!("{shown} contains more than {} .hcl files.", MAX_FILES)),
+            _ => Err(format!("{shown} contains more than {MAX_FILES} .hcl files.")),
         }
     }
 }

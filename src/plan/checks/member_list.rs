@@ -67,7 +67,8 @@ fn check_listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Sur
         member.etcd().is_none() && member.entry_in(all).is_some_and(|entry| entry.id == listed.id)
     };
     let is_declared_but_down = known.is_none() && survey.members.iter().any(is_match);
-    if listed.is_learner {
+    // If only learners respond, their list may predate a promotion, and a voter has to be started first.
+    if listed.is_learner && survey.serving_voters().next().is_some() {
         findings.refuse(
             PlanRule::NoLearner,
             None,

@@ -13,6 +13,9 @@ use crate::units::{ClusterName, Sha256};
 
 const FOLDER: &str = "sweeps";
 
+/// Which shards have reported, and their results.
+type Collected = (Shards, BTreeMap<ClusterName, Checked>);
+
 impl Fleet {
     /// Each selection has its own folder, so that sweeps of different clusters do not overwrite each other.
     fn sweep_folder(&self) -> String {
@@ -39,7 +42,7 @@ impl Fleet {
         &self,
         name: Option<&str>,
         max_age: Duration,
-    ) -> Result<Option<(Shards, BTreeMap<ClusterName, Checked>)>, SessionError> {
+    ) -> Result<Option<Collected>, SessionError> {
         let mut stored = Vec::new();
         for key in self.state.list_objects(&self.sweep_folder())? {
             let Some(shard) = shard_of(&key) else { continue };

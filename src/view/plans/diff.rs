@@ -353,6 +353,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         }
         Action::Member(member) => describe_member(plan, member),
         Action::CreateMember(create) => format!("create {} with data in {}", create.member, create.data_dir),
+        Action::StartTogether { members } if members.len() == 1 => format!("start {}", member_list(plan, members)),
         Action::StartTogether { members } => format!("start {} together", member_list(plan, members)),
         Action::ReadyData { .. } => "stage a copy of each rollback point".to_owned(),
         Action::LayRestored(_) => "stage the restored data on each host".to_owned(),
