@@ -4,6 +4,7 @@
 # change [OPTION...]: applies, and checks that nothing is left to do.
 change() {
   run_expect 0 quorate apply -auto-approve "$@"
+  # shellcheck disable=SC2034 # for the caller
   APPLIED=$OUT
   note_done
   run_expect 0 quorate plan -detailed-exitcode
