@@ -6,7 +6,6 @@ use base64::Engine as _;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use time::OffsetDateTime;
-use x509_parser::error::X509Error;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
@@ -60,11 +59,16 @@ impl Certificate {
 
     pub fn is_signed_by(&self, issuer: &Self) -> bool {
         let (own, issuer) = (self.parsed(), issuer.parsed());
-        own.issuer().as_raw() == issuer.subject().as_raw()
-            && matches!(
-                own.verify_signature(Some(issuer.public_key())),
-                Ok(()) | Err(X509Error::SignatureUnsupportedAlgorithm)
-            )
+        if own.issuer().as_raw() != issuer.subject().as_raw() {
+            return false;
+        }
+        let key: &[u8] = &issuer.public_key().subject_public_key.data;
+        let content: &[u8] = own.tbs_certificate.as_ref();
+        let signature: &[u8] = &own.signature_value.data;
+        // Two CAs may share a subject, so only the signature counts. x509-parser lacks P-521, and rustls lacks SHA-1.
+        let algorithms = rustls::crypto::aws_lc_rs::default_provider().signature_verification_algorithms.all;
+        own.verify_signature(Some(issuer.public_key())).is_ok()
+            || algorithms.iter().any(|algorithm| algorithm.verify_signature(key, content, signature).is_ok())
     }
 
     /// Returns whether trusting this certificate makes the chain trusted.

@@ -39,3 +39,18 @@ fn an_unusable_ca_is_refused() {
     assert!(matches!(open(&leaf.certificate, &leaf.key, NOW), Err(PkiError::NotCa(_))));
     assert!(matches!(open(&ca.certificate, "", NOW), Err(PkiError::BadKey)));
 }
+
+#[test]
+fn cas_with_one_subject_differ_whatever_their_kind_of_key() {
+    let algorithms = [&rcgen::PKCS_ECDSA_P256_SHA256, &rcgen::PKCS_ECDSA_P521_SHA512, &rcgen::PKCS_RSA_SHA256];
+    let all = algorithms.map(|algorithm| {
+        let key = rcgen::KeyPair::generate_for(algorithm).unwrap();
+        Certificate::all_in(&rcgen::CertificateParams::default().self_signed(&key).unwrap().pem()).remove(0)
+    });
+    for own in &all {
+        for issuer in &all {
+            assert_eq!(own.subject, issuer.subject);
+            assert_eq!(own.is_signed_by(issuer), own == issuer);
+        }
+    }
+}
