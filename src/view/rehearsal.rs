@@ -61,7 +61,8 @@ fn verdict(rehearsal: &Rehearsal) -> String {
         (false, true) => "with a rollback but no check",
         (false, false) => "without a check",
     };
-    format!("Rehearsal {change} passed, {scope}.")
+    let note = if rehearsal.changed_nothing() { " The spec declares no change, so none was tried." } else { "" };
+    format!("Rehearsal {change} passed, {scope}.{note}")
 }
 
 fn tone(passed: bool) -> Tone {

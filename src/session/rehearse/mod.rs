@@ -56,6 +56,8 @@ pub(crate) enum RehearseError {
     File { path: PathBuf, reason: std::io::Error },
     #[error("cannot restore the clone: {why}")]
     NotRestored { why: String },
+    #[error("none of the planned changes applies to a clone, so nothing was rehearsed")]
+    NotRehearsable,
     #[error("the process that runs the clone ended unexpectedly: {why}")]
     WorkerLost { why: String },
     #[error("the rehearsal was stopped by {signal}. The clone is removed, and the live cluster was not changed")]
@@ -87,6 +89,11 @@ impl RehearseError {
                 CommandRule::BackupRestorable,
                 "check that the live version can restore this backup, and that this machine has the disk space and \
                  memory for all members",
+            ),
+            Self::NotRehearsable => (
+                CommandRule::CommandLine,
+                "review the change with `quorate plan`; a clone has its own certificates, paths and addresses, and \
+                 starts with healthy members on the lowest live version",
             ),
             Self::File { .. } => (CommandRule::StateUsable, "make the state directory writable, with free disk space"),
             Self::WorkerLost { .. } => (CommandRule::MachineFit, "check this machine's memory, then try again"),
@@ -126,6 +133,11 @@ impl Session {
             Err(error) => {
                 Err(backup_stop.borrow().clone().map_or(error, |signal| RehearseError::Interrupted { signal }))
             }
+        };
+        // A pass would vouch for a change that never ran.
+        let result = match result {
+            Ok(rehearsal) if rehearsal.changed_nothing() && !plan.is_empty() => Err(RehearseError::NotRehearsable),
+            result => result,
         };
         match result {
             Ok(rehearsal) if request.keep => Ok(Rehearsal { kept: Some(sandbox.keep()?), ..rehearsal }),

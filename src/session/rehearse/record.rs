@@ -38,6 +38,13 @@ pub(crate) struct Rehearsal {
     pub report: PathBuf,
 }
 
+impl Rehearsal {
+    /// Returns whether the clone matched the spec from the start.
+    pub(crate) fn changed_nothing(&self) -> bool {
+        self.phases.iter().any(|phase| phase.kind == PhaseKind::Apply && phase.skipped.is_some())
+    }
+}
+
 /// One part of a rehearsal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
