@@ -12,7 +12,7 @@
 . "$TESTS/specs/certificates.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-start_lab 4 --tls
+PKI_DAYS=365 start_lab 4 --tls
 lab_etcd 3.5.33 --tls --user etcd --hosts "h1 h2 h3"
 use_lab_spec adopted adopt 'release = "3.5.33"' 'soak = "0s"'
 cp "$LAB_DIR/pki/ca.crt" "$SPEC/old.pem"
