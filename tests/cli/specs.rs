@@ -183,7 +183,19 @@ fn every_example_is_valid_and_formatted() {
     names.sort();
     assert_eq!(
         names,
-        ["adopt-ssh", "create-systemd", "drift", "fleet", "inventory", "quickstart", "terraform-output", "tls"]
+        [
+            "adopt-ssh",
+            "containers",
+            "create-systemd",
+            "drift",
+            "fleet",
+            "github-actions",
+            "inventory",
+            "quickstart",
+            "static-pods",
+            "terraform-output",
+            "tls"
+        ]
     );
 }
 

@@ -132,7 +132,7 @@ fn value(arg: &Arg) -> Value {
         return Value::Dynamic;
     }
     match arg.get_value_names().and_then(|names| names.first()).map(clap::builder::Str::as_str) {
-        Some("FILE" | "PLANFILE") => Value::File,
+        Some("FILE" | "PLANFILE" | "PREFIX") => Value::File,
         Some("DIR") => Value::Directory,
         Some("ID") => Value::Dynamic,
         Some("BACKUP") => Value::DynamicOrDirectory,
@@ -146,8 +146,8 @@ fn first_line(text: Option<&clap::builder::StyledStr>) -> String {
     text.lines().next().unwrap_or_default().trim_end_matches('.').to_owned()
 }
 
-/// Lists the options that take a value, for scripts that identify an option by name alone. A name must therefore take a
-/// value in every command or in none. `-out` is a file in most commands and a directory in `man`, but file completion
+/// Lists the options that take a value, for scripts that identify an option by name alone. A name must therefore take the
+/// same kind of value in every command. `-out` is a file in most commands and a directory in `man`, but file completion
 /// includes directories.
 fn options_with_values(places: &[Place]) -> Vec<(&str, &Value)> {
     let mut all: Vec<(&str, &Value)> = Vec::new();
@@ -158,7 +158,14 @@ fn options_with_values(places: &[Place]) -> Vec<(&str, &Value)> {
             all.push((&option.name, value));
         }
     }
+    all.retain(|(name, _)| !is_switch(places, name));
     all
+}
+
+/// Returns whether some command has the option without a value, as `fmt` has `-check`. The word after it is then
+/// completed as usual in every command.
+fn is_switch(places: &[Place], name: &str) -> bool {
+    places.iter().flat_map(|place| &place.options).any(|option| option.name == name && option.value.is_none())
 }
 
 /// Returns the names of the options whose value matches `wanted`.
@@ -178,7 +185,12 @@ mod tests {
             let known = known.map(|(_, value)| value);
             let is_path = |value: Option<&Value>| matches!(value, Some(Value::File | Value::Directory));
             let (a_file, here) = (known == Some(&Value::File), option.value.as_ref());
-            assert!(known == here || a_file && is_path(here), "-{}: {known:?}, {here:?}", option.name);
+            let offers_nothing = known.is_none() && here == Some(&Value::Free);
+            assert!(
+                known == here || a_file && is_path(here) || offers_nothing,
+                "-{}: {known:?}, {here:?}",
+                option.name
+            );
         }
     }
 

@@ -134,7 +134,7 @@ impl Session {
                 Err(backup_stop.borrow().clone().map_or(error, |signal| RehearseError::Interrupted { signal }))
             }
         };
-        // A pass would vouch for a change that never ran.
+        // A pass would approve a change that never ran.
         let result = match result {
             Ok(rehearsal) if rehearsal.changed_nothing() && !plan.is_empty() => Err(RehearseError::NotRehearsable),
             result => result,

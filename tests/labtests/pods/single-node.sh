@@ -11,7 +11,9 @@
 
 start_lab 1 --containers
 lab_install static-pods 3.5.33 --preload 3.6.14 --set snapshot-count=100
-on_host h1 "sed -i -e '1i # Was $IMAGE:3.5.33-0' -e 's/--name=h1/& # the node/' $MANIFEST"
+# Not sed -i: the kubelet would restart the pod if it noticed the temporary file in its folder.
+on_host h1 "cp -p $MANIFEST /etc/kubernetes/edited && sed -i -e '1i # Was $IMAGE:3.5.33-0' -e 's/--name=h1/& # the node/' \
+  /etc/kubernetes/edited && mv /etc/kubernetes/edited $MANIFEST"
 import_pods h1
 pod_etcdctl h1 put before upgrade
 
