@@ -46,7 +46,7 @@ tab() {
 
 # same_lines SHELL: the cases for every shell that is tested interactively.
 same_lines() {
-  tab "$1" 'quorate stat' 'status '
+  tab "$1" 'quorate statu' 'status '
   tab "$1" 'quorate plan -detai' '-detailed-exitcode '
   tab "$1" 'quorate -chdir=prod -no-color backup pru' 'prune '
   tab "$1" 'quorate show prod.p' 'prod.plan '
@@ -73,7 +73,7 @@ in_bash() {
   printf 'source <(quorate completion bash)\nPS1="READY> "\n' >"$WORK/bashrc"
   same_lines bash
   # An option's value is not a command.
-  tab bash 'quorate -chdir plan stat' 'status '
+  tab bash 'quorate -chdir plan statu' 'status '
   tab bash 'quorate plan --detai' '--detailed-exitcode '
 }
 
@@ -102,7 +102,7 @@ in_fish() {
     HOME=$WORK fish --no-config -c "source $WORK/quorate.fish; complete -C '$line'" >"$WORK/seen" </dev/null
     cut -f1 "$WORK/seen" | grep -xF -- "$awaited" >/dev/null || fail "fish: \"$line\": $(cat "$WORK/seen")"
   done <<LINES
-quorate stat|status
+quorate statu|status
 quorate plan -detai|-detailed-exitcode
 quorate -chdir=prod -no-color backup pru|prune
 quorate show prod.p|prod.plan
@@ -110,7 +110,7 @@ quorate plan -out prod.p|prod.plan
 quorate completion zs|zsh
 quorate help unl|unlock
 quorate explain saved-plan-h|saved-plan-holds
-quorate -chdir plan stat|status
+quorate -chdir plan statu|status
 quorate runs show 2|$RUN
 quorate report -out=x.html 2|$RUN
 quorate backup verify 2|$BACKUP
