@@ -185,7 +185,7 @@ mod tests {
             let known = known.map(|(_, value)| value);
             let is_path = |value: Option<&Value>| matches!(value, Some(Value::File | Value::Directory));
             let (a_file, here) = (known == Some(&Value::File), option.value.as_ref());
-            let offers_nothing = known.is_none() && here == Some(&Value::Free);
+            let offers_nothing = known.is_none() && is_switch(&places, &option.name);
             assert!(
                 known == here || a_file && is_path(here) || offers_nothing,
                 "-{}: {known:?}, {here:?}",
