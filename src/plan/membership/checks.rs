@@ -7,7 +7,7 @@ use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{health, quota};
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey};
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
@@ -29,6 +29,32 @@ pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName
             fix: "start the members that have their data. If a majority is lost, run `quorate recover`".to_owned(),
         };
         findings.refuse(PlanRule::ClusterAnswers, None, text.with_hints(&survey.failure_hints()), None);
+    }
+    findings.refusals
+}
+
+/// Refuses if the running members may be waiting for the vote of an absent member that is down. A member that
+/// starts without quorum may not respond, so no member list shows whether the absent one is still in it.
+pub fn absent_voters_down(cluster: &Cluster, survey: &Survey<'_>) -> Vec<Refusal> {
+    let is_waiting = |member: &SurveyedMember<'_>| match member.standing {
+        MemberState::Silent { kind, .. } => kind.is_unresponsive(),
+        _ => false,
+    };
+    let is_absent = |member: &SurveyedMember<'_>| cluster.absent.iter().any(|absent| absent.name == member.view.name);
+    let present = || survey.members.iter().filter(|member| !is_absent(member));
+    // A declared member that is down is started first, which may be enough.
+    if survey.any_serving() || !present().any(is_waiting) || survey.stopped().any(|member| !is_absent(&member)) {
+        return Vec::new();
+    }
+    let mut findings = Findings::default();
+    for member in survey.stopped() {
+        let name = &member.view.name;
+        let text = RefusalText {
+            seen: format!("no member responds, and {name} is down; it is declared absent, but may still be a voter"),
+            must: "the cluster must have quorum to change its member list".to_owned(),
+            fix: format!("start {name} on its host, then apply again to remove it. If it cannot start, run `quorate recover`"),
+        };
+        findings.refuse(PlanRule::MembershipQuorum, Some(member.view), text, None);
     }
     findings.refusals
 }

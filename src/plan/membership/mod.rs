@@ -39,7 +39,10 @@ pub(crate) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option<Result<P
     if !refusals.is_empty() {
         return (!replace.is_empty()).then_some(Err(refusals));
     }
-    let changes = Changes::find(input, &survey, replace)?;
+    let Some(changes) = Changes::find(input, &survey, replace) else {
+        let refusals = checks::absent_voters_down(input.cluster, &survey);
+        return (!refusals.is_empty()).then_some(Err(refusals));
+    };
     // At its next start, such a member would expel the ones that this plan adds.
     let mut findings = Findings::default();
     changes.kept.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));

@@ -227,6 +227,22 @@ fn unsafe_changes_are_refused() {
     assert_eq!(managed("3.2.32").not_created("m1").not_created("m3").rules_against(&[]), ["membership-supported"]);
 }
 
+#[test]
+fn a_member_that_waits_for_an_absent_voter_names_it() {
+    let waiting = |situation: Situation| {
+        let mut situation = situation.absent("m1");
+        situation.view("m2").etcd = Observed::Unknown { why: "nothing listens".to_owned() };
+        situation
+    };
+    let refusals = waiting(with_members("3.4.45", 2).down("m1")).membership(&[]).unwrap().unwrap_err();
+    let [refusal] = refusals.as_slice() else { panic!("{refusals:?}") };
+    assert_eq!(refusal.rule, "membership-quorum");
+    assert!(refusal.fix.starts_with("start m1 on its host"), "{}", refusal.fix);
+    // The regular planner starts declared members.
+    assert!(waiting(healthy("3.4.45").down("m1").down("m3")).membership(&[]).is_none());
+    assert!(with_members("3.4.45", 2).down("m1").down("m2").absent("m1").membership(&[]).is_none());
+}
+
 const PACKAGED_UNIT: &str = "[Service]\nEnvironment=ETCD_NAME=%H\nEnvironmentFile=-/etc/default/%H\n\
                              ExecStartPre=/usr/lib/etcd/check\nExecStart=/usr/bin/etcd $DAEMON_ARGS\n";
 
