@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter};
 
 use super::manifest::{Check, SNAPSHOT, V3Content};
 use super::test_restore::{Release, Start, TestRestore, deadline_for};
@@ -17,6 +17,7 @@ use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 const TRAILER_SIZE: u64 = 32;
 /// Progress is reported in steps of this many bytes.
 const PROGRESS_STEP: u64 = 256 * 1024;
+const WRITE_BUFFER_SIZE: usize = 1024 * 1024;
 
 /// A snapshot on disk.
 pub(super) struct Saved {
@@ -51,7 +52,8 @@ pub(super) async fn save(
         return Err(BackupError::TooOld { member, found: min_revision, wanted });
     }
     let path = dir.join(SNAPSHOT);
-    let mut file = directory::create_file(&path).await?;
+    // etcd sends 32 KiB at a time, and each write to a file is a trip to another thread.
+    let mut file = BufWriter::with_capacity(WRITE_BUFFER_SIZE, directory::create_file(&path).await?);
     let reported = AtomicU64::new(0);
     let progress = |done: Bytes, of: Bytes| {
         if done == of || done.0 >= reported.load(Ordering::Relaxed) + PROGRESS_STEP {
@@ -60,7 +62,7 @@ pub(super) async fn save(
         }
     };
     let facts = client.snapshot(&mut file, &progress).await?;
-    file.sync_all().await.map_err(|error| BackupError::file(&path, &error))?;
+    file.get_ref().sync_all().await.map_err(|error| BackupError::file(&path, &error))?;
     // Read the file back, to verify what is actually on disk.
     let stored = snapshot::verify(&path, Some(facts.sha256)).await?;
     checks.push(Check {

@@ -17,7 +17,7 @@ use crate::journal::{Detail, EffectResult};
 use crate::observe::inventory::ListedMember;
 use crate::plan::model::{Action, Gate, Joining, MembershipChange, MembershipOperation, Retirement, Step};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::runtime::{DataPaths, Digest, MemberNow, Room, StartOutcome, StopOutcome};
+use crate::runtime::{DataPaths, Digest, MemberNow, RetiredService, Room, StartOutcome, StopOutcome};
 use crate::units::{Hinted, MemberId, MemberName};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -49,9 +49,9 @@ pub(super) async fn perform(
             task.remove(*id, &step.before, observer).await?;
             Ok(done(Detail::LeftCluster { id: *id }))
         }
-        (Op::Retire, MembershipChange::Retire(retirement)) => {
-            Ok(done(Detail::Retired { aside: task.retire(retirement, observer).await? }))
-        }
+        (Op::Retire, MembershipChange::Retire(retirement)) => Ok(done(Detail::Retired {
+            aside: task.retire(retirement, performer.plan.adds(task.name), observer).await?,
+        })),
         (Op::Add, MembershipChange::Join(joining)) => task.add(joining, observer).await,
         (Op::Start, MembershipChange::Join(joining)) => {
             let result = task.start(joining, observer).await;
@@ -206,10 +206,20 @@ impl<'w> Task<'_, 'w> {
     }
 
     /// Returns the paths that things were moved to.
-    async fn retire(&self, retirement: &Retirement, observer: &mut Observer<'_>) -> Result<Vec<String>, ExecuteError> {
+    async fn retire(
+        &self,
+        retirement: &Retirement,
+        rejoins: bool,
+        observer: &mut Observer<'_>,
+    ) -> Result<Vec<String>, ExecuteError> {
         self.stop(observer).await?;
         let paths = DataPaths { data: &retirement.data_dir, wal: retirement.wal_dir.as_deref() };
-        Ok(self.member()?.runtime.retire(paths, retirement.keeps_service, self.performer.run).await?)
+        let service = match (retirement.keeps_service, rejoins) {
+            (false, _) => RetiredService::MovedAside,
+            (true, false) => RetiredService::Kept,
+            (true, true) => RetiredService::Reused,
+        };
+        Ok(self.member()?.runtime.retire(paths, service, self.performer.run).await?)
     }
 
     async fn add(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
@@ -349,7 +359,7 @@ impl<'w> Task<'_, 'w> {
             }
             None => {}
         }
-        self.retire(&joining.on_failure, observer).await.map(Some)
+        self.retire(&joining.on_failure, false, observer).await.map(Some)
     }
 }
 

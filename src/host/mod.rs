@@ -34,7 +34,7 @@ mod transfer;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -119,6 +119,13 @@ impl Host {
     /// Runs a constant POSIX sh script, which is fed to `sh -s -- ARGS` on stdin. Over SSH, it uses the session that is
     /// kept open for scripts, if that is free.
     pub async fn script(&self, script: &Script, args: &[&str]) -> Result<Output, HostError> {
+        let started = Instant::now();
+        let output = self.run_script(script, args).await;
+        tracing::debug!(host = self.label(), script = script.name, took = ?started.elapsed(), "ran a script");
+        output
+    }
+
+    async fn run_script(&self, script: &Script, args: &[&str]) -> Result<Output, HostError> {
         let mut words = vec!["-s", "--"];
         words.extend(args);
         let text = whole_script(script.text);

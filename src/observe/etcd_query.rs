@@ -19,6 +19,8 @@ pub struct Depth {
     pub health: Toggle,
     /// Key counts, and whether authentication is enabled.
     pub contents: Toggle,
+    /// The number of watch streams. etcd has to gather all its metrics for that.
+    pub metrics: Toggle,
 }
 
 /// Options for [`quick`].
@@ -38,7 +40,7 @@ pub async fn quick(
     clients: &BTreeMap<MemberName, Client>,
     options: &QuickOptions<'_>,
 ) -> Vec<(MemberName, Observed<EtcdFacts>)> {
-    let depth = Depth { health: options.health, contents: Toggle::Off };
+    let depth = Depth { health: options.health, contents: Toggle::Off, metrics: Toggle::Off };
     let each = clients.iter().map(async |(name, client)| {
         let request = query_member(client, options.last_versions.get(name), depth, options.knowledge);
         let observed = match tokio::time::timeout(options.deadline, request).await {
@@ -164,7 +166,7 @@ async fn query_v3(
         when(depth.contents, client.count_keys(Consistency::Serializable)),
         async { if features.has(Feature::V2Api) { when(depth.contents, client.v2_content()).await } else { None } },
         when(depth.contents, auth_state(client, features)),
-        when(depth.contents, client.watch_streams()),
+        when(depth.metrics, client.watch_streams()),
     );
     let ((version, mut health, mut alarms), status) = (version?, status?);
     // A learner serves few calls. Its refusal of the others says nothing about its health; what counts is whether it
@@ -588,7 +590,8 @@ mod tests {
 
     async fn health_of(answers: Vec<(&'static str, String)>, contents: Toggle) -> (Health, usize) {
         let (client, requests) = mock_member(answers).await;
-        let health = health_by_log(&client, Depth { health: Toggle::On, contents }).await.unwrap();
+        let health =
+            health_by_log(&client, Depth { health: Toggle::On, contents, metrics: Toggle::Off }).await.unwrap();
         (health, requests.load(Ordering::Relaxed))
     }
 

@@ -49,6 +49,7 @@ pub use etcd_query::{QuickOptions, quick, served_as};
 pub use file_cache::FileCache;
 pub use member::declared_data_dir;
 pub use observation::{MemberObservation, Observation, ObserveOptions, combine_observations, observe_member};
+pub(crate) use observation::{Purpose, observe_member_for};
 
 pub use crate::spec::capabilities::DEFAULT_DATA_DIR;
 

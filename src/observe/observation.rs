@@ -47,6 +47,14 @@ pub struct ObserveOptions<'a> {
     pub hashes: Toggle,
 }
 
+/// What an observation is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Plan,
+    /// Health and drift. These run often, so they read neither a running member's data files nor its metrics.
+    Check,
+}
+
 /// The result of observing a cluster.
 pub struct Observation {
     pub inventory: Inventory,
@@ -127,6 +135,16 @@ pub async fn observe_member(
     host: &Result<Host, String>,
     options: &ObserveOptions<'_>,
 ) -> MemberObservation {
+    observe_member_for(Purpose::Plan, cluster, member, host, options).await
+}
+
+pub(crate) async fn observe_member_for(
+    purpose: Purpose,
+    cluster: &Cluster,
+    member: &Member,
+    host: &Result<Host, String>,
+    options: &ObserveOptions<'_>,
+) -> MemberObservation {
     let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
         view: MemberView {
             name: member.name.clone(),
@@ -142,7 +160,7 @@ pub async fn observe_member(
         Ok(host) => host,
         Err(why) => return unknown(declared_label(member), Advised::of(why).into()),
     };
-    let observed_host = match observe_host(cluster, member, host, options).await {
+    let observed_host = match observe_host(purpose, cluster, member, host, options).await {
         Ok(observed_host) => observed_host,
         Err(error) => return unknown(host.label().to_owned(), error.into()),
     };
@@ -150,7 +168,7 @@ pub async fn observe_member(
     let (client, etcd) = match &observed_host.endpoint {
         Ok(endpoint) => {
             let client = Client::new(endpoint.clone());
-            let etcd = observe_etcd(&client, &observed_host, member, options).await;
+            let etcd = observe_etcd(purpose, &client, &observed_host, member, options).await;
             tracing::debug!(member = %member.name, "queried etcd");
             (Some(client), etcd)
         }
@@ -180,6 +198,7 @@ struct ObservedHost {
 }
 
 async fn observe_host(
+    purpose: Purpose,
     cluster: &Cluster,
     member: &Member,
     host: &Host,
@@ -187,7 +206,7 @@ async fn observe_host(
 ) -> Result<ObservedHost, Advised> {
     let runtime = cluster.runtime_of(&member.name);
     let declared = Declared { member, runtime: &runtime, knowledge: options.knowledge, settings: &cluster.settings };
-    let request = ProbeRequest::for_member(member, declared.runtime);
+    let request = ProbeRequest::for_member(member, declared.runtime, purpose);
     let first = [(Kind::Data, member::declared_data_dir(member, declared.runtime))];
     let known = options.seen_files.arguments(&member.name, options.now);
     let run = async |request: &ProbeRequest, paths: &[member::ProbePath]| {
@@ -362,6 +381,7 @@ fn dial_error(error: HostError) -> std::io::Error {
 }
 
 async fn observe_etcd(
+    purpose: Purpose,
     client: &Client,
     observed_host: &ObservedHost,
     member: &Member,
@@ -371,7 +391,8 @@ async fn observe_etcd(
     if observed_host.facts.member.is_some() && observed_host.setup.pid.is_none() {
         return Err(Unobserved::no_answer(format!("{} is not running on its host", member.name)));
     }
-    let depth = Depth { health: Toggle::On, contents: Toggle::On };
+    let metrics = if purpose == Purpose::Plan { Toggle::On } else { Toggle::Off };
+    let depth = Depth { health: Toggle::On, contents: Toggle::On, metrics };
     let mut facts =
         match etcd_query::query_member(client, observed_host.version.as_ref(), depth, options.knowledge).await {
             Ok(facts) => facts,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::host::{Host, HostError, Output, Privilege, Script};
 use crate::observe::member::{Account, ProbePath};
+use crate::observe::observation::Purpose;
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records::{self, RecordError};
 use crate::observe::runtimes::{ProbeTarget, observer};
@@ -58,15 +59,16 @@ pub struct ProbeRequest {
     store: String,
     /// The lock that a run holds while it changes this member.
     lock: Option<String>,
+    purpose: Purpose,
 }
 
 impl ProbeRequest {
-    pub fn for_member(member: &Member, runtime: &Runtime) -> Self {
+    pub fn for_member(member: &Member, runtime: &Runtime, purpose: Purpose) -> Self {
         let (dir_path, name) = runtime.lock();
         let lock = Some(format!("{dir_path}/{name}.lock"));
         let ProbeTarget { mode, name, object, dir } = observer(runtime).probe_target(&member.name);
         let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
-        Self { mode, name, object: or_dash(object), dir: or_dash(dir), store: runtime.store(), lock }
+        Self { mode, name, object: or_dash(object), dir: or_dash(dir), store: runtime.store(), lock, purpose }
     }
 
     /// Returns a request for specific paths only, including whether the member's account can read them.
@@ -80,6 +82,7 @@ impl ProbeRequest {
             dir: or_none(account.map(|account| &account.groups)),
             store: "-".to_owned(),
             lock: None,
+            purpose: Purpose::Plan,
         }
     }
 
@@ -88,7 +91,15 @@ impl ProbeRequest {
         let fixed = [nonce, self.mode, &self.name, &self.object, &self.dir, &self.store];
         let paths = paths.iter().map(|(kind, path)| format!("{}={path}", kind.as_str()));
         let lock = self.lock.iter().map(|path| format!("lock={path}"));
-        fixed.into_iter().map(str::to_owned).chain(lock).chain(paths).chain(known.iter().cloned()).collect()
+        let brief = (self.purpose == Purpose::Check).then_some("brief");
+        fixed
+            .into_iter()
+            .chain(brief)
+            .map(str::to_owned)
+            .chain(lock)
+            .chain(paths)
+            .chain(known.iter().cloned())
+            .collect()
     }
 }
 

@@ -11,8 +11,8 @@ use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, s
 use super::site::{check_path, check_unit};
 use super::systemd::SystemdMember;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room,
-    RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, scripts,
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
+    Room, RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, scripts,
 };
 use crate::observe::DEFAULT_DATA_DIR;
 use crate::observe::inventory::Engine;
@@ -163,7 +163,12 @@ impl MemberRuntime for ContainerMember<'_> {
         self.fixed_membership()
     }
 
-    async fn retire(&self, _at: DataPaths<'_>, _keeps_service: bool, _id: &str) -> Result<Vec<String>, RuntimeError> {
+    async fn retire(
+        &self,
+        _at: DataPaths<'_>,
+        _service: RetiredService,
+        _id: &str,
+    ) -> Result<Vec<String>, RuntimeError> {
         self.fixed_membership()
     }
 

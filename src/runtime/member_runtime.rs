@@ -40,9 +40,8 @@ pub(crate) trait MemberRuntime: Send + Sync {
     async fn create(&self, spec: &CreateSpec, templates: &Templates) -> Result<(), RuntimeError>;
     /// See [`super::remove_created`].
     async fn remove(&self) -> Result<(), RuntimeError>;
-    /// Disables a stopped member and moves its data aside, with what [`Self::create`] made unless `keeps_service`.
-    /// Returns the new paths.
-    async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError>;
+    /// Disables a stopped member and moves its data aside. Returns the new paths.
+    async fn retire(&self, at: DataPaths<'_>, service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError>;
     /// Makes the member start at boot again, after [`Self::retire`] has kept its service. Call it before
     /// [`Self::end_joining`].
     async fn enable(&self) -> Result<(), RuntimeError>;
@@ -64,6 +63,16 @@ pub(crate) trait MemberRuntime: Send + Sync {
         }
         self.read_log(&cursor.0, limit).await
     }
+}
+
+/// What becomes of a retired member's service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RetiredService {
+    /// What [`MemberRuntime::create`] made is moved aside with the data.
+    MovedAside,
+    Kept,
+    /// It is kept, and this run starts it again with [`MemberRuntime::start_joining`].
+    Reused,
 }
 
 /// The paths of a member that were observed or declared. The runtime supplies defaults for the others.

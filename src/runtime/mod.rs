@@ -63,7 +63,7 @@ pub(crate) use installer::StageProgress;
 pub use leftovers::{Leftover, LeftoverKind, Removed, leftovers, remove_leftovers};
 pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
 pub(crate) use member_host::MemberHost;
-pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, layout, member_runtime};
+pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, RetiredService, layout, member_runtime};
 pub(crate) use package::owning_package;
 pub(crate) use peer_port::{Listener, PortState};
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};

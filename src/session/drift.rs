@@ -8,9 +8,11 @@ use crate::artifact::{Platform, in_cache};
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
 use crate::journal::{Ending, Entry, stop_signal};
+use crate::observe::Purpose;
 use crate::observe::inventory::Inventory;
 use crate::plan::declared_releases;
 use crate::plan::model::ReleasePin;
+use crate::session::membership::Scope;
 use crate::session::records::changing_runs;
 use crate::session::releases::pin;
 use crate::session::{Session, SessionError, run_under_way};
@@ -60,7 +62,7 @@ impl Session {
 
     /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
-        let inventory = self.observe_once(Toggle::Off).await?;
+        let inventory = self.observe_once(Purpose::Check, Toggle::Off).await?;
         let mut status =
             status::from_inventory(&self.cluster, &inventory, &self.modules.knowledge, OffsetDateTime::now_utc());
         // A user who cannot read the state can still check the cluster.
@@ -80,7 +82,7 @@ impl Session {
     }
 
     async fn drift_now(&self) -> Result<Drift, SessionError> {
-        let inventory = self.observe_once(self.drift.compare_hashes).await?;
+        let inventory = self.observe_once(Purpose::Check, self.drift.compare_hashes).await?;
         let releases = self.releases_in_cache(&inventory).await?;
         let (memory, unreadable) = self.load_memory();
         let mut drift = drift::find(&drift::Input {
@@ -104,8 +106,8 @@ impl Session {
         }
     }
 
-    pub(super) async fn observe_once(&self, hashes: Toggle) -> Result<Inventory, SessionError> {
-        let live = self.observe(hashes).await?;
+    pub(super) async fn observe_once(&self, purpose: Purpose, hashes: Toggle) -> Result<Inventory, SessionError> {
+        let live = self.observe_in(purpose, Scope::Present, hashes).await?;
         let inventory = live.observation.inventory.clone();
         live.close().await;
         Ok(inventory)

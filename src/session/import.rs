@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::drift::Baseline;
 use crate::import::{ImportError, ImportRequest, Target, draft, follow, missing_permissions, spec_text};
+use crate::observe::Purpose;
 use crate::session::{Session, SessionError};
 use crate::spec::Inputs;
 use crate::spec::model::Toggle;
@@ -43,7 +44,7 @@ pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported
     let state = scratch.path().join("state").display().to_string();
     for _ in 0..MAX_OBSERVATIONS {
         let session = open(scratch.path(), &draft(&request, &state), inputs)?;
-        let inventory = session.observe_once(Toggle::Off).await?;
+        let inventory = session.observe_once(Purpose::Plan, Toggle::Off).await?;
         if let Some(next) = follow(&request, &inventory)? {
             request = next;
             continue;

@@ -11,7 +11,7 @@ use crate::execute::world::RestoreWorld;
 use crate::journal::Entry;
 use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere};
 use crate::observe::{
-    FileCache, Observation, ObserveOptions, combine_observations, observe_member, peer_names, v2_left, wal,
+    FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for, peer_names, v2_left, wal,
 };
 use crate::plan::model::{Kind, Plan};
 use crate::plan::rules::PlanRule;
@@ -23,7 +23,7 @@ use crate::session::membership::Scope;
 use crate::session::records::{changing_runs, has_succeeded};
 use crate::session::releases::{FetchedReleases, get};
 use crate::session::{Events, Session, SessionError, packages};
-use crate::spec::model::Toggle;
+use crate::spec::model::{Cluster, Toggle};
 use crate::state::{StoredRun, new_id};
 use crate::units::{Bytes, MemberName, Span};
 
@@ -98,7 +98,7 @@ impl Session {
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
         let (live, ()) = tokio::join!(
-            self.observe_in(Scope::Membership, self.cluster.rollout.compare_hashes),
+            self.observe_in(Purpose::Plan, Scope::Membership, self.cluster.rollout.compare_hashes),
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
@@ -194,7 +194,7 @@ impl Session {
             return Err(SessionError::Stale(vec!["the spec has changed since the plan was made".to_owned()]));
         }
         let scope = if saved.kind == Kind::Membership { Scope::Membership } else { Scope::Present };
-        let mut live = self.observe_in(scope, Toggle::Off).await?;
+        let mut live = self.observe_in(Purpose::Plan, scope, Toggle::Off).await?;
         if scope == Scope::Membership {
             self.observe_new_members(&mut live.observation, &live.hosts).await;
         }
@@ -282,22 +282,23 @@ impl Session {
     /// Returns the facts in the plan's basis that have changed, such as while the user was deciding whether to approve
     /// it. Observes again over the open connections.
     pub async fn changed_since(&self, plan: &Plan, live: &Live) -> Vec<String> {
-        changed_since(plan, &self.observe_again(live).await)
-    }
-
-    pub(super) async fn observe_again(&self, live: &Live) -> Inventory {
-        let seen_files = FileCache::read(&self.state.seen_files());
-        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
         let cluster = self.cluster.with_absent();
-        let members = cluster.members.iter().filter_map(|member| Some((member, live.hosts.get(&member.name)?)));
-        let observations =
-            join_all(members.map(|(member, host)| observe_member(&cluster, member, host, &options))).await;
-        let mut observation = combine_observations(&cluster, observations, &options).await;
+        let mut observation = self.observe_again(Purpose::Plan, &cluster, &live.hosts).await;
         if live.scope == Scope::Membership {
             self.observe_new_members(&mut observation, &live.hosts).await;
         }
+        changed_since(plan, &observation.inventory)
+    }
+
+    /// Observes the members of `cluster` that have a connection in `hosts`.
+    pub(super) async fn observe_again(&self, purpose: Purpose, cluster: &Cluster, hosts: &Hosts) -> Observation {
+        let seen_files = FileCache::read(&self.state.seen_files());
+        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let members = cluster.members.iter().filter_map(|member| Some((member, hosts.get(&member.name)?)));
+        let each = members.map(|(member, host)| observe_member_for(purpose, cluster, member, host, &options));
+        let observation = combine_observations(cluster, join_all(each).await, &options).await;
         self.remember_files(&seen_files, &observation);
-        observation.inventory
+        observation
     }
 
     /// Caches the file digests, so that the next observation need not read the files again.
@@ -326,10 +327,15 @@ impl Session {
     }
 
     pub(super) async fn observe(&self, hashes: Toggle) -> Result<Live, SessionError> {
-        self.observe_in(Scope::Present, hashes).await
+        self.observe_in(Purpose::Plan, Scope::Present, hashes).await
     }
 
-    pub(super) async fn observe_in(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
+    pub(super) async fn observe_in(
+        &self,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
         let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
@@ -339,14 +345,14 @@ impl Session {
             .connect(&cluster, async |connection, host| {
                 let (host, options) = (Ok(host.clone()), options());
                 let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
-                join_all(on_host.map(|member| observe_member(&cluster, member, &host, &options))).await
+                join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &options))).await
             })
             .await?;
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
         for member in &cluster.members {
             if let Some(unreached @ Err(_)) = hosts.get(&member.name) {
-                observations.push(observe_member(&cluster, member, unreached, &options).await);
+                observations.push(observe_member_for(purpose, &cluster, member, unreached, &options).await);
             }
         }
         let mut observation = combine_observations(&cluster, observations, &options).await;

@@ -1,7 +1,7 @@
 //! Plans the recovery from a lost quorum.
 
 use crate::journal::{Effect, Entry, Line};
-use crate::observe::wal;
+use crate::observe::{Purpose, wal};
 use crate::plan::Input;
 use crate::plan::membership::recover::{self, Request};
 use crate::plan::model::{Kind, MembershipOperation};
@@ -22,7 +22,7 @@ impl Session {
         lost: Vec<MemberName>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        let mut live = self.observe_in(Scope::Membership, Toggle::Off).await?;
+        let mut live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let logs = wal::log_ends(&live.observation.inventory, &live.hosts).await;
         let (request, creation) = (Request { from, lost, logs, forced: self.forced_member() }, self.creation());

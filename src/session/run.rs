@@ -12,6 +12,8 @@ use crate::execute::event::Event;
 use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{Controller, ExecuteError, StopSignal, execute};
 use crate::journal::{Ending, Entry, Line};
+use crate::observe::Purpose;
+use crate::observe::inventory::Inventory;
 use crate::plan::model::{Action, Kind, Plan, StepId};
 use crate::session::plan::Live;
 use crate::session::{Events, Session, SessionError, records};
@@ -56,7 +58,12 @@ impl Session {
             events(event);
         };
         let ending = self
-            .with_baseline_update(live, &hosts_settled, execute(plan, &world, &run, &controller(), stop, &on_event))
+            .with_baseline_update(
+                plan,
+                live,
+                &hosts_settled,
+                execute(plan, &world, &run, &controller(), stop, &on_event),
+            )
             .await?;
         if ending == Ending::Succeeded {
             self.report_lost_passwords(plan, live, events).await;
@@ -68,6 +75,7 @@ impl Session {
     /// observes them while etcd updates the cluster version, when the hosts no longer change.
     async fn with_baseline_update(
         &self,
+        plan: &Plan,
         live: &Live,
         hosts_settled: &Notify,
         run: impl Future<Output = Result<Ending, ExecuteError>>,
@@ -75,7 +83,7 @@ impl Session {
         let mut run = std::pin::pin!(run);
         let mut observation = std::pin::pin!(async {
             hosts_settled.notified().await;
-            self.observe_again(live).await
+            self.observe_after(plan, live).await
         });
         let mut observed = None;
         let ending = loop {
@@ -93,6 +101,17 @@ impl Session {
             });
         }
         Ok(ending)
+    }
+
+    /// Returns the members as the run has left them. A membership change leaves most of them as the plan found them.
+    async fn observe_after(&self, plan: &Plan, live: &Live) -> Inventory {
+        let mut hosts = live.hosts.clone();
+        hosts.retain(|name, _| plan.kind != Kind::Membership || plan.adds(name) || plan.edits_initial_cluster(name));
+        let mut inventory = self.observe_again(Purpose::Check, &self.cluster, &hosts).await.inventory;
+        let is_unchanged = |name: &MemberName| !hosts.contains_key(name) && !plan.removes(name);
+        let unchanged = live.observation.inventory.members.iter().filter(|view| is_unchanged(&view.name));
+        inventory.members.extend(unchanged.cloned());
+        inventory
     }
 
     fn world(&self, plan: &Plan, live: &Live) -> Result<World, SessionError> {

@@ -231,7 +231,7 @@ impl MemberRuntime for SimMember<'_> {
     async fn retire(
         &self,
         _at: crate::runtime::DataPaths<'_>,
-        keeps_service: bool,
+        service: crate::runtime::RetiredService,
         id: &str,
     ) -> Result<Vec<String>, RuntimeError> {
         let no = self.no;
@@ -239,7 +239,7 @@ impl MemberRuntime for SimMember<'_> {
             if !run.is_forcing() {
                 run.sim.world.check_retirement(no);
             }
-            run.sim.world.retire(no, keeps_service, id)
+            run.sim.world.retire(no, service != crate::runtime::RetiredService::MovedAside, id)
         })
         .await?;
         Ok(Vec::new())

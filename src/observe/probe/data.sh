@@ -130,25 +130,35 @@ report_hidden() {
     for line in $1; do emit v2-hidden "${line#*/1}"; done
 }
 
-# Prints the distinct matches in the WAL on standard input, in order.
-log_matches() { # EXPRESSION
-    grep -aozE "$1" | tr '\0' '\n' | awk '!seen[$0]++ { print; if (++count == 65) exit }'
-}
-
-# The first cluster version is near the start of the first WAL file. etcd 3.x preallocates that file, and reading its
-# unwritten part would take longer than the rest of the probe.
+# The first cluster version is near the start of the first WAL file. etcd 3.x preallocates that file, and reading the rest
+# of it would take longer than the rest of the probe. v2-left.sh does that where a plan depends on it.
 report_first_log() { # FILE
-    hidden='(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' begins='' words=''
-    for line in $(head -c 1048576 "$1" 2>/dev/null | log_matches "/0/version\".[0-9]+[.][0-9]+|$hidden"); do
+    words=
+    for line in $(head -c 1048576 "$1" 2>/dev/null | grep -aozE '/0/version".[0-9]+[.][0-9]+|(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' |
+        tr '\0' '\n' | awk '!seen[$0]++ { print; if (++count == 65) exit }'); do
         case $line in
             /0/*) begins=${begins:-$line} ;;
             *) words=$words$line$nl ;;
         esac
     done
-    if [ -n "$(dd if="$1" bs=65536 skip=16 count=1 2>/dev/null | tr -d '\0')" ]; then
-        words=$(head -c 8388608 "$1" 2>/dev/null | log_matches "$hidden")
-    fi
     report_hidden "$words"
+}
+
+# Reports what the newest raft snapshot contains, or else the start of the WAL.
+report_contents() { # DATA
+    begins=
+    if [ -n "$newest" ]; then
+        # User keys of the v2 store are under /1, and its users and roles are under /2.
+        if grep -aqE '"Path":"/(1|2/users|2/roles)/' "$newest" 2>/dev/null; then
+            emit snap-v2-keys
+            report_hidden "$(grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
+        fi
+        # The snapshot contains the v2 store as JSON, starting with etcd's own keys.
+        begins=$(head -c 1048576 "$newest" 2>/dev/null | grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
+    else
+        report_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
+    fi
+    [ -z "$begins" ] || emit log-begins "${begins##*[!0-9.]}"
 }
 
 # Reports a mount point that /etc/fstab lists for this directory but that is not mounted, so its data is not visible.
@@ -191,13 +201,13 @@ report_data() {
     # Copies go next to the data directory, which means another file system if the directory has its own.
     [ -z "$directory" ] || [ "${above:-${directory%%|*}}" = "${directory%%|*}" ] || report_space "$1/.." "$above" space-beside
     # Quorate keeps copies and marker files next to the link's target. They may exist even when the data does not.
-    real=$(cd -P -- "$1" 2>/dev/null && pwd -P) || real=$(readlink -f "$1" 2>/dev/null)
+    if cd -P -- "$1" 2>/dev/null; then real=$PWD; else real=$(readlink -f "$1" 2>/dev/null); fi
+    cd / || return 0
     report_points "${real:-$1}"
     [ -d "$1/member" ] || report_unmounted "$1"
     [ -d "$1" ] || return 0
     directory=${directory#*|}
     emit folder "${directory%%|*}"
-    ! is_mount_point "${real:-$1}" || emit mount-point
     [ ! -d "$1/member" ] || emit has-member
     [ -z "$has_log" ] || emit has-log
     emit inodes "${inodes# }"
@@ -216,20 +226,14 @@ report_data() {
         size=${size%%"$nl"*}
         [ "${size:-0}" -ge "${whole:-0}" ] || size=$whole
         emit snap "$size" "${newest##*/}"
-        # User keys of the v2 store are under /1, and its users and roles are under /2.
-        if LC_ALL=C grep -aqE '"Path":"/(1|2/users|2/roles)/' "$newest" 2>/dev/null; then
-            emit snap-v2-keys
-            report_hidden "$(LC_ALL=C grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
-        fi
-        # The snapshot contains the v2 store as JSON, starting with etcd's own keys.
-        begins=$(head -c 1048576 "$newest" 2>/dev/null |
-            LC_ALL=C grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
-    else
+    elif [ "$log_size" != 0 ]; then
         # Without a snapshot the WAL is complete, so it contains the whole v2 store.
-        [ "$log_size" = 0 ] || emit log-size "$log_size"
-        report_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
+        emit log-size "$log_size"
     fi
-    [ -z "$begins" ] || emit log-begins "${begins##*[!0-9.]}"
+    if [ -z "$brief" ] || [ -z "$running" ]; then
+        ! is_mount_point "${real:-$1}" || emit mount-point
+        report_contents "$1"
+    fi
     [ -n "$running" ] || is_used_by_container "$1" || report_log_head "$1"
     measured=$measured$1$nl
 }

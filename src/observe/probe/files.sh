@@ -54,7 +54,7 @@ report_file() {
         cert) head -c "$max" "$2" 2>/dev/null | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
         env)
             words=$(assignments "$2" | filter_variables "$names")
-            printf '%s\n' "$words" | encode content
+            emit_text content "$words"
             consider_variables "$base"
             has_only_etcd_variables "$2" && head -c "$max" "$2" 2>/dev/null | encode whole
             ;;
@@ -65,7 +65,7 @@ report_file() {
 # denied -r|-x FILE: succeeds if the member's account cannot read or execute FILE. The test runs as that account, so
 # parent directories and ACLs count too. Fails if the test is not possible.
 denied() {
-    [ -n "$account" ] && [ "$(id -u)" = 0 ] || return 1
+    [ "${account:-root}" != root ] && [ "$own_uid" = 0 ] || return 1
     if [ -z "$account_ids" ]; then
         account_ids=none
         # An account that does not exist yet owns nothing and has no groups, like any unused uid.
@@ -121,58 +121,55 @@ want_digest() { # INODE PATH PRINT
 }
 
 # Prefers openssl, which is three times faster than sha256sum.
-digest() {
+report_digest() { # KEY FILE
     # Redirect stderr first, because the process may be gone and some shells report the failed open.
-    sum=$(openssl dgst -sha256 -r 2>/dev/null <"$1") || sum=$(sha256sum 2>/dev/null <"$1") || return 0
-    printf '%s\n' "${sum%% *}"
+    sum=$(openssl dgst -sha256 -r 2>/dev/null <"$2") || sum=$(sha256sum 2>/dev/null <"$2") || sum=
+    emit sha256 "$1" "${sum%% *}"
 }
 
-version() {
-    # With ETCD_UNSUPPORTED_ARCH, 3.4 prints this before its version.
-    arch_notice='^running etcd on unsupported architecture'
-    if command -v timeout >/dev/null 2>&1; then
-        env -i ETCD_UNSUPPORTED_ARCH="$goarch" timeout 5 "$1" --version 2>/dev/null </dev/null | grep -a -m 1 -v "$arch_notice" | cut -c 1-120
-    else
-        env -i ETCD_UNSUPPORTED_ARCH="$goarch" "$1" --version 2>/dev/null </dev/null | grep -a -m 1 -v "$arch_notice" | cut -c 1-120
-    fi
+report_version() { # KEY FILE
+    key=$1
+    if command -v timeout >/dev/null 2>&1; then set -- timeout 5 "$2"; else set -- "$2"; fi
+    # With ETCD_UNSUPPORTED_ARCH, 3.4 prints a notice before its version.
+    line=$(env -i ETCD_UNSUPPORTED_ARCH="$goarch" "$@" --version 2>/dev/null </dev/null |
+        grep -a -m 1 -v '^running etcd on unsupported architecture')
+    printf '@version %s %.120s\n' "$key" "$line"
 }
 
 # Runs the slowest checks in parallel. Each job writes one short line, so the lines do not interleave.
 run_slow_checks() {
-    # shellcheck disable=SC2086 # lists of lines, split on purpose
-    (
-        set -- $digested
-        while [ $# -ge 2 ]; do
-            { emit sha256 "$1" "$(digest "$2")"; } &
-            shift 2
-        done
-        set -- $requested
-        while [ $# -ge 2 ]; do
-            { emit version "$1" "$(version "$2")"; } &
-            shift 2
-        done
-        for file in $measured; do
-            {
-                # -H measures the target of a link.
-                size=$(du -skH "$file" 2>/dev/null)
-                emit size "${size%%[!0-9]*}" "$file"
-            } &
-        done
-        readable=${unit_files:+yes}
-        for file in $unit_files; do
-            [ -r "$file" ] || readable=
-        done
-        if [ -n "$readable" ]; then
-            {
-                case $unit_files in
-                    *"$nl"?*) sum=$(cat $unit_files | sha256sum) ;;
-                    *) sum=$(sha256sum <"${unit_files%"$nl"}") ;;
-                esac
-                emit unit-sha256 "${sum%% *}"
-            } &
-        fi
-        wait
-    )
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    set -- $digested
+    while [ $# -ge 2 ]; do
+        report_digest "$1" "$2" &
+        shift 2
+    done
+    # shellcheck disable=SC2086
+    set -- $requested
+    while [ $# -ge 2 ]; do
+        report_version "$1" "$2" &
+        shift 2
+    done
+    for file in $measured; do
+        # -H measures the target of a link.
+        size=$(du -skH "$file" 2>/dev/null)
+        emit size "${size%%[!0-9]*}" "$file"
+    done
+    report_unit_digest
+    wait
+}
+
+report_unit_digest() {
+    [ -n "$unit_files" ] || return 0
+    for file in $unit_files; do
+        [ -r "$file" ] || return 0
+    done
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    case $unit_files in
+        *"$nl"?*) sum=$(cat $unit_files | sha256sum) ;;
+        *) sum=$(sha256sum <"${unit_files%"$nl"}") ;;
+    esac
+    emit unit-sha256 "${sum%% *}"
 }
 
 # Reports the listening ports (state 0A) in hexadecimal, as the kernel prints them.

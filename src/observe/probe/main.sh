@@ -82,7 +82,8 @@ report_host() {
     hostname=
     IFS= read -r hostname 2>/dev/null </proc/sys/kernel/hostname
     emit hostname "$hostname"
-    [ "$(id -u 2>/dev/null)" = 0 ] || emit unprivileged
+    while IFS=" 	" read -r word _ own_uid _ && [ "$word" != Uid: ]; do :; done 2>/dev/null </proc/self/status
+    [ "$own_uid" = 0 ] || emit unprivileged
     [ ! -d /run/systemd/system ] || emit systemd
 }
 
@@ -120,7 +121,7 @@ main() {
     export PATH
     IFS=$nl
     set -f
-    nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock=''
+    nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' brief='' own_uid=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     reported_pids='' running='' running_words='' spaces=''
@@ -134,6 +135,7 @@ main() {
     for item in "$@"; do
         case $item in
             data=/* | binary=/* | config=/* | cert=/* | key=/* | secret=/* | env=/* | image=?*) want "${item%%=*}" "${item#*=}" ;;
+            brief) brief=yes ;;
             lock=/*) lock=${item#*=} ;;
             digest-of=?*) known_digests=$known_digests${item#*=}$nl ;;
             version-of=?*) known_versions=$known_versions${item#*=}$nl ;;

@@ -65,8 +65,8 @@ report_image() { # "ENGINE IMAGE STORE"
     fi
     if [ -f "$program" ]; then
         emit file image "$(stat -c '%s %a %u %U' "$program")"
-        emit sha256 image "$(digest "$program")"
-        emit version image "$(version "$program")"
+        report_digest image "$program"
+        report_version image "$program"
     fi
     [ -z "$work" ] || rm -rf -- "$work"
 }

@@ -152,7 +152,7 @@ report_process() {
         environ='read'
         if in_list "$with_options" "/proc/$pid/environ"; then
             environ='read-options'
-            head -c "$max" "/proc/$pid/environ" 2>/dev/null | grep -az '^ETCD_' | grep -azviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode environ
+            grep -asz '^ETCD_' "/proc/$pid/environ" | grep -azviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode environ
         fi
     fi
     emit environ-is "${environ%% *}"
@@ -187,7 +187,7 @@ report_process() {
             etcd:/*) want binary "$exe" ;;
         esac
         if [ "$environ" = 'read-options' ]; then
-            words=$(head -c "$max" "/proc/$pid/environ" 2>/dev/null | tr '\0' '\n' | grep -a '^ETCD_')
+            words=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/environ")
             consider_variables "$cwd"
         fi
         [ -z "$base" ] && base=$cwd

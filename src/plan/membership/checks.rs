@@ -52,7 +52,9 @@ pub fn absent_voters_down(cluster: &Cluster, survey: &Survey<'_>) -> Vec<Refusal
         let text = RefusalText {
             seen: format!("no member responds, and {name} is down; it is declared absent, but may still be a voter"),
             must: "the cluster must have quorum to change its member list".to_owned(),
-            fix: format!("start {name} on its host, then apply again to remove it. If it cannot start, run `quorate recover`"),
+            fix: format!(
+                "start {name} on its host, then apply again to remove it. If it cannot start, run `quorate recover`"
+            ),
         };
         findings.refuse(PlanRule::MembershipQuorum, Some(member.view), text, None);
     }

@@ -127,6 +127,10 @@ impl super::Plan {
         self.has_membership_change(name, |change| matches!(change, MembershipChange::Join(_)))
     }
 
+    pub(crate) fn edits_initial_cluster(&self, name: &MemberName) -> bool {
+        self.has_membership_change(name, |change| matches!(change, MembershipChange::SetInitialCluster(_)))
+    }
+
     /// Returns a `-replace` option for each member that the plan removes and adds again.
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);

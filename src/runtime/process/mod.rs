@@ -10,8 +10,8 @@ use super::response::run_script;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::check_path;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room,
-    RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts,
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
+    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts,
     staged_path, store_dir,
 };
 use crate::host::Host;
@@ -130,7 +130,7 @@ impl MemberRuntime for ProcessMember<'_> {
     }
 
     /// A plain process is never adopted, so its whole directory is moved.
-    async fn retire(&self, at: DataPaths<'_>, _keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError> {
+    async fn retire(&self, at: DataPaths<'_>, _service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
         let (data, wal) = checked(at)?;
         let args = [self.dir, &data, &wal, check_id(id)?];
         Ok(run_script(self.host, scripts::RETIRE_PROCESS, &args, RENAME_DEADLINE).await?.texts("aside"))

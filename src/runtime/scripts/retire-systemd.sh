@@ -1,16 +1,16 @@
-# Disables a stopped unit and moves its data aside. Arguments: UNIT DATA WAL ID [FILE...].
+# Disables a stopped unit and moves its data aside. Arguments: UNIT DATA WAL ID RELOAD [FILE...].
 #
 # The FILEs are moved aside too, in order. The unit is disabled first, so that a reboot never starts it without data.
 main() {
-    service=$1 data=$2 wal=$3 id=$4
-    shift 4
+    service=$1 data=$2 wal=$3 id=$4 reload=$5
+    shift 5
     output=$(systemctl disable --no-reload -- "$service" 2>&1) || refuse failed "disabling $service: $output"
     systemctl reset-failed -- "$service" >/dev/null 2>&1
     rm -f -- "$(joining_drop_in "$service")"
     move_data_aside "$data" "$wal"
     [ $# = 0 ] || move_commands_aside
     for file in "$@"; do move_aside "$file"; done
-    output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
+    [ "$reload" = no ] || output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
     finish ok
 }
 

@@ -12,8 +12,9 @@ use super::scripts::Text;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::check_path;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Refusal, Room,
-    RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts, staged_path,
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Refusal,
+    RetiredService, Room, RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts,
+    staged_path,
 };
 use crate::observe::DEFAULT_DATA_DIR;
 use crate::observe::inventory::Engine;
@@ -153,9 +154,10 @@ impl MemberRuntime for PodMember<'_> {
         Err(RuntimeError::Value { what: "member", value, rule: "is run by the kubelet, so quorate does not remove it" })
     }
 
-    async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError> {
+    async fn retire(&self, at: DataPaths<'_>, service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
         let (data, wal) = checked(at)?;
-        let args = [self.site.binary.as_str(), &data, &wal, check_id(id)?, if keeps_service { "yes" } else { "no" }];
+        let keeps_manifest = if service == RetiredService::MovedAside { "no" } else { "yes" };
+        let args = [self.site.binary.as_str(), &data, &wal, check_id(id)?, keeps_manifest];
         Ok(run_script(self.installer.host, scripts::RETIRE_POD, &args, RENAME_DEADLINE).await?.texts("aside"))
     }
 

@@ -15,8 +15,8 @@ use super::response::run_script;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::site::{check_path, check_unit};
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room,
-    RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, log, scripts, staged_path, store_dir,
+    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
+    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, log, scripts, staged_path, store_dir,
 };
 use crate::host::Host;
 use crate::observe::DEFAULT_DATA_DIR;
@@ -154,10 +154,12 @@ impl MemberRuntime for SystemdMember<'_> {
         Err(RuntimeError::Value { what: "member", value, rule: "is run by systemd, so quorate does not remove it" })
     }
 
-    async fn retire(&self, at: DataPaths<'_>, keeps_service: bool, id: &str) -> Result<Vec<String>, RuntimeError> {
+    async fn retire(&self, at: DataPaths<'_>, service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
         let ((data, wal), file) = (checked(at)?, format!("{UNIT_DIR}/{}", self.unit));
-        let mut args = vec![self.unit, &data, &wal, check_id(id)?];
-        if !keeps_service {
+        // A reload is slow, and joining starts with one.
+        let reload = if service == RetiredService::Reused { "no" } else { "yes" };
+        let mut args = vec![self.unit, &data, &wal, check_id(id)?, reload];
+        if service == RetiredService::MovedAside {
             // The unit goes last, because it is how the next observation finds an unfinished retirement.
             args.extend([self.site.binary.as_str(), &file]);
         }
