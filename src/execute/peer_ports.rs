@@ -9,6 +9,8 @@ use crate::plan::{host_of, layout};
 use crate::runtime::PortState;
 use crate::units::MemberName;
 
+const MAX_ROUNDS: u32 = 3;
+
 /// One connection attempt: from which member's host, to which URL, and its result.
 type Attempt<'a> = (&'a MemberName, &'a str, PortState);
 
@@ -22,7 +24,7 @@ pub(super) async fn check(
     let urls =
         listed.filter(|listed| peers.iter().any(|peer| listed.name == peer.as_str())).flat_map(|it| &it.peer_urls);
     let outbound = join_all(urls.map(|url| attempt(performer, name, url)));
-    let inbound = join_all(own_urls.iter().map(|url| attempts_from_peers(performer, name, url, peers)));
+    let inbound = join_all(own_urls.iter().map(|url| repeated_attempts(performer, name, url, peers)));
     let (outbound, inbound) = join(outbound, inbound).await;
     let mut attempts = outbound.into_iter().collect::<Result<Vec<_>, _>>()?;
     for some in inbound {
@@ -38,6 +40,22 @@ pub(super) async fn check(
     } else {
         skipped("some connections were not tried: that needs bash, and a TCP peer URL that the new host can listen on")
     })
+}
+
+/// Repeats the attempts after a refusal, because the old member may be in a restart loop, and so listen only at times.
+async fn repeated_attempts<'a>(
+    performer: &Performer<'_>,
+    name: &MemberName,
+    url: &'a str,
+    peers: &'a [MemberName],
+) -> Result<Vec<Attempt<'a>>, ExecuteError> {
+    for _ in 1..MAX_ROUNDS {
+        let attempts = attempts_from_peers(performer, name, url, peers).await?;
+        if attempts.iter().all(|(.., state)| *state != PortState::Closed) {
+            return Ok(attempts);
+        }
+    }
+    attempts_from_peers(performer, name, url, peers).await
 }
 
 /// Tries the new member's URL from each peer. A port without a listener refuses connections just as a firewall may, so

@@ -28,24 +28,25 @@ impl Session {
         replace: &[MemberName],
         events: Events<'_>,
     ) -> Result<Option<Plan>, SessionError> {
-        let creation = self.creation();
-        let Some(first) = membership::plan(&self.input(live, creation), replace) else {
+        let (creation, cut_off) = (self.creation(), self.membership_history().is_interrupted);
+        let Some(first) = membership::plan(&Input { cut_off, ..self.input(live, creation) }, replace) else {
             self.drop_absent(live);
             return Ok(None);
         };
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         // Download nothing for a plan that would be refused for other reasons.
-        let first = membership::plan(&self.input(live, creation), replace).unwrap_or(first);
+        let first = membership::plan(&Input { cut_off, ..self.input(live, creation) }, replace).unwrap_or(first);
         let mut refusals = first.err().unwrap_or_default();
         refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
         if !refusals.is_empty() {
             return Err(SessionError::Refused(refusals));
         }
-        let wanted = membership::wanted_releases(&self.input(live, creation), replace);
+        let wanted = membership::wanted_releases(&Input { cut_off, ..self.input(live, creation) }, replace);
         live.found = get(self, live, wanted, events).await?;
         live.count_hidden_v2_keys().await;
         let pins = live.found.pins();
-        let input = Input { releases: &pins, missing_releases: &live.found.missing, ..self.input(live, creation) };
+        let input =
+            Input { releases: &pins, missing_releases: &live.found.missing, cut_off, ..self.input(live, creation) };
         let mut plan = membership::plan(&input, replace).transpose().map_err(SessionError::Refused)?;
         if let Some(plan) = &mut plan {
             self.add_test_restore_releases(plan, live, events).await?;

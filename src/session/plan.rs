@@ -13,7 +13,7 @@ use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere}
 use crate::observe::{
     FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for, peer_names, v2_left, wal,
 };
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::{Kind, Note, Plan};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
 use crate::plan::{Creation, Input, basis, plan, refused_creation, replacing, wanted_releases};
@@ -102,10 +102,17 @@ impl Session {
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
-        let plan = match &self.cluster.certificates {
-            Some(policy) => self.plan_with_certificates(policy, &mut live, replace, events).await?,
-            None => self.plan_observed(&mut live, replace, events).await?,
+        let (done, replace) = self.membership_history().split_done(replace, &live.observation.inventory);
+        let mut plan = match &self.cluster.certificates {
+            Some(policy) => self.plan_with_certificates(policy, &mut live, &replace, events).await?,
+            None => self.plan_observed(&mut live, &replace, events).await?,
         };
+        plan.warnings.extend(done.into_iter().map(|name| Note {
+            rule: PlanRule::ReplacedOnce.name().to_owned(),
+            text: format!("{name} is not replaced again, because the apply that this plan finishes has replaced it"),
+            member: Some(name),
+            source: None,
+        }));
         Ok(Planned { plan, live })
     }
 

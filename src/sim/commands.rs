@@ -45,10 +45,12 @@ impl Sim {
     /// Plans as a session does: first for the member list, and otherwise without the absent members.
     pub(super) fn decide(&self, command: Command, replace: &[MemberName], inventory: &mut Inventory) -> Decision {
         let templates = Templates::default();
-        if command == Command::Apply
-            && let Some(planned) = membership::plan(&self.input(inventory, &templates), replace)
-        {
-            return planned.map_or_else(Decision::Refused, |plan| Decision::Plan(Box::new(plan)));
+        if command == Command::Apply {
+            let history = self.past.membership_history(&self.scenario.cluster);
+            let input = Input { cut_off: history.is_interrupted, ..self.input(inventory, &templates) };
+            if let Some(planned) = membership::plan(&input, &history.split_done(replace, inventory).1) {
+                return planned.map_or_else(Decision::Refused, |plan| Decision::Plan(Box::new(plan)));
+            }
         }
         if command == Command::Recover {
             let request = self.recovery_request(inventory);

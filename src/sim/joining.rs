@@ -115,6 +115,7 @@ impl World {
         let member = &mut self.members[no];
         member.unit_enabled = false;
         member.next_start_args.clear();
+        member.cancel_restart();
         if member.process.is_some() {
             return Err(Refusal::Busy);
         }

@@ -58,7 +58,7 @@ impl<'a> ActiveRun<'a> {
         self.maybe_suspend();
         let plan = self.plan;
         self.sim.world.log(|_| describe_entry(plan, &entry));
-        self.sim.past.write(&entry);
+        self.sim.past.write(plan, &entry);
         self.sim.recovery.record(plan, &entry);
         self.sim.counts.entries += 1;
         let entry = self.mutate(entry);

@@ -165,7 +165,7 @@ impl Sim {
         let tries = if had_faults { super::MAX_ATTEMPTS } else { 1 };
         for attempt in 0..tries {
             self.world.advance(if attempt < 3 { 100 } else { 900 } * TICK);
-            match self.apply()? {
+            match self.apply_until_fresh()? {
                 Applied::NothingToDo | Applied::Ended(Ending::Succeeded) => {
                     self.scenario.replace.clear();
                     // A removed member's host may have been unreachable, which the next plan notices.
@@ -183,6 +183,17 @@ impl Sim {
         }
         self.world.violate("finishes", format!("the member list is not as declared after {tries} applies"));
         Err(Halt::Broken)
+    }
+
+    /// A removed member in a restart loop responds at times, which makes a plan stale while it waits for approval.
+    fn apply_until_fresh(&mut self) -> Result<Applied, Halt> {
+        for _ in 1..super::MAX_ATTEMPTS {
+            match self.apply()? {
+                Applied::Stale => {}
+                applied => return Ok(applied),
+            }
+        }
+        self.apply()
     }
 
     /// Starts the members that have their data, and stops a leader whose address is no longer in the spec.

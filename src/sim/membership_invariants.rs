@@ -215,12 +215,19 @@ impl Sim {
                 is_stale || serving.clone().count() < world.quorum() || !serving.clone().any(stays)
             }
             "members-healthy" | "membership-supported" => all().any(|no| list.is_voter(no) && is_down(no)),
-            "member-can-join" => !world.present().any(|no| world.responds(no)),
-            "one-leader" => is_stale || world.leader().is_some_and(|leader| !is_observed(&leader)),
-            // Without a serving voter, the declared changes cannot be told from lost members.
-            "member-found" | "member-listed" | "member-declared" | "no-learner" | "member-started" => {
-                is_stale || !all().filter(is_observed).any(|no| world.votes_in(&list, no))
+            // Or the member keeps a binary that an unfinished upgrade has installed.
+            "member-can-join" => {
+                let is_upgraded = |no: MemberNo| world.members[no].binary.is_some_and(|release| release > 0);
+                let is_replaced = |no: MemberNo| self.scenario.replace.contains(&world.members[no].name);
+                !world.present().any(|no| world.responds(no)) || all().any(|no| is_replaced(no) && is_upgraded(no))
             }
+            // A removed leader of an old version leads for a moment longer.
+            "one-leader" => {
+                is_stale || world.leader().is_some_and(|no| !is_observed(&no) || !world.votes_in(&list, no))
+            }
+            // Without a serving voter, the declared changes cannot be told from lost members.
+            "cluster-answers" | "member-found" | "member-listed" | "member-declared" | "no-learner"
+            | "member-started" => is_stale || !all().filter(is_observed).any(|no| world.votes_in(&list, no)),
             _ => false,
         }
     }

@@ -1,10 +1,12 @@
 //! The earlier runs, as the state directory stores them. A rollback reads them with the product's own function.
 
 use crate::journal::{Entry, JOURNAL_FORMAT, Line};
+use crate::plan::membership::{History, RunOutcome};
 use crate::plan::model::{Kind, Plan};
 use crate::plan::rollback::LastRun;
 use crate::session::changes;
 use crate::sim::replacement_files::run_id;
+use crate::spec::model::Cluster;
 use crate::units::ClusterName;
 
 /// Numbers all runs, and keeps the journals of upgrades if the trial needs them.
@@ -14,6 +16,7 @@ pub struct PastRuns {
     keeps: bool,
     runs: Vec<(String, Plan, Vec<Line>)>,
     writes_to: Option<usize>,
+    outcomes: Vec<(Plan, RunOutcome)>,
 }
 
 impl PastRuns {
@@ -31,10 +34,21 @@ impl PastRuns {
         self.number
     }
 
-    pub fn write(&mut self, entry: &Entry) {
+    pub fn write(&mut self, plan: &Plan, entry: &Entry) {
+        // Only runs since the first membership change matter to a later one.
+        let is_relevant = matches!(plan.kind, Kind::Membership | Kind::Recover) || !self.outcomes.is_empty();
+        match (entry, self.outcomes.last_mut()) {
+            (Entry::RunStarted { .. }, _) if is_relevant => self.outcomes.push((plan.clone(), RunOutcome::Unfinished)),
+            (Entry::RunEnded { ending }, Some((_, outcome))) => *outcome = RunOutcome::of_ending(ending),
+            _ => {}
+        }
         let Some((_, _, lines)) = self.writes_to.and_then(|place| self.runs.get_mut(place)) else { return };
         let seq = lines.len() as u64 + 1;
         lines.push(Line { format: JOURNAL_FORMAT, seq, at: String::new(), entry: entry.clone() });
+    }
+
+    pub fn membership_history(&self, cluster: &Cluster) -> History {
+        History::from_runs(cluster, self.outcomes.iter().rev().map(|(plan, outcome)| (plan, *outcome)))
     }
 
     /// Returns the last upgrade that changed a member's binary.

@@ -32,6 +32,7 @@ impl Recovery {
             Entry::Intent { effect: Effect::Membership { member, operation: MembershipOperation::Force }, .. } => {
                 self.forced = Some(member.clone());
             }
+            Entry::RunStarted { .. } => self.has_succeeded = false,
             Entry::RunEnded { ending: Ending::Succeeded } => (self.forced, self.has_succeeded) = (None, true),
             _ => {}
         }
@@ -200,7 +201,7 @@ impl Sim {
                     is_hidden && !(member.is_gone() && self.recovery.lost.contains(&member.name))
                 });
                 all().any(|(_, member)| member.node().is_some_and(|node| node.leader.is_some()))
-                    || may_serve.count() >= world.quorum().min(2)
+                    || may_serve.count() >= world.quorum().min(2).min(self.scenario.cluster.members.len())
             }
             "survivor-found" => {
                 let mut candidates = all().filter(|(no, member)| {
@@ -210,6 +211,10 @@ impl Sim {
                 world.alarm.is_some() || candidates.all(|(no, _)| !world.reachable(no))
             }
             "disk-rollback-point" => all().any(|(no, _)| world.disk_is_full(no)),
+            // The learner that an interrupted recovery has left cannot be recognized without its host.
+            "no-learner" => all().any(|(no, _)| list.seats[no].is_some_and(|it| it.is_learner) && !world.reachable(no)),
+            // Quorum came back before the recovery had replaced it.
+            "member-found" if self.recovery.forced.is_none() => world.present().any(|no| !world.votes_in(&list, no)),
             "member-listed" | "member-found" => !self.cut_off && world.present().any(|no| !world.votes_in(&list, no)),
             _ => false,
         }

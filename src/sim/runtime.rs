@@ -33,6 +33,14 @@ fn process(world: &World, no: MemberNo) -> Option<ProcessNow> {
     })
 }
 
+/// The arguments that one start gets in addition to the member's own.
+#[derive(Clone, Copy)]
+enum ExtraArgs<'a> {
+    None,
+    InDropIn,
+    Once(&'a [String]),
+}
+
 impl ActiveRun<'_> {
     fn is_stopping_one(&self) -> bool {
         matches!(self.effect(), Some(Effect::Operate { operation: Operation::Stop { .. }, .. }))
@@ -98,16 +106,17 @@ impl ActiveRun<'_> {
 
 impl SimMember<'_> {
     /// `more` are arguments for this process only.
-    async fn start_with(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+    async fn start_with(&self, more: ExtraArgs<'_>, watch: Duration) -> Result<StartOutcome, RuntimeError> {
         let (no, is_supervised) = (self.no, self.is_supervised);
-        let launched = self.command("start", |run| {
-            if more.is_empty() {
-                return Ok(run.launch(no));
+        let launched = self.command("start", |run| match more {
+            ExtraArgs::InDropIn if run.sim.world.members[no].next_start_args.is_empty() => Err(Refusal::Failed),
+            ExtraArgs::None | ExtraArgs::InDropIn => Ok(run.launch(no)),
+            ExtraArgs::Once(more) => {
+                run.sim.world.members[no].next_start_args = more.to_vec();
+                let was_running = run.launch(no);
+                run.sim.world.members[no].next_start_args.clear();
+                Ok(was_running)
             }
-            run.sim.world.members[no].next_start_args = more.to_vec();
-            let was_running = run.launch(no);
-            run.sim.world.members[no].next_start_args.clear();
-            Ok(was_running)
         });
         let was_running = launched.await?;
         let is_over = |world: &World| {
@@ -179,25 +188,25 @@ impl MemberRuntime for SimMember<'_> {
     }
 
     async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.start_with(&[], watch).await
+        self.start_with(ExtraArgs::None, watch).await
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         let no = self.no;
         if !self.is_supervised {
-            return self.start_with(more, watch).await;
+            return self.start_with(ExtraArgs::Once(more), watch).await;
         }
         self.change("write the drop-in", |world| {
             world.members[no].next_start_args = more.to_vec();
             Ok(())
         })
         .await?;
-        self.start(watch).await
+        self.start_with(ExtraArgs::InDropIn, watch).await
     }
 
     async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.bridge.with(|run| run.check_copied(self.no));
-        self.start_with(more, watch).await
+        self.start_with(ExtraArgs::Once(more), watch).await
     }
 
     async fn end_joining(&self) -> Result<(), RuntimeError> {

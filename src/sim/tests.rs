@@ -46,6 +46,14 @@ const DOWNGRADE_REGRESSIONS: [u64; 13] = [
 
 const MEMBERSHIP: [Work; 4] = [Work::Add, Work::Remove, Work::Replace, Work::Recover];
 
+/// Regression seeds for membership changes.
+#[rustfmt::skip]
+const MEMBERSHIP_REGRESSIONS: [(Work, u64); 13] = [
+    (Work::Add, 1989), (Work::Add, 5542), (Work::Remove, 328), (Work::Remove, 3542),
+    (Work::Replace, 4022), (Work::Replace, 4127), (Work::Replace, 4496), (Work::Replace, 4588), (Work::Replace, 4961),
+    (Work::Replace, 5561), (Work::Recover, 5467), (Work::Recover, 5509), (Work::Recover, 7503),
+];
+
 /// The number of seeds for each kind of membership change, by default and in the full suite.
 const FIXED_MEMBERSHIP_SEEDS: u64 = 20;
 const FULL_MEMBERSHIP_SEEDS: u64 = 1_000;
@@ -142,6 +150,9 @@ fn membership_changes_keep_every_invariant() {
             deaths += u64::from(counts.deaths);
         }
         assert!(changes > seeds && deaths > seeds / 4, "{work:?}: {changes} changes, {deaths} deaths");
+    }
+    for (work, seed) in MEMBERSHIP_REGRESSIONS {
+        run_seed(work, seed);
     }
 }
 

@@ -224,6 +224,10 @@ fn reports_a_managed_process_with_its_data_and_releases() {
         ];
         assert_eq!(points, expected, "{shell:?}");
         assert!(result.sizes.contains_key(&data.display().to_string()), "{shell:?}");
+        let brief = probe(&shell, &root, &["process", "m1", "-", &root_text, &store, "brief"]);
+        let unread = &brief.data[&data.display().to_string()];
+        assert_eq!((unread.log_begins, unread.snap_v2_keys), (None, false), "{shell:?}");
+        assert_eq!((&unread.newest_snap, unread.rollback_points.len()), (&observed.newest_snap, 4), "{shell:?}");
         let binary = &result.binaries[&home.join("etcd").display().to_string()];
         assert!(binary.elf && result.digest(binary.inode.as_ref()).is_some(), "{shell:?}");
         assert_eq!(binary.inode, process.inode);
@@ -500,7 +504,8 @@ fn the_version_is_read_past_the_notice_about_the_architecture() {
     std::fs::write(&etcd, text).unwrap();
     std::fs::set_permissions(&etcd, std::fs::Permissions::from_mode(0o755)).unwrap();
     let functions = SCRIPT.trim_end().rsplit_once('\n').unwrap().0;
-    std::fs::write(dir.path().join("probe"), format!("{functions}\ngoarch=arm64\nversion \"$1\"\n")).unwrap();
+    std::fs::write(dir.path().join("probe"), format!("{functions}\ngoarch=arm64\nreport_version file \"$1\"\n"))
+        .unwrap();
     let output = Command::new("sh").arg(dir.path().join("probe")).arg(&etcd).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "etcd Version: 3.4.23\n");
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "@version file etcd Version: 3.4.23\n");
 }

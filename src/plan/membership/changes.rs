@@ -40,7 +40,7 @@ impl Change<'_> {
 
 /// All changes, and the cluster that they start from.
 pub struct Changes<'a> {
-    /// In the order of execution: members that are down or new, then replacements, then removals.
+    /// In the order of execution: members that are down or new, unhealthy ones, then replacements, then removals.
     pub all: Vec<Change<'a>>,
     /// The declared members that do not change.
     pub kept: Vec<SurveyedMember<'a>>,
@@ -89,8 +89,10 @@ impl<'a> Changes<'a> {
                 all.push(Change { declared, member, entry, retires, joins: false });
             }
         }
-        // The leader goes last within its group, so that leadership moves at most once.
-        all.sort_by_key(|change| (change.is_up(), !change.joins, change.entry.map(|entry| entry.id) == newest.leader));
+        // An unhealthy member still votes, as all do under a CORRUPT alarm, so quorum may need it until the dead ones have
+        // left. The leader goes last within its group, so that leadership moves at most once.
+        let is_leader = |change: &Change<'_>| change.entry.map(|entry| entry.id) == newest.leader;
+        all.sort_by_key(|change| (change.is_up(), change.is_voting(), !change.joins, is_leader(change)));
         let version = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?.clone();
         let stays = |id: MemberId| {
             let is_removed = all.iter().any(|change| change.entry.is_some_and(|entry| entry.id == id));

@@ -11,6 +11,7 @@ mod changes;
 mod checks;
 mod copy;
 mod derive;
+mod history;
 mod joining;
 mod projection;
 pub(crate) mod recover;
@@ -30,6 +31,7 @@ use crate::units::{MemberName, Version};
 
 use changes::Changes;
 pub(crate) use derive::derived_cluster;
+pub(crate) use history::{History, RunOutcome};
 
 /// Returns the plan, or `None` if the membership is as declared. `input.inventory` includes the absent members.
 pub(crate) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option<Result<Plan, Vec<Refusal>>> {

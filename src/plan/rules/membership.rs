@@ -31,6 +31,13 @@ pub(super) const MEMBER_RETIRED: Rule = check(
     "If the host returns, apply again while the member is declared absent, or stop and disable etcd there.",
 );
 
+pub(super) const REPLACED_ONCE: Rule = check(
+    "replaced-once",
+    "An apply that stopped after its replacements does not repeat them when it is run again.",
+    "Members are changed only while all others are healthy, and an interrupted upgrade may have left one down.",
+    "To replace the member a second time, finish this apply, then run it again.",
+);
+
 pub(super) const MEMBERSHIP_FIRST: Rule = check(
     "membership-first",
     "Members change first, at the running version. Changes of the version and the settings follow.",

@@ -190,6 +190,7 @@ plan_rules! {
     MemberCanJoin => membership::MEMBER_CAN_JOIN,
     MemberFiles => membership::MEMBER_FILES,
     MemberRetired => membership::MEMBER_RETIRED,
+    ReplacedOnce => membership::REPLACED_ONCE,
     MembershipFirst => membership::MEMBERSHIP_FIRST,
     MembershipQuorum => membership::MEMBERSHIP_QUORUM,
     MembershipSupported => membership::MEMBERSHIP_SUPPORTED,

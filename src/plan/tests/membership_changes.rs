@@ -336,6 +336,34 @@ fn a_corrupt_member_leaves_before_its_alarm_is_disarmed() {
 }
 
 #[test]
+fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
+    let alarmed = healthy("3.5.33").managed().down("m3").alarm("CORRUPT", 3);
+    let plan = alarmed.every_etcd(|etcd| etcd.unhealthy = Some("ALARM CORRUPT".to_owned())).changed(&["m1", "m3"]);
+    assert!(outline(&plan).starts_with("remove m3, retire m3, remove m1"), "{}", outline(&plan));
+}
+
+#[test]
+fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
+    use membership::RunOutcome::{Failed, Succeeded, Unfinished};
+    let upgrading = || healthy("3.4.45").managed().to("3.5.33").by(&["3.4.45"]);
+    let (replacement, upgrade) = (upgrading().changed(&["m1"]), upgrading().plan().unwrap());
+    let is_done = |now: Situation, outcome| {
+        let runs = [(&upgrade, outcome), (&replacement, Succeeded)];
+        let history = membership::History::from_runs(&now.cluster, runs.into_iter());
+        let (done, left) = history.split_done(&[name("m1"), name("m2")], &now.inventory);
+        assert!(left.contains(&name("m2")));
+        done == [name("m1")]
+    };
+    assert!(is_done(upgrading().down("m3"), Unfinished));
+    assert!(is_done(upgrading().down("m1"), Unfinished), "the upgrade has stopped it");
+    assert!(is_done(upgrading(), Failed));
+    assert!(!is_done(upgrading().down("m1"), Failed), "it does not start");
+    assert!(!is_done(upgrading().alarm("CORRUPT", 1), Unfinished));
+    assert!(!is_done(upgrading(), Succeeded), "that apply is over");
+    assert!(!is_done(upgrading().setting("snapshot-count", "9"), Unfinished), "this is another apply");
+}
+
+#[test]
 fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
     let list = "m1=http://10.0.0.11:2380,m2=http://10.0.0.12:2380";
     let shrunk = || healthy("3.5.33").started_with("--snapshot-count=9").absent("m3");

@@ -133,6 +133,15 @@ fn an_interrupted_recovery_keeps_its_survivor() {
 }
 
 #[test]
+fn an_interrupted_recovery_waits_for_the_host_of_its_survivor() {
+    let situation = all_down().unreachable("m1");
+    let request = Request { forced: Some(name("m1")), ..with_logs(&[(2, 10), (3, 10)]) };
+    assert_eq!(situation.not_recovered(&request), "host-reachable");
+    let plan = situation.recovery(&Request { lost: vec![name("m1")], ..request }).unwrap();
+    assert_eq!(plan.survivor().unwrap().0, &name("m2"));
+}
+
+#[test]
 fn a_full_database_does_not_prevent_a_recovery() {
     let full = all_down().facts("m1", |facts| facts.data_dir.db_size = Some(crate::units::Bytes::mebi(2049)));
     let plan = full.recovery(&with_logs(&[(1, 90)])).unwrap();

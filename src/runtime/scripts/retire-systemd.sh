@@ -1,10 +1,12 @@
 # Disables a stopped unit and moves its data aside. Arguments: UNIT DATA WAL ID RELOAD [FILE...].
 #
-# The FILEs are moved aside too, in order. The unit is disabled first, so that a reboot never starts it without data.
+# The FILEs are moved aside too, in order. The unit is disabled first, so that a reboot never starts it without data. It is
+# then stopped again, because a reboot since the last stop may have left it waiting to be restarted.
 main() {
     service=$1 data=$2 wal=$3 id=$4 reload=$5
     shift 5
     output=$(systemctl disable --no-reload -- "$service" 2>&1) || refuse failed "disabling $service: $output"
+    output=$(with_timeout 20 systemctl stop -- "$service" 2>&1) || refuse failed "stopping $service: $output"
     systemctl reset-failed -- "$service" >/dev/null 2>&1
     rm -f -- "$(joining_drop_in "$service")"
     move_data_aside "$data" "$wal"

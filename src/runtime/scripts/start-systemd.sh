@@ -1,7 +1,9 @@
 # Starts a unit and watches it for a limited time. A Type=notify unit is ready when systemctl returns. Arguments: UNIT
-# SECONDS LINES.
+# SECONDS LINES [joining].
 main() {
     unit=$1 seconds=$2 lines=$3
+    # A reboot removes the drop-in. Without it, a member that has no data would found a cluster.
+    [ -z "${4-}" ] || [ -e "$(joining_drop_in "$unit")" ] || refuse failed "the options for $unit to join are gone, so it was not started"
     find_log_file "$unit"
     log_offset=$log_size
     now

@@ -101,7 +101,8 @@ impl MemberRuntime for SystemdMember<'_> {
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         run_script(self.host, scripts::START_JOINING, &[self.unit, &quote_for_unit(more)], MARGIN).await?;
-        self.start(watch).await
+        let args = [self.unit, &seconds(watch), LAST_LINES, "joining"];
+        started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
     }
 
     async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {

@@ -2,6 +2,7 @@
 
 use crate::journal::{Ending, Entry};
 use crate::plan::Held;
+use crate::plan::membership::{History, RunOutcome};
 use crate::plan::model::Kind;
 use crate::session::Session;
 use crate::session::records::{changing_runs, has_succeeded};
@@ -11,6 +12,14 @@ impl Session {
     pub(in crate::session) fn was_interrupted(&self) -> bool {
         let newest = changing_runs(&self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
         newest.and_then(|(_, run)| run.ok()).is_some_and(|run| !run.journal.lines.is_empty() && !has_succeeded(&run))
+    }
+
+    /// An unreadable run hides the ones before it.
+    pub(in crate::session) fn membership_history(&self) -> History {
+        let runs = changing_runs(&self.state, &self.cluster.name).into_iter().flatten();
+        let started = runs.map_while(|(_, run)| run.ok()).filter(|run| !run.journal.lines.is_empty());
+        let runs = started.map_while(|run| Some((run.plan.ok()?, RunOutcome::of_journal(&run.journal.lines))));
+        History::from_runs(&self.cluster, runs)
     }
 
     /// Like [`Self::was_interrupted`], but only for a rollback.

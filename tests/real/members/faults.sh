@@ -8,7 +8,7 @@
 # shellcheck source=tests/specs/members.sh
 . "$TESTS/specs/members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
 use_members_spec faults 3.5.33 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 start_writer all "$(endpoints)" --api v3
@@ -33,4 +33,17 @@ for operation in retire add start promote; do
   has_voters m1 m2 m3
   again=()
 done
+
+log "killed in the upgrade that follows a replacement, with another member down"
+mixed=(apply -auto-approve -replace=m2 -var release=3.6.14)
+before=$(journals)
+in_background "${mixed[@]}"
+wait_for 60 "the upgrade's journal" started_or_exited "$((before + 1))"
+journal_reaches "$RUN" 1 "$(entry_of outcome stop)"
+kill -9 "$RUN"
+wait "$RUN" 2>/dev/null || true
+wait_for 60 "the host scripts have exited" scripts_exited
+run_expect 0 quorate "${mixed[@]}"
+assert_contains "$OUT$ERR" "m2 is not replaced again"
+at_version 3.6.14
 stop_writer all

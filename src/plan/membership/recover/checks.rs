@@ -58,6 +58,7 @@ pub fn choose<'a>(
     // Of equal logs, prefer that of a member that is known to run. The sort is stable, so the spec's order comes last.
     survivors.sort_by_key(|survivor| Reverse((survivor.commit, survivor.member.etcd().is_some())));
 
+    check_forced_is_known(survey, request, findings);
     let named = |name: &MemberName| survivors.iter().find(|survivor| survivor.name() == name);
     let chosen = match (&request.from, request.forced.as_ref().and_then(named)) {
         (Some(name), _) => named(name).map(|it| Survivor { reason: "-from names it", ..it.clone() }),
@@ -91,6 +92,22 @@ pub fn choose<'a>(
     survivors.retain(|other| other.cluster_id == chosen.cluster_id);
     warn_of_loss((&chosen, &survivors), &voters, findings);
     Some(chosen)
+}
+
+/// The survivor of an unfinished recovery may be serving alone, and the members that were joining it have only part of
+/// its data.
+fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &mut Findings) {
+    let forced = request.forced.as_ref().filter(|name| !request.lost.contains(name));
+    let Some(member) = forced.and_then(|name| survey.member(name)).filter(|member| member.host().is_none()) else {
+        return;
+    };
+    let name = &member.view.name;
+    let text = RefusalText {
+        seen: format!("the unfinished recovery started from {name}, whose host is unreachable"),
+        must: "a recovery continues from the same member, which may have accepted writes".to_owned(),
+        fix: format!("make that host reachable. If it is gone, run the command again with -lost={name}"),
+    };
+    findings.refuse(PlanRule::HostReachable, Some(member.view), text, None);
 }
 
 /// A member that an unfinished recovery has forced has a quorum of one, and still has to be restarted.
