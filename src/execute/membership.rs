@@ -274,7 +274,7 @@ impl<'w> Task<'_, 'w> {
         let watch = member.runtime.start_watch(timeout);
         let outcome = match arguments {
             [] => member.runtime.start(watch).await?,
-            arguments => member.runtime.start_joining(arguments, watch).await?,
+            arguments => member.runtime.start_retired(arguments, watch).await?,
         };
         let pid = match outcome {
             StartOutcome::Running(process) => process.pid,

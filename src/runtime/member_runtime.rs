@@ -52,6 +52,12 @@ pub(crate) trait MemberRuntime: Send + Sync {
         self.start_joining(more, watch).await
     }
 
+    /// Like [`Self::start_joining`], for a service that was retired. Once the member has data, this may already do the work
+    /// of [`Self::enable`] and [`Self::end_joining`].
+    async fn start_retired(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start_joining(more, watch).await
+    }
+
     async fn log_cursor(&self) -> Result<LogCursor, RuntimeError> {
         self.read_log("", 1).await.map(|read| read.cursor)
     }
@@ -71,7 +77,7 @@ pub(crate) enum RetiredService {
     /// What [`MemberRuntime::create`] made is moved aside with the data.
     MovedAside,
     Kept,
-    /// It is kept, and this run starts it again with [`MemberRuntime::start_joining`].
+    /// It is kept, and this run starts it again with [`MemberRuntime::start_retired`].
     Reused,
 }
 

@@ -67,7 +67,7 @@ scripts! {
     LISTEN_PORT = "listen on a peer port", ["lib-common.sh", "listen-port.sh"];
     RETIRE_PROCESS = "retire the member", ["lib-common.sh", "lib-replace.sh", "lib-retire.sh", "retire-process.sh"];
     RETIRE_SYSTEMD = "retire the member", ["lib-common.sh", "lib-systemd.sh", "lib-replace.sh", "lib-retire.sh", "retire-systemd.sh"];
-    ENABLE_SYSTEMD = "enable the unit", ["lib-common.sh", "enable-systemd.sh"];
+    ENABLE_SYSTEMD = "enable the unit", ["lib-common.sh", "lib-systemd.sh", "enable-systemd.sh"];
     PULL_IMAGE = "pull the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "pull-image.sh"];
     UNPACK_IMAGE = "check the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "unpack-image.sh"];
     STAGE_IMAGE = "stage the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];

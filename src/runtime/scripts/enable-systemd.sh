@@ -1,8 +1,10 @@
-# Makes a unit start at boot. Arguments: UNIT.
+# Makes a unit start at boot, unless its start has done that and removed the options to join. Arguments: UNIT.
 #
-# A reload is slow, and follows anyway when the join options are removed.
+# A reload is slow, and follows anyway when those options are removed.
 main() {
-    output=$(systemctl enable --no-reload -- "$1" 2>&1) || refuse failed "enabling $1: $output"
+    if [ -e "$(joining_drop_in "$1")" ] || ! systemctl --quiet is-enabled -- "$1"; then
+        output=$(systemctl enable --no-reload -- "$1" 2>&1) || refuse failed "enabling $1: $output"
+    fi
     finish ok
 }
 main "$@" </dev/null

@@ -153,3 +153,10 @@ report_unit() {
 joining_drop_in() { # UNIT
     printf '/run/systemd/system/%s.d/zz-quorate-joining.conf' "$1"
 }
+
+remove_joining_drop_in() { # UNIT
+    drop_in=$(joining_drop_in "$1")
+    rm -f -- "$drop_in" || return
+    rmdir -- "${drop_in%/*}" 2>/dev/null
+    systemctl daemon-reload
+}

@@ -51,9 +51,7 @@ start_once() { # UNIT SECONDS
         esac
         now
     done
-    output=$(rm -f -- "$drop_in" 2>&1) || refuse_failed "removing $drop_in" "$output"
-    rmdir -- "${drop_in%/*}" 2>/dev/null
-    output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
+    output=$(remove_joining_drop_in "$1" 2>&1) || refuse_failed "removing $drop_in" "$output"
     [ "$code" = 0 ] || refuse failed "starting $1: $problem"
 }
 

@@ -1,5 +1,7 @@
 # Starts a unit and watches it for a limited time. A Type=notify unit is ready when systemctl returns. Arguments: UNIT
-# SECONDS LINES [joining].
+# SECONDS LINES [joining [WAL]].
+#
+# With WAL, the unit is enabled and loses its options to join as soon as that directory has a log.
 main() {
     unit=$1 seconds=$2 lines=$3
     # A reboot removes the drop-in. Without it, a member that has no data would found a cluster.
@@ -8,7 +10,9 @@ main() {
     log_offset=$log_size
     now
     start_time=$now
+    if [ -n "${5-}" ]; then end_joining_early "$unit" "$5" >/dev/null 2>&1 & fi
     start_unit
+    [ -z "${5-}" ] || wait "$!" || refuse failed "removing the options to join from $unit, or reloading systemd, failed"
     # Earlier starts count toward the start limit. systemd does not report that the limit blocked this start, because
     # the result stays that of the previous failure. Detect it by the fact that no process has started since.
     if [ "$prop_active" = failed ] && [ "$((${prop_started:-0} / 10000))" -lt "$start_time" ]; then
@@ -56,6 +60,20 @@ main() {
     journalctl ${prop_namespace:+"--namespace=$prop_namespace"} -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null | newest_lines "$lines" | emit_lines log
     report_log_file "$log_offset" "$lines"
     finish ok
+}
+
+# A member with a WAL ignores the options to join. A reload is slow, so it runs while the member catches up.
+end_joining_early() { # UNIT WAL
+    set +f
+    for _ in 1 2 3 4 5 6 7 8 9 10; do
+        short_sleep 1
+        for file in "$2"/*.wal; do
+            [ -f "$file" ] || continue
+            systemctl enable --no-reload -- "$1" || return 0
+            remove_joining_drop_in "$1"
+            return
+        done
+    done
 }
 
 start_unit() {

@@ -69,6 +69,15 @@ pub(super) struct SystemdMember<'a> {
     pub unit: &'a str,
 }
 
+impl SystemdMember<'_> {
+    /// Starts the unit with more arguments. They are removed once the directory `wal`, if one is given, has a log.
+    async fn join(&self, more: &[String], watch: Duration, wal: &str) -> Result<StartOutcome, RuntimeError> {
+        run_script(self.host, scripts::START_JOINING, &[self.unit, &quote_for_unit(more)], MARGIN).await?;
+        let args = [self.unit, &seconds(watch), LAST_LINES, "joining", wal];
+        started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
+    }
+}
+
 #[async_trait]
 impl MemberRuntime for SystemdMember<'_> {
     fn installer(&self) -> &dyn Installer {
@@ -100,9 +109,12 @@ impl MemberRuntime for SystemdMember<'_> {
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        run_script(self.host, scripts::START_JOINING, &[self.unit, &quote_for_unit(more)], MARGIN).await?;
-        let args = [self.unit, &seconds(watch), LAST_LINES, "joining"];
-        started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
+        self.join(more, watch, "").await
+    }
+
+    async fn start_retired(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let wal = self.site.wal_dir.clone().unwrap_or_else(|| format!("{}/member/wal", self.site.data_dir));
+        self.join(more, watch, &wal).await
     }
 
     async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
