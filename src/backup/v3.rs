@@ -62,9 +62,10 @@ pub(super) async fn save(
         }
     };
     let facts = client.snapshot(&mut file, &progress).await?;
-    file.get_ref().sync_all().await.map_err(|error| BackupError::file(&path, &error))?;
-    // Read the file back, to verify what is actually on disk.
-    let stored = snapshot::verify(&path, Some(facts.sha256)).await?;
+    // Read the file back to verify what was written, while it is being synced.
+    let (synced, stored) = tokio::join!(file.get_ref().sync_all(), snapshot::verify(&path, Some(facts.sha256)));
+    synced.map_err(|error| BackupError::file(&path, &error))?;
+    let stored = stored?;
     checks.push(Check {
         what: "snapshot hash".to_owned(),
         result: format!("{} bytes, SHA-256 {} as sent by etcd", stored.size.0, stored.sha256),

@@ -62,11 +62,12 @@ last_start() { # UNIT
 # Prints the unit's command as systemd reports it, with each word quoted. `%` specifiers are expanded from systemd 233
 # on, and `$` variables are not. Prints nothing unless there is exactly one command.
 own_command() { # UNIT
-    version=$(systemctl --version 2>/dev/null | awk 'NR == 1 { print $2 + 0 }')
     set -- "$(busctl --no-pager call org.freedesktop.systemd1 /org/freedesktop/systemd1 \
         org.freedesktop.systemd1.Manager LoadUnit s "$1" 2>/dev/null)"
     object=${1#*\"}
-    busctl --no-pager get-property org.freedesktop.systemd1 "${object%\"*}" org.freedesktop.systemd1.Service ExecStart 2>/dev/null |
+    start=$(busctl --no-pager get-property org.freedesktop.systemd1 "${object%\"*}" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)
+    case $start in *%*) version=$(systemctl --version 2>/dev/null | awk 'NR == 1 { print $2 + 0 }') ;; esac
+    printf '%s\n' "$start" |
         awk -v version="${version:-999}" '$2 == 1 {
             rest = $0
             while (match(rest, /"([^"\\]|\\.)*"/)) {
