@@ -12,7 +12,7 @@ QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-runs=${1:-3} version=${2:-3.5.33} megabytes=${3:-40} tls=("${@:4}")
+runs=${1:-15} version=${2:-3.5.33} megabytes=${3:-40} tls=("${@:4}")
 need_root
 [[ $QUORATE_PROFILE != release ]] || (cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version" >/dev/null
