@@ -51,6 +51,8 @@ use choose::choose_cluster;
 
 pub use clean::{Cleaned, Cleaning, Place};
 pub use error::SessionError;
+#[cfg(any(test, feature = "sim"))]
+pub(crate) use history::outcome_after;
 pub use import::{Imported, import};
 pub use locks::{is_here, run_under_way, this_process};
 pub(crate) use migrate::Migrated;

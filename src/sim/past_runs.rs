@@ -4,7 +4,7 @@ use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::plan::membership::{History, RunOutcome};
 use crate::plan::model::{Kind, Plan};
 use crate::plan::rollback::LastRun;
-use crate::session::changes;
+use crate::session::{changes, outcome_after};
 use crate::sim::replacement_files::run_id;
 use crate::spec::model::Cluster;
 use crate::units::ClusterName;
@@ -39,7 +39,7 @@ impl PastRuns {
         let is_relevant = matches!(plan.kind, Kind::Membership | Kind::Recover) || !self.outcomes.is_empty();
         match (entry, self.outcomes.last_mut()) {
             (Entry::RunStarted { .. }, _) if is_relevant => self.outcomes.push((plan.clone(), RunOutcome::Unfinished)),
-            (Entry::RunEnded { ending }, Some((_, outcome))) => *outcome = RunOutcome::of_ending(ending),
+            (Entry::RunEnded { .. }, Some((_, outcome))) => *outcome = outcome_after(entry),
             _ => {}
         }
         let Some((_, _, lines)) = self.writes_to.and_then(|place| self.runs.get_mut(place)) else { return };

@@ -2,7 +2,6 @@
 
 use std::borrow::Borrow;
 
-use crate::journal::{Ending, Entry, Line};
 use crate::observe::inventory::{Alarm, Inventory};
 use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::survey::{MemberState, Survey};
@@ -16,23 +15,6 @@ pub(crate) enum RunOutcome {
     Failed,
     /// It was killed, interrupted or paused.
     Unfinished,
-}
-
-impl RunOutcome {
-    pub fn of_journal(lines: &[Line]) -> Self {
-        match lines.last().map(|line| &line.entry) {
-            Some(Entry::RunEnded { ending }) => Self::of_ending(ending),
-            _ => Self::Unfinished,
-        }
-    }
-
-    pub fn of_ending(ending: &Ending) -> Self {
-        match ending {
-            Ending::Succeeded => Self::Succeeded,
-            Ending::Failed { .. } => Self::Failed,
-            Ending::Held { .. } | Ending::Interrupted { .. } => Self::Unfinished,
-        }
-    }
 }
 
 #[derive(Debug, Default)]

@@ -7,6 +7,15 @@ use crate::plan::model::Kind;
 use crate::session::Session;
 use crate::session::records::{changing_runs, has_succeeded};
 
+/// Returns the outcome of a run whose journal ends with this entry.
+pub(crate) fn outcome_after(entry: &Entry) -> RunOutcome {
+    match entry {
+        Entry::RunEnded { ending: Ending::Succeeded } => RunOutcome::Succeeded,
+        Entry::RunEnded { ending: Ending::Failed { .. } } => RunOutcome::Failed,
+        _ => RunOutcome::Unfinished,
+    }
+}
+
 impl Session {
     /// Returns whether the latest run that changes the cluster was started but did not succeed.
     pub(in crate::session) fn was_interrupted(&self) -> bool {
@@ -18,7 +27,7 @@ impl Session {
     pub(in crate::session) fn membership_history(&self) -> History {
         let runs = changing_runs(&self.state, &self.cluster.name).into_iter().flatten();
         let started = runs.map_while(|(_, run)| run.ok()).filter(|run| !run.journal.lines.is_empty());
-        let runs = started.map_while(|run| Some((run.plan.ok()?, RunOutcome::of_journal(&run.journal.lines))));
+        let runs = started.map_while(|run| Some((run.plan.ok()?, outcome_after(&run.journal.lines.last()?.entry))));
         History::from_runs(&self.cluster, runs)
     }
 

@@ -5,3 +5,6 @@ mod destruction;
 mod last_run;
 #[cfg(test)]
 mod tests;
+
+#[cfg(any(test, feature = "sim"))]
+pub(crate) use last_run::outcome_after;
