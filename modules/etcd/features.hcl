@@ -18,6 +18,12 @@ feature "forced-start-keeps-applied" {
   sources = ["issue #20055", "code v3.5.33:server/etcdserver/raft.go"]
 }
 
+feature "publish-waits-for-entry" {
+  in      = "3.6+"
+  what    = "A starting member that gets a raft snapshot more than 5,000 entries ahead of its own log serves only once another entry is committed. applySnapshot does not advance the applied index, so the member rejects its own request to publish its name with \"too many requests\". In an idle cluster it repeats that for ever."
+  sources = ["code v3.6.14:server/etcdserver/server.go", "code v3.6.14:server/etcdserver/v3_server.go"]
+}
+
 feature "v3-api" {
   in      = "3.0+"
   what    = "The v3 API (gRPC) is served on the client URLs once the cluster version supports it too. Until then, every call fails with \"etcdserver: not capable\"."

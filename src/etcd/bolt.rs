@@ -34,23 +34,58 @@ pub(super) struct Bolt {
     page_size: u64,
     pages: u64,
     root: u64,
+    used_pages: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Meta {
+    page_size: u64,
+    root: u64,
+    used_pages: u64,
+    transaction: u64,
+}
+
+impl Meta {
+    fn read(file: &File, at: u64) -> Result<Self, BoltError> {
+        let mut page = [0; PAGE_HEADER + 56];
+        file.read_exact_at(&mut page, at)?;
+        let word = |index: usize| field(&page, PAGE_HEADER + 4 * index).map(u32::from_ne_bytes);
+        let long = |index: usize| field(&page, PAGE_HEADER + 8 * index).map(u64::from_ne_bytes);
+        let page_size = u64::from(word(2)?);
+        if word(0)? != MAGIC || word(1)? != FORMAT || page_size < 512 {
+            return Err(BoltError::UnknownFormat);
+        }
+        Ok(Self { page_size, root: long(2)?, used_pages: long(5)?, transaction: long(6)? })
+    }
 }
 
 /// The root page of a bucket.
 pub(super) struct Bucket(Vec<u8>);
 
 impl Bolt {
-    /// A snapshot's two meta pages describe the same transaction, so only the first is read.
+    /// Opens the newer of the two transactions that the meta pages describe.
     pub(super) fn open(file: File) -> Result<Self, BoltError> {
-        let mut meta = [0; PAGE_HEADER + 24];
-        file.read_exact_at(&mut meta, 0)?;
-        let word = |index: usize| field(&meta, PAGE_HEADER + 4 * index).map(u32::from_ne_bytes);
-        let page_size = u64::from(word(2)?);
-        if word(0)? != MAGIC || word(1)? != FORMAT || page_size < 512 {
-            return Err(BoltError::UnknownFormat);
+        let first = Meta::read(&file, 0)?;
+        let second = Meta::read(&file, first.page_size).ok().filter(|second| second.transaction > first.transaction);
+        let Meta { root, used_pages, .. } = second.unwrap_or(first);
+        Ok(Self { pages: file.metadata()?.len() / first.page_size, file, page_size: first.page_size, root, used_pages })
+    }
+
+    /// Reads every page of every top-level bucket.
+    pub(super) fn check(&self) -> Result<(), BoltError> {
+        if self.pages < self.used_pages {
+            return Err(BoltError::Corrupt);
         }
-        let root = u64::from_ne_bytes(field(&meta, PAGE_HEADER + 16)?);
-        Ok(Self { pages: file.metadata()?.len() / page_size, file, page_size, root })
+        let mut names = Vec::new();
+        self.scan_backwards(&Bucket(self.page(self.root)?), |name, _| {
+            names.push(String::from_utf8_lossy(name).into_owned());
+            ControlFlow::<()>::Continue(())
+        })?;
+        for name in names {
+            let bucket = self.bucket(&name)?.ok_or(BoltError::Corrupt)?;
+            self.scan_backwards(&bucket, |_, _| ControlFlow::<()>::Continue(()))?;
+        }
+        Ok(())
     }
 
     pub(super) fn bucket(&self, name: &str) -> Result<Option<Bucket>, BoltError> {

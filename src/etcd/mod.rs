@@ -45,6 +45,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use admin::EtcdAdmin;
+pub(crate) use bolt::BoltError;
 pub use client::Client;
 pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
 pub(crate) use error::quote_untrusted;

@@ -12,7 +12,7 @@ use prost::Message as _;
 
 use super::bolt::{Bolt, BoltError, Bucket, field};
 use super::grpc::pb;
-use crate::units::{Minor, Revision};
+use crate::units::{MemberId, Minor, RaftIndex, Revision};
 
 /// One key is sampled for about this many bytes of records, which is half a page.
 const BYTES_PER_SPLIT: u64 = 512 * 1024;
@@ -99,6 +99,22 @@ impl SnapshotDb {
             }
         })?;
         Ok(found.is_some())
+    }
+
+    /// Fails if the file is truncated, or a page of it is unreadable.
+    pub(crate) fn check_pages(&self) -> Result<(), BoltError> {
+        self.bolt.check()
+    }
+
+    /// Returns the last raft entry that the database contains.
+    pub(crate) fn applied_index(&self) -> Result<RaftIndex, BoltError> {
+        let index = self.value("meta", "consistent_index")?.map(|bytes| field(&bytes, 0)).transpose()?;
+        Ok(RaftIndex(index.map_or(0, u64::from_be_bytes)))
+    }
+
+    pub(crate) fn is_learner(&self, member: MemberId) -> Result<bool, BoltError> {
+        let entry = self.value("members", &format!("{:x}", member.0))?.unwrap_or_default();
+        Ok(serde_json::from_slice::<serde_json::Value>(&entry).is_ok_and(|entry| entry["isLearner"] == true))
     }
 
     fn value(&self, bucket: &str, key: &str) -> Result<Option<Vec<u8>>, BoltError> {

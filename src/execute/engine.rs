@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::knowledge::RestoreMeans;
-use crate::plan::model::{Action, Gate, MemberAction, Operation, Plan, Step, StepId};
+use crate::plan::model::{Action, Gate, MemberAction, MembershipChange, Operation, Plan, Step, StepId};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Minor};
 
@@ -210,7 +210,17 @@ impl<'p> Engine<'p> {
         if let Some((step, Failure { reason, todo })) = self.stalled.clone() {
             return Some(Ending::Failed { step, reason, rolled_back: None, todo });
         }
-        self.stop_requested.clone().map(|signal| Ending::Interrupted { signal })
+        self.stop_requested.clone().filter(|_| !self.is_forcing()).map(|signal| Ending::Interrupted { signal })
+    }
+
+    /// Returns whether a recovery has stopped members, and its survivor does not serve yet.
+    fn is_forcing(&self) -> bool {
+        let has = |is_done: bool, is_wanted: fn(&MembershipChange) -> bool| {
+            let mut steps = self.plan.steps().filter(|step| self.done.contains(&step.id) == is_done);
+            steps.any(|step| step.membership_change().is_some_and(|(_, change)| is_wanted(change)))
+        };
+        has(true, |change| matches!(change, MembershipChange::Suspend(_)))
+            && has(false, |change| matches!(change, MembershipChange::ForceNewCluster { .. }))
     }
 
     /// Returns the member that was stopped and has not been restarted, if there is one.
@@ -236,6 +246,9 @@ impl<'p> Engine<'p> {
     fn pauses_before(&self, step: &Step, at_target: &[MemberName]) -> bool {
         if let Action::Certificates(action) = &step.action {
             return action.pauses;
+        }
+        if let Some((_, change)) = step.membership_change() {
+            return *change == MembershipChange::Hold;
         }
         let is_left = |other: &Step| self.member_of(other.id).is_some_and(|member| !at_target.contains(&member));
         let is_last = matches!(step.action, Action::Member(_)) && !self.other_members_of_rung(step).any(is_left);

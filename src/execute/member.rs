@@ -14,6 +14,7 @@ use crate::execute::observer::Observer;
 use crate::execute::pending::PendingResponses;
 use crate::execute::settings;
 use crate::journal::{Detail, EffectResult};
+use crate::knowledge::fatal_message;
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step, StepId};
 use crate::runtime::{
@@ -351,7 +352,13 @@ pub(super) async fn start_member(
     let member = performer.world.member(&action.member)?;
     observer.forget(&action.member);
     let watch = member.runtime.start_watch(timeout.duration());
-    match member.runtime.start(watch).await? {
+    let start = member.runtime.start(watch);
+    // Only a member that has been down for a while is far enough behind to get a snapshot.
+    let outcome = match action.only_starts() {
+        true => super::nudge::while_starting(performer.world, (&action.member, &action.to), start).await,
+        false => start.await,
+    };
+    match outcome? {
         StartOutcome::Running(started) => {
             // Waiting will not make this process run the binary that is now at its path.
             if started.exe_replaced {
@@ -371,6 +378,9 @@ pub(super) async fn start_member(
 
 /// Describes in one sentence how a member died.
 pub fn describe_death(member: &MemberName, death: &Death) -> String {
+    if let Some(fatal) = fatal_message(&death.log) {
+        return format!("{member} exits at startup: {fatal}");
+    }
     let exit = death.exit.map_or_else(
         // It may have been waiting for something that never happened.
         || "did not start".to_owned(),
@@ -382,6 +392,11 @@ pub fn describe_death(member: &MemberName, death: &Death) -> String {
     });
     let details = if death.said.is_empty() { String::new() } else { format!("; {}", death.said.join("; ")) };
     format!("{member} {exit}{unit}{details}")
+}
+
+/// Appends the message with which etcd exited, if the log has one.
+pub(super) fn with_fatal_message(text: String, log: &[String]) -> String {
+    fatal_message(log).map_or_else(|| text.clone(), |fatal| format!("{text}: {fatal}"))
 }
 
 #[doc(hidden)]

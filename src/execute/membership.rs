@@ -1,6 +1,7 @@
 //! Adds and removes members. Every request to change the member list is preceded by a fresh check of the step's gates,
 //! and its result is read from the member list, because etcd may apply a request that it reports as failed.
 
+mod join;
 mod recover;
 
 use std::time::Duration;
@@ -9,15 +10,14 @@ use crate::etcd::{EtcdError, MemberRequest};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::environment::MemberHandle;
-use crate::execute::event::Event;
 use crate::execute::gates::{GateObservation, judge};
-use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, describe_death};
+use crate::execute::member::LEADER_TRANSFER_TIMEOUT;
 use crate::execute::observer::Observer;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::inventory::ListedMember;
-use crate::plan::model::{Action, Gate, Joining, MembershipChange, MembershipOperation, Retirement, Step};
+use crate::plan::model::{Action, Gate, MembershipChange, MembershipOperation, Retirement, Step};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::runtime::{DataPaths, Digest, MemberNow, RetiredService, Room, StartOutcome, StopOutcome};
+use crate::runtime::{DataPaths, RetiredService, Room, StopOutcome};
 use crate::units::{Hinted, MemberId, MemberName};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -66,9 +66,22 @@ pub(super) async fn perform(
             super::settings::install(performer, task.name, (version, version), change).await
         }
         (Op::DisarmCorrupt, MembershipChange::DisarmCorrupt { members }) => task.disarm_corrupt(members).await,
-        (Op::Stop, MembershipChange::CopyAside { .. }) => task.stop_survivor(observer).await,
-        (Op::CopyData, MembershipChange::CopyAside { size }) => task.copy_data(*size).await,
+        (Op::Trial, MembershipChange::Trial(trial)) => task.trial(trial, observer).await,
+        (Op::Suspend, MembershipChange::Suspend(_)) => {
+            let result = task.suspend(observer).await;
+            Ok(task.resume_if_failed(result, observer).await)
+        }
+        (Op::Stop, MembershipChange::CopyAside { .. }) => {
+            // A reboot may have started it again.
+            let result = task.stop(observer).await.map(|()| done(Detail::Nothing));
+            Ok(task.resume_if_failed(result, observer).await)
+        }
+        (Op::CopyData, MembershipChange::CopyAside { size }) => {
+            let result = task.copy_data(*size).await;
+            Ok(task.resume_if_failed(result, observer).await)
+        }
         (Op::Force, MembershipChange::ForceNewCluster { arguments, .. }) => task.force(arguments, observer).await,
+        (Op::MoveBack, MembershipChange::MoveBack { run }) => task.move_back(run, observer).await,
         (Op::Restart, MembershipChange::ForceNewCluster { .. }) => task.restart(observer).await,
         _ => Err(ExecuteError::WrongStep { step: step.id }),
     }
@@ -86,11 +99,6 @@ impl<'w> Task<'_, 'w> {
             _ => None,
         });
         voters.unwrap_or_default()
-    }
-
-    /// Returns the member's entry in the list of any peer.
-    fn entry<'o>(&self, joining: &Joining, observation: &'o GateObservation) -> Option<&'o ListedMember> {
-        self.peers().iter().find_map(|peer| find(&observation.members.get(peer)?.known()?.members, joining))
     }
 
     async fn transfer_leadership(
@@ -221,148 +229,4 @@ impl<'w> Task<'_, 'w> {
         };
         Ok(self.member()?.runtime.retire(paths, service, self.performer.run).await?)
     }
-
-    async fn add(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
-        let request = MemberRequest::Add { peer_urls: &joining.peer_urls, as_learner: joining.as_learner };
-        let is_listed = |list: &[ListedMember]| find(list, joining).is_some();
-        let observation = self.change_list(request, &self.step.before, is_listed, observer).await?;
-        // Only a member that has never started may start without data.
-        match self.entry(joining, &observation) {
-            Some(entry) if entry.name.is_empty() => Ok(done(Detail::JoinedCluster { id: entry.id })),
-            _ => Ok(EffectResult::Refused {
-                reason: format!("a member with the peer URL of {} was added and started outside this run", self.name),
-                todo: vec!["check the member list with `quorate status`".to_owned()],
-            }),
-        }
-    }
-
-    async fn start(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
-        let runtime = &self.member()?.runtime;
-        if !joining.first_start.is_empty() {
-            let first = self.start_with(&joining.first_start).await?;
-            if !matches!(first, EffectResult::Done { .. }) {
-                return Ok(first);
-            }
-            runtime.enable().await?;
-            runtime.end_joining().await?;
-            if !joining.bypasses_config_file() {
-                return Ok(first);
-            }
-            // The restart shows that its config file works, while the cluster does not depend on it yet.
-            if !joining.as_learner {
-                // It already votes, so it is stopped only while all others are healthy.
-                let obstacle = |observation: &GateObservation| {
-                    let judgement = judge(&self.step.after, observation, Duration::MAX);
-                    (!judgement.passes()).then(|| judgement.waiting.join("; "))
-                };
-                if let Err((reasons, waited)) = self.wait_for(obstacle, observer).await {
-                    let reason = format!("{} was not restarted: {reasons}, after {waited:.0?}", self.name);
-                    return Ok(EffectResult::failed(&reason, Vec::new()));
-                }
-            }
-            self.stop(observer).await?;
-        }
-        observer.forget(self.name);
-        self.start_with(&[]).await
-    }
-
-    /// Starts the member and waits until it responds, which it does only after it has applied the log up to its start.
-    async fn start_with(&self, arguments: &[String]) -> Result<EffectResult, ExecuteError> {
-        let (member, world) = (self.member()?, self.performer.world);
-        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
-        (self.performer.events)(Event::slow_operation(self.step.id, format!("starting {}", self.name), Some(timeout)));
-        let watch = member.runtime.start_watch(timeout);
-        let outcome = match arguments {
-            [] => member.runtime.start(watch).await?,
-            arguments => member.runtime.start_retired(arguments, watch).await?,
-        };
-        let pid = match outcome {
-            StartOutcome::Running(process) => process.pid,
-            StartOutcome::Died(death) => {
-                return Ok(EffectResult::failed(&describe_death(self.name, &death), death.log));
-            }
-        };
-        while member.client.version().await.is_err() {
-            let has_exited = matches!(member.runtime.is_running(Digest::Skip).await?, MemberNow::Stopped { .. });
-            if has_exited || started.elapsed() > timeout {
-                return Err(ExecuteError::NotJoined { member: self.name.clone(), waited: started.elapsed() });
-            }
-            world.clock.sleep(POLL_INTERVAL).await;
-        }
-        Ok(done(Detail::Started { pid }))
-    }
-
-    async fn promote(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
-        let world = self.performer.world;
-        let (started, within) = (world.clock.stopwatch(), world.cluster.rollout.catch_up_timeout);
-        let what = format!("waiting for {} to catch up", self.name);
-        (self.performer.events)(Event::slow_operation(self.step.id, what, Some(within.duration())));
-        let id = loop {
-            let observation = observer.observation(&[], false).await;
-            let is_ready = self.has_caught_up(&observation).await?;
-            if let Some(entry) = self.entry(joining, &observation).filter(|entry| is_ready && !entry.name.is_empty()) {
-                break entry.id;
-            }
-            let has_exited =
-                matches!(self.member()?.runtime.is_running(Digest::Skip).await?, MemberNow::Stopped { .. });
-            if has_exited || started.elapsed() > within.duration() {
-                return Err(ExecuteError::NotJoined { member: self.name.clone(), waited: started.elapsed() });
-            }
-            world.clock.sleep(POLL_INTERVAL).await;
-        };
-        let is_voter = |list: &[ListedMember]| list.iter().any(|listed| listed.id == id && !listed.is_learner);
-        self.change_list(MemberRequest::Promote(id), &self.step.before, is_voter, observer).await?;
-        Ok(done(Detail::Promoted { id }))
-    }
-
-    /// Removes and retires a member that failed to join, and adds the outcome to the failure.
-    async fn undo_if_failed(
-        &self,
-        result: Result<EffectResult, ExecuteError>,
-        joining: &Joining,
-        observer: &mut Observer<'_>,
-    ) -> EffectResult {
-        let mut result = result.unwrap_or_else(|error| EffectResult::from_error(&error, Vec::new()));
-        if let EffectResult::Failed { reason, .. } = &mut result {
-            let outcome = match self.undo(joining, observer).await {
-                Ok(Some(aside)) if aside.is_empty() => "it was removed from the cluster again".to_owned(),
-                Ok(Some(aside)) => format!("it was removed from the cluster again, and moved to {}", aside.join(", ")),
-                Ok(None) => "it stays in the cluster, because it is already a voter".to_owned(),
-                Err(error) => format!("removing it again also failed: {error}"),
-            };
-            reason.push_str(&format!("; {outcome}"));
-        }
-        result
-    }
-
-    /// Returns `None` if the promotion took effect after all, because the cluster may then depend on the member.
-    async fn undo(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<Option<Vec<String>>, ExecuteError> {
-        // Without a member list, the member would seem to have been removed already.
-        let obstacle = |observation: &GateObservation| {
-            let has_list = observation.responding().any(|(name, _)| self.peers().contains(name));
-            (!has_list).then(|| "no other voter responds".to_owned())
-        };
-        let observation = self.wait_for(obstacle, observer).await;
-        let observation = observation.map_err(|(reasons, waited)| ExecuteError::OthersUnwell {
-            member: self.name.clone(),
-            reasons,
-            waited,
-        })?;
-        match self.entry(joining, &observation) {
-            Some(entry) if joining.as_learner && !entry.is_learner => return Ok(None),
-            Some(entry) => {
-                // The gate of a learner still applies, and keeps it from being removed if a promotion arrives late.
-                let within = self.performer.world.cluster.rollout.gate_timeout;
-                let serving = [Gate::Serving { members: self.peers().to_vec(), within }];
-                let gates = if joining.as_learner { self.step.before.as_slice() } else { serving.as_slice() };
-                self.remove(entry.id, gates, observer).await?;
-            }
-            None => {}
-        }
-        self.retire(&joining.on_failure, false, observer).await.map(Some)
-    }
-}
-
-fn find<'l>(list: &'l [ListedMember], joining: &Joining) -> Option<&'l ListedMember> {
-    list.iter().find(|listed| listed.peer_urls.iter().any(|url| joining.peer_urls.contains(url)))
 }

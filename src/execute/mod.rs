@@ -25,6 +25,7 @@ mod logs;
 mod manual_recovery;
 pub mod member;
 mod membership;
+mod nudge;
 mod observer;
 mod peer_ports;
 mod pending;

@@ -262,6 +262,8 @@ pub enum EffectResult {
 pub enum FailureCause {
     /// Every member exited right after it was started, so none of them has served.
     AllMembersExited,
+    /// A forced start failed, and the survivor has its original data again.
+    Undone,
 }
 
 /// Returns the first signal that asked the run to stop.

@@ -107,6 +107,8 @@ features! {
     NeedsUnsupportedArchSwitch = "needs-unsupported-arch-switch",
     /// Runs on ppc64le without ETCD_UNSUPPORTED_ARCH.
     SupportsPpc64le = "supports-ppc64le",
+    /// After a raft snapshot from the leader, a starting member serves only once another entry is committed.
+    PublishWaitsForEntry = "publish-waits-for-entry",
 }
 
 /// The API that is used to read a member's state and back up its data.

@@ -13,6 +13,7 @@ mod access;
 mod certificates;
 pub(crate) mod config_file;
 mod container;
+pub(crate) mod data_check;
 pub(crate) mod environment_file;
 mod etcd_query;
 mod facts;

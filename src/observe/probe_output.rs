@@ -132,7 +132,12 @@ impl Process {
         if self.argv.get(1).is_some_and(|command| command == "gateway" || command == "grpc-proxy") {
             return false;
         }
-        self.is_etcd || base(&self.exe) || self.argv.first().is_some_and(|first| base(first))
+        !self.is_trial() && (self.is_etcd || base(&self.exe) || self.argv.first().is_some_and(|first| base(first)))
+    }
+
+    /// Whether it is a trial start, which may outlive an interrupted run by a few seconds.
+    pub fn is_trial(&self) -> bool {
+        self.argv.iter().any(|word| word.starts_with("--data-dir=") && word.contains(".quorate-trial-"))
     }
 }
 

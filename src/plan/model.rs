@@ -27,7 +27,7 @@ pub use certificates::{CertificateAction, CertificateChange, CertificateFile};
 pub use gate::Gate;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
-pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement};
+pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
 pub use replace::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
 };
@@ -525,6 +525,8 @@ pub enum Undo {
     AddAgain,
     /// Remove the member again. This is automatic if it fails to join.
     RemoveAgain,
+    /// Start the member again. This is automatic if the recovery fails before its survivor serves.
+    StartAgain,
 }
 
 /// The result of a preflight check.

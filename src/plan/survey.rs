@@ -317,6 +317,10 @@ impl<'a> SurveyedMember<'a> {
             && service.is_some_and(|service| service.is_starting())
     }
 
+    pub fn has_process(&self) -> bool {
+        matches!(self.standing, MemberState::Serving { .. } | MemberState::Silent { .. })
+    }
+
     /// Returns a key that distinguishes the member's process from processes on other hosts.
     fn process(&self) -> Option<(&'a str, Option<(u32, u64)>)> {
         let host = self.host()?;

@@ -136,6 +136,10 @@ impl MemberRuntime for ContainerMember<'_> {
         self.fixed_membership()
     }
 
+    async fn try_start(&self, trial: &super::Trial, timeout: Duration) -> Result<super::TrialOutcome, RuntimeError> {
+        self.installer.try_start(self.site, trial, timeout).await
+    }
+
     /// There is nothing to undo, because no member starts that way.
     async fn end_joining(&self) -> Result<(), RuntimeError> {
         Ok(())

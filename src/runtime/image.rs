@@ -14,8 +14,8 @@ use super::response::{run_script, sanitize};
 use super::site::check_path;
 use super::stage::parse_preflight;
 use super::{
-    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, RuntimeError, Staged, Swap,
-    SwapBack, SwapState, SwapTarget, scripts,
+    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, RuntimeError, Site, Staged,
+    Swap, SwapBack, SwapState, SwapTarget, Trial, TrialOutcome, scripts,
 };
 use crate::host::{Command, Host};
 use crate::observe::inventory::{ContainerFacts, Engine};
@@ -118,6 +118,18 @@ impl<'a> ImageInstaller<'a> {
         let output = self.host.run(&Command::new("cat", &[&format!("{binary}.image")])).await?;
         let record = String::from_utf8_lossy(&output.stdout);
         check_image(record.split_whitespace().nth(1).unwrap_or_default()).map(str::to_owned)
+    }
+
+    /// Makes a trial start of the etcd in the member's image.
+    pub(super) async fn try_start(
+        &self,
+        site: &Site,
+        trial: &Trial,
+        timeout: Duration,
+    ) -> Result<TrialOutcome, RuntimeError> {
+        let name = check_image(self.image.observed.as_deref().unwrap_or_default())?;
+        let own = [self.image.engine.word(), name, &self.image.store, trial.arch()];
+        trial.run((self.host, site), scripts::TRY_IMAGE, (&own, &trial.arguments), timeout).await
     }
 
     /// Saves the etcd of an image, which must have this digest.

@@ -6,8 +6,9 @@ use futures_util::future::BoxFuture;
 use tonic::async_trait;
 
 use super::{
-    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, PortState, RaftSnapshot, Replaced,
-    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
+    Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, PortState, RaftSnapshot, Replaced,
+    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore, Trial, TrialOutcome,
+    TrialProgram,
 };
 use crate::host::Host;
 use crate::observe::inventory::V2Entries;
@@ -56,6 +57,13 @@ pub(crate) trait MemberHost: Send + Sync {
     async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError>;
     async fn inspect_data(&self, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError>;
     async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError>;
+    async fn move_back(&self, site: &Site, from: Aside<'_>, id: &str) -> Result<(), RuntimeError>;
+    async fn try_program(
+        &self,
+        site: &Site,
+        trial: (&Trial, &TrialProgram),
+        timeout: Duration,
+    ) -> Result<TrialOutcome, RuntimeError>;
     async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError>;
     async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>;
     /// See [`wal::v2_entries`].
@@ -160,6 +168,19 @@ impl MemberHost for Host {
 
     async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError> {
         super::set_data_aside(self, at, id).await
+    }
+
+    async fn move_back(&self, site: &Site, from: Aside<'_>, id: &str) -> Result<(), RuntimeError> {
+        super::move_back::move_back(self, site, from, id).await
+    }
+
+    async fn try_program(
+        &self,
+        site: &Site,
+        trial: (&Trial, &TrialProgram),
+        timeout: Duration,
+    ) -> Result<TrialOutcome, RuntimeError> {
+        super::trial::try_program(self, site, trial, timeout).await
     }
 
     async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError> {

@@ -11,7 +11,7 @@ use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, RuntimeError, Service, Site,
-    StartOutcome, StopOutcome, Templates,
+    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome,
 };
 use crate::host::Host;
 use crate::observe::inventory::ContainerFacts;
@@ -45,15 +45,27 @@ pub(crate) trait MemberRuntime: Send + Sync {
     /// Makes the member start at boot again, after [`Self::retire`] has kept its service. Call it before
     /// [`Self::end_joining`].
     async fn enable(&self) -> Result<(), RuntimeError>;
+    /// Makes a trial start with the member's own binary, account and environment.
+    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError>;
+
+    /// Keeps a reboot from starting the member, if its stop does not already do that.
+    async fn disable(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    /// The paths that [`Self::retire`] may move aside besides the data.
+    fn own_files(&self) -> Vec<String> {
+        Vec::new()
+    }
 
     /// Like [`Self::start_joining`], for arguments that a second start must never get. A runtime that writes them down
-    /// removes them as soon as the process exists, without relying on the controller to call [`Self::end_joining`].
+    /// removes them by itself, without relying on the controller to call [`Self::end_joining`].
     async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.start_joining(more, watch).await
     }
 
-    /// Like [`Self::start_joining`], for a service that was retired. Once the member has data, this may already do the work
-    /// of [`Self::enable`] and [`Self::end_joining`].
+    /// Like [`Self::start_joining`], for a service that was retired. It creates a data directory that the member's account
+    /// cannot. Once the member has data, it may already do the work of [`Self::enable`] and [`Self::end_joining`].
     async fn start_retired(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.start_joining(more, watch).await
     }

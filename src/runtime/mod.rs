@@ -25,6 +25,7 @@ mod leftovers;
 mod log;
 mod member_host;
 mod member_runtime;
+mod move_back;
 mod package;
 mod peer_port;
 mod process;
@@ -43,6 +44,7 @@ mod static_pod;
 mod systemd;
 #[cfg(test)]
 mod tests;
+mod trial;
 
 pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
@@ -64,6 +66,7 @@ pub use leftovers::{Leftover, LeftoverKind, Removed, leftovers, remove_leftovers
 pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
 pub(crate) use member_host::MemberHost;
 pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, RetiredService, layout, member_runtime};
+pub(crate) use move_back::{Aside, find_retired};
 pub(crate) use package::owning_package;
 pub(crate) use peer_port::{Listener, PortState};
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
@@ -88,6 +91,8 @@ pub use site::{Service, Site, staged_path, store_dir};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
 pub(crate) use static_pod::render_manifest;
 pub use systemd::{Templates, render_unit};
+pub(crate) use trial::TrialOutcome;
+pub use trial::{Trial, TrialProgram};
 
 #[doc(hidden)]
 #[deprecated = "renamed"]

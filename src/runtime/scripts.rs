@@ -44,8 +44,7 @@ scripts! {
     EMPTY_READY = "inspect the data", ["lib-common.sh", "lib-replace.sh", "stage-empty.sh"];
     UNMARK_REPLACEMENT = "remove the marker file", ["lib-common.sh", "lib-replace.sh", "unmark-replacement.sh"];
     STOP_SYSTEMD = "stop", ["lib-common.sh", "lib-systemd.sh", "stop-systemd.sh"];
-    START_SYSTEMD = "start", ["lib-common.sh", "lib-systemd.sh", "start-systemd.sh"];
-    START_JOINING = "add the join options", ["lib-common.sh", "lib-systemd.sh", "start-joining.sh"];
+    START_SYSTEMD = "start", ["lib-common.sh", "lib-systemd.sh", "lib-once.sh", "start-systemd.sh"];
     END_JOINING = "remove the join options", ["lib-common.sh", "lib-systemd.sh", "end-joining.sh"];
     NOW_SYSTEMD = "check the member", ["lib-common.sh", "lib-systemd.sh", "status-systemd.sh"];
     LOG_SYSTEMD = "read the log", ["lib-common.sh", "lib-systemd.sh", "log-systemd.sh"];
@@ -68,6 +67,13 @@ scripts! {
     RETIRE_PROCESS = "retire the member", ["lib-common.sh", "lib-replace.sh", "lib-retire.sh", "retire-process.sh"];
     RETIRE_SYSTEMD = "retire the member", ["lib-common.sh", "lib-systemd.sh", "lib-replace.sh", "lib-retire.sh", "retire-systemd.sh"];
     ENABLE_SYSTEMD = "enable the unit", ["lib-common.sh", "lib-systemd.sh", "enable-systemd.sh"];
+    DISABLE_SYSTEMD = "disable the unit", ["lib-common.sh", "disable-systemd.sh"];
+    FIND_RETIRED = "find data that was moved aside", ["lib-common.sh", "find-retired.sh"];
+    MOVE_BACK = "move the data back", ["lib-common.sh", "lib-replace.sh", "lib-retire.sh", "move-back.sh"];
+    TRY_PROGRAM = "trial start", ["lib-common.sh", "lib-replace.sh", "lib-user.sh", "lib-trial.sh", "try-program.sh"];
+    TRY_PROCESS = "trial start", ["lib-common.sh", "lib-replace.sh", "lib-trial.sh", "try-process.sh"];
+    TRY_SYSTEMD = "trial start", ["lib-common.sh", "lib-systemd.sh", "lib-once.sh", "lib-replace.sh", "lib-trial.sh", "try-systemd.sh"];
+    TRY_IMAGE = "trial start", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "lib-replace.sh", "lib-trial.sh", "try-image.sh"];
     PULL_IMAGE = "pull the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "pull-image.sh"];
     UNPACK_IMAGE = "check the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "unpack-image.sh"];
     STAGE_IMAGE = "stage the image", ["lib-common.sh", "../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];

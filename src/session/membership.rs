@@ -29,6 +29,8 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Option<Plan>, SessionError> {
         let (creation, cut_off) = (self.creation(), self.membership_history().is_interrupted);
+        let paused = self.paused_at();
+        let held = paused.as_ref();
         let Some(first) = membership::plan(&Input { cut_off, ..self.input(live, creation) }, replace) else {
             self.drop_absent(live);
             return Ok(None);
@@ -45,8 +47,13 @@ impl Session {
         live.found = get(self, live, wanted, events).await?;
         live.count_hidden_v2_keys().await;
         let pins = live.found.pins();
-        let input =
-            Input { releases: &pins, missing_releases: &live.found.missing, cut_off, ..self.input(live, creation) };
+        let input = Input {
+            releases: &pins,
+            missing_releases: &live.found.missing,
+            cut_off,
+            held,
+            ..self.input(live, creation)
+        };
         let mut plan = membership::plan(&input, replace).transpose().map_err(SessionError::Refused)?;
         if let Some(plan) = &mut plan {
             self.add_test_restore_releases(plan, live, events).await?;

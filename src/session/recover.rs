@@ -1,11 +1,22 @@
-//! Plans the recovery from a lost quorum.
+//! Plans the recovery from a lost quorum, and proves the survivors that the planner proposes.
 
-use crate::journal::{Effect, Entry, Line};
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+
+use crate::execute::ExecuteError;
+use crate::execute::event::Event;
+use crate::execute::world::{facts_of, site};
+use crate::host::Host;
+use crate::journal::{Effect, Entry, FailureCause, Line};
+use crate::knowledge::fatal_message;
+use crate::observe::data_check::{self, ReadError};
 use crate::observe::{Purpose, wal};
 use crate::plan::Input;
-use crate::plan::membership::recover::{self, Request};
-use crate::plan::model::{Kind, MembershipOperation};
+use crate::plan::membership::recover::{self, Decision, Proof, Request, Verdict};
+use crate::plan::model::{Kind, MembershipOperation, StepId};
 use crate::plan::rules::PlanRule;
+use crate::runtime::{Refusal, RuntimeError, Site, TrialOutcome, find_retired, member_runtime};
 use crate::session::membership::Scope;
 use crate::session::plan::{Live, Planned};
 use crate::session::records::{changing_runs, has_succeeded};
@@ -15,7 +26,7 @@ use crate::spec::model::Toggle;
 use crate::units::MemberName;
 
 impl Session {
-    /// Observes the cluster and the logs of its members, fetches the survivor's release, and plans.
+    /// Observes the cluster and the logs of its members, proves a survivor, fetches its release, and plans.
     pub(crate) async fn plan_recovery(
         &self,
         from: Option<MemberName>,
@@ -24,29 +35,96 @@ impl Session {
     ) -> Result<Planned, SessionError> {
         let mut live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
         self.observe_new_members(&mut live.observation, &live.hosts).await;
-        let logs = wal::log_ends(&live.observation.inventory, &live.hosts).await;
-        let (request, creation) = (Request { from, lost, logs, forced: self.forced_member() }, self.creation());
-        let decide = |live: &Live| {
+        let (logs, retired) =
+            tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
+        let mut request =
+            Request { from, lost, logs, forced: self.forced_member(), verdicts: BTreeMap::new(), retired };
+        let (creation, mut is_fetched) = (self.creation(), false);
+        loop {
             let (releases, missing_releases) = (&live.found.pins(), &live.found.missing);
-            recover::plan(&Input { releases, missing_releases, ..self.input(live, creation) }, &request)
-        };
-        // Download nothing for a plan that would be refused for other reasons.
-        let mut refusals = decide(&live).err().unwrap_or_default();
-        refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
-        if !refusals.is_empty() {
-            return Err(SessionError::Refused(refusals));
+            let input = Input { releases, missing_releases, ..self.input(&live, creation) };
+            match recover::plan(&input, &request) {
+                Ok(Decision::Prove(name, proof)) => {
+                    let verdict = self.prove(&live, &name, &proof, events).await?;
+                    request.verdicts.insert(name, verdict);
+                }
+                Ok(Decision::Plan(mut plan)) if is_fetched || plan.moves_back().is_some() => {
+                    self.add_test_restore_releases(&mut plan, &mut live, events).await?;
+                    return Ok(Planned { plan: *plan, live });
+                }
+                Err(refusals) if is_fetched => return Err(SessionError::Refused(refusals)),
+                first => {
+                    // Download nothing for a plan that would be refused for other reasons.
+                    let mut refusals = first.err().unwrap_or_default();
+                    refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
+                    if !refusals.is_empty() {
+                        return Err(SessionError::Refused(refusals));
+                    }
+                    let wanted = recover::wanted_releases(&input, &request);
+                    (live.found, is_fetched) = (get(self, &live, wanted, events).await?, true);
+                }
+            }
         }
-        let wanted = recover::wanted_releases(&self.input(&live, creation), &request);
-        live.found = get(self, &live, wanted, events).await?;
-        let mut plan = decide(&live).map_err(SessionError::Refused)?;
-        self.add_test_restore_releases(&mut plan, &mut live, events).await?;
-        Ok(Planned { plan, live })
     }
 
-    /// Returns the member whose forced start was attempted, if the latest runs are unfinished recoveries.
+    async fn prove(
+        &self,
+        live: &Live,
+        name: &MemberName,
+        proof: &Proof,
+        events: Events<'_>,
+    ) -> Result<Verdict, SessionError> {
+        let not_seen = || ExecuteError::NotSeen { member: name.clone() };
+        let (host, site) = self.host_and_site(live, name).ok_or_else(not_seen)?;
+        match proof {
+            Proof::Trial(trial) => {
+                events(Event::slow_operation(StepId(0), format!("starting a copy of the data of {name}"), None));
+                match member_runtime(host, &site).try_start(trial, self.cluster.rollout.ready_timeout.duration()).await
+                {
+                    Ok(TrialOutcome::Served) => Ok(Verdict::Served),
+                    Ok(TrialOutcome::Exited { log }) => {
+                        Ok(Verdict::Exited { fatal: fatal_message(&log).or(log.last().cloned()) })
+                    }
+                    Ok(TrialOutcome::TimedOut { .. }) => Ok(Verdict::TimedOut),
+                    Ok(TrialOutcome::NotIsolated) | Err(RuntimeError::Refused { refusal: Refusal::NoSpace, .. }) => {
+                        Ok(Verdict::NotTried)
+                    }
+                    // The member itself is at fault, as with a disk that cannot be read or written.
+                    Err(RuntimeError::Refused { seen, .. }) => Ok(Verdict::Unusable { seen }),
+                    Err(error) => Err(ExecuteError::from(error).into()),
+                }
+            }
+            Proof::ReadOnly(id) => {
+                events(Event::slow_operation(StepId(0), format!("checking the data of {name}"), None));
+                let data = &facts_of(&live.observation.inventory, name).ok_or_else(not_seen)?.data_dir;
+                match data_check::find_damage(host, (data, *id), &self.state.scratch_dir()?).await {
+                    Ok(damage) => Ok(damage.map_or(Verdict::Intact, Verdict::Damaged)),
+                    Err(ReadError::Host(error)) => Err(ExecuteError::from(RuntimeError::from(error)).into()),
+                    Err(ReadError::Local(reason)) => Err(SessionError::Scratch { reason }),
+                }
+            }
+        }
+    }
+
+    /// Returns the newest run that has moved each member's data aside. A host that cannot tell is left out.
+    async fn retired(&self, live: &Live) -> BTreeMap<MemberName, String> {
+        let each = self.cluster.members.iter().map(async |member| {
+            let (host, site) = self.host_and_site(live, &member.name)?;
+            let files = member_runtime(host, &site).own_files();
+            Some((member.name.clone(), find_retired(host, &site, &files).await.ok()??))
+        });
+        join_all(each).await.into_iter().flatten().collect()
+    }
+
+    fn host_and_site<'l>(&self, live: &'l Live, name: &MemberName) -> Option<(&'l Host, Site)> {
+        let site = site(&self.cluster, name, facts_of(&live.observation.inventory, name)).ok()?;
+        Some((live.hosts.get(name)?.as_ref().ok()?, site))
+    }
+
+    /// Returns the member whose forced start was attempted and not undone, if the latest runs are unfinished recoveries.
     fn forced_member(&self) -> Option<MemberName> {
         let runs = changing_runs(&self.state, &self.cluster.name).ok()?.filter_map(|(_, run)| run.ok());
-        let mut unfinished = runs
+        let unfinished = runs
             .filter(|run| !run.journal.lines.is_empty())
             .take_while(|run| !has_succeeded(run) && run.plan.as_ref().is_ok_and(|plan| plan.kind == Kind::Recover));
         let forced = |line: &Line| match &line.entry {
@@ -55,6 +133,8 @@ impl Session {
             }
             _ => None,
         };
-        unfinished.find_map(|run| run.journal.lines.iter().find_map(forced))
+        let undoes = |line: &Line| matches!(&line.entry, Entry::Outcome { result, .. } if result.failure_cause() == Some(FailureCause::Undone));
+        let mut kept = unfinished.filter(|run| !run.journal.lines.iter().any(undoes));
+        kept.find_map(|run| run.journal.lines.iter().find_map(forced))
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::observe::inventory::Inventory;
+use crate::plan::membership::recover;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::restore::{Begin, RestoreInput};
 use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
@@ -53,9 +54,16 @@ impl Sim {
             }
         }
         if command == Command::Recover {
-            let request = self.recovery_request(inventory);
-            let planned = membership::recover::plan(&self.input(inventory, &templates), &request);
-            return planned.map_or_else(Decision::Refused, |plan| Decision::Plan(Box::new(plan)));
+            let mut request = self.recovery_request(inventory);
+            loop {
+                match recover::plan(&self.input(inventory, &templates), &request) {
+                    Ok(recover::Decision::Plan(plan)) => return Decision::Plan(plan),
+                    Ok(recover::Decision::Prove(name, proof)) => {
+                        request.verdicts.insert(name.clone(), self.prove(&name, &proof));
+                    }
+                    Err(refusals) => return Decision::Refused(refusals),
+                }
+            }
         }
         self.drop_absent(inventory);
         let input = self.input(inventory, &templates);

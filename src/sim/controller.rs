@@ -105,6 +105,7 @@ pub struct Sim {
 impl Sim {
     pub fn new(scenario: Scenario, mut world: World, mutation: Option<Mutation>) -> Self {
         world.learners_respond_early = mutation == Some(Mutation::PromotesEarly);
+        world.shows_join_options = mutation == Some(Mutation::JoinOptionsSeen);
         Self {
             world,
             scenario,

@@ -11,8 +11,9 @@ use crate::observe::settings::FileEdit;
 use crate::observe::wal::WalTail;
 use crate::plan::model::Action;
 use crate::runtime::{
-    CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, MemberHost, PortState, RaftSnapshot, Refusal,
-    Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore,
+    Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, MemberHost, PortState, RaftSnapshot, Refusal,
+    Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore, Trial,
+    TrialOutcome, TrialProgram,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
@@ -307,6 +308,32 @@ impl MemberHost for SimMember<'_> {
 
     async fn set_data_aside(&self, _at: DataPaths<'_>, _id: &str) -> Result<Option<String>, RuntimeError> {
         Err(self.not_modeled("empty the data of a re-added member"))
+    }
+
+    async fn move_back(&self, _site: &Site, from: Aside<'_>, id: &str) -> Result<(), RuntimeError> {
+        let Aside::Copied { run, .. } = from else { return Err(self.not_modeled("move retired data back")) };
+        let no = self.no;
+        self.change("move the data back", |world| {
+            let member = &mut world.members[no];
+            let copy = member.points.iter().position(|point| point.run == run_number(run)).ok_or(Refusal::Missing)?;
+            if member.process.is_some() {
+                return Err(Refusal::Busy);
+            }
+            let rewritten = std::mem::replace(&mut member.data, member.points.remove(copy).data);
+            member.replacement.aside.push((id.to_owned(), rewritten));
+            Ok(())
+        })
+        .await
+    }
+
+    async fn try_program(
+        &self,
+        _site: &Site,
+        _trial: (&Trial, &TrialProgram),
+        _timeout: Duration,
+    ) -> Result<TrialOutcome, RuntimeError> {
+        let no = self.no;
+        self.query("trial start", |run| run.sim.world.trial(no, false)).await
     }
 
     async fn database_is_missing(&self, _site: &Site) -> Result<bool, RuntimeError> {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::runtime::{CreateSpec, Refusal, member_args};
+use crate::runtime::{CreateSpec, Refusal, TrialOutcome, member_args};
 use crate::sim::member::Publication;
 use crate::sim::member_list::{member_id, peer_url};
 use crate::sim::raft::{Data, Payload};
@@ -106,12 +106,13 @@ impl World {
         self.need_space(no)?;
         let member = &mut self.members[no];
         (member.has_service, member.binary, member.settings.text) = (true, Some(release), text);
+        member.has_data_dir = true;
         (member.unit_enabled, member.restarts) = (is_supervised, is_supervised);
         Ok(())
     }
 
-    /// Disables a member and moves its data aside, as `retire-systemd.sh` and `retire-process.sh` do.
-    pub fn retire(&mut self, no: MemberNo, keeps_service: bool, id: &str) -> Result<(), Refusal> {
+    /// Disables a member and renames its data directory, as `retire-systemd.sh` and `retire-process.sh` do. Returns whether it had data.
+    pub fn retire(&mut self, no: MemberNo, id: &str) -> Result<bool, Refusal> {
         let member = &mut self.members[no];
         member.unit_enabled = false;
         member.next_start_args.clear();
@@ -119,14 +120,20 @@ impl World {
         if member.process.is_some() {
             return Err(Refusal::Busy);
         }
-        if member.has_data {
+        let had_data = member.has_data;
+        if had_data {
             member.replacement.aside.push((id.to_owned(), member.data.clone()));
             member.lose_data();
+            // A plain process creates the directory itself.
+            member.has_data_dir = !member.restarts;
         }
         member.was_retired = true;
-        if !keeps_service {
-            member.remove_service();
-        }
-        Ok(())
+        Ok(had_data)
+    }
+
+    /// The result of a trial start, which shares only the disk, and with `copies_data` the data, with the member.
+    pub fn trial(&self, no: MemberNo, copies_data: bool) -> TrialOutcome {
+        let fails = self.disk_is_full(no) || (copies_data && self.members[no].is_damaged);
+        if fails { TrialOutcome::Exited { log: Vec::new() } } else { TrialOutcome::Served }
     }
 }

@@ -3,7 +3,7 @@
 use crate::sim::member_list::member_id;
 use crate::sim::raft::{Data, Node};
 use crate::sim::replacement_files::ReplacementFiles;
-use crate::sim::settings::Settings;
+use crate::sim::settings::{Settings, bypasses_config_file};
 use crate::sim::world::ReleaseNo;
 use crate::units::{MemberId, MemberName, RaftIndex};
 
@@ -94,6 +94,10 @@ pub struct Member {
     pub data: Data,
     /// False if the data directory is missing or empty, in which case `data` is meaningless.
     pub has_data: bool,
+    /// False if the data directory itself is missing. A supervised member's account cannot create it.
+    pub has_data_dir: bool,
+    /// etcd exits when it starts on this data, although its log looks whole.
+    pub is_damaged: bool,
     /// Whether a process was started on the data since it was installed.
     pub has_run: bool,
     pub replacement: ReplacementFiles,
@@ -135,6 +139,8 @@ impl Member {
             next_start_args: Vec::new(),
             data,
             has_data: true,
+            has_data_dir: true,
+            is_damaged: false,
             has_run: true,
             replacement: ReplacementFiles::default(),
             process: None,
@@ -185,7 +191,13 @@ impl Member {
     /// Returns the value of an option for the current process, or else for the next one. The last occurrence wins.
     pub fn option(&self, name: &str) -> Option<&str> {
         let extra = self.process.as_ref().map_or(&self.next_start_args, |process| &process.extra_args);
-        let args = self.settings.text.lines().chain(extra.iter().map(String::as_str));
+        // etcd ignores its flags if it reads a config file.
+        let (own, extra) = match (self.settings.is_config_file, bypasses_config_file(extra)) {
+            (true, false) => (self.settings.text.as_str(), &[][..]),
+            (true, true) => ("", extra.as_slice()),
+            (false, _) => (self.settings.text.as_str(), extra.as_slice()),
+        };
+        let args = own.lines().chain(extra.iter().map(String::as_str));
         args.rev().find_map(|arg| arg.strip_prefix("--")?.strip_prefix(name)?.strip_prefix('='))
     }
 
@@ -201,6 +213,7 @@ impl Member {
     pub fn remove_service(&mut self) {
         (self.has_service, self.unit_enabled, self.binary) = (false, false, None);
         self.settings.text.clear();
+        self.settings.is_config_file = false;
     }
 
     /// Returns whether the member communicates with its peers.
@@ -228,7 +241,7 @@ impl Member {
     /// Empties the member's data directory.
     pub fn lose_data(&mut self) {
         self.data = Data::fresh();
-        self.has_data = false;
+        (self.has_data, self.is_damaged) = (false, false);
         self.has_run = false;
     }
 

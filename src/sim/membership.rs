@@ -20,6 +20,7 @@ pub enum Condition {
     Healthy,
     Stopped,
     DataLost,
+    Damaged,
     HostGone,
 }
 
@@ -50,10 +51,14 @@ impl Sim {
         {
             systemd.ownership = Ownership::Managed;
         }
-        self.world.log(|_| format!("{:?}", self.scenario.cluster.runtime));
+        // An upgrade may have to edit the options.
+        let is_adopted = !self.scenario.cluster.runtime.is_managed();
+        let has_config_files = is_adopted && self.world.releases.len() == 1 && self.world.rng.percent(50);
+        self.world.log(|_| format!("{:?}, config files: {has_config_files}", self.scenario.cluster.runtime));
         let peers: Vec<String> =
             (0..self.world.members.len()).map(|no| format!("{}={}", name(no), peer_url(no))).collect();
         for (no, member) in self.world.members.iter_mut().enumerate() {
+            member.settings.is_config_file = has_config_files;
             member.settings.text.push_str(&format!(
                 "--name={}\n--advertise-client-urls=http://{}:2379\n--initial-advertise-peer-urls={}\n\
                  --initial-cluster={}\n--initial-cluster-state=new\n",
@@ -113,7 +118,12 @@ impl Sim {
             member.process = None;
         }
         match condition {
-            Condition::DataLost => member.lose_data(),
+            Condition::DataLost => {
+                member.lose_data();
+                // The directory may be gone with the data.
+                member.has_data_dir = !member.restarts || no.is_multiple_of(2);
+            }
+            Condition::Damaged => member.is_damaged = true,
             Condition::HostGone => member.boots_at = Some(Member::NEVER),
             Condition::Healthy | Condition::Stopped => {}
         }

@@ -163,6 +163,14 @@ mutations! {
     RetiresFirst = ("retires-first", Replace, ["removed-first"]),
     /// an emptied member is started without the options to join
     StartsEmpty = ("starts-empty", Replace, ["never-empty"]),
+    /// the options to join that an interrupted run has left are taken for the member's own, so its config file is not bypassed
+    JoinOptionsSeen = ("join-options-seen", Replace, ["never-empty"]),
+    /// a member is started without making sure that it has a data directory
+    DataDirAssumed = ("data-dir-assumed", Replace, ["finishes"]),
+    /// a recovery does not try its survivor's data first
+    SurvivorUnproven = ("survivor-unproven", Recover, ["proven-first"]),
+    /// the data of another member is moved aside before the survivor serves
+    RetiresBeforeForce = ("retires-before-force", Recover, ["removed-first"]),
     /// a recovery mistakes the oldest log for the newest
     RecoversFromOldest = ("recovers-from-oldest", Recover, ["newest-log"]),
     /// a recovery takes every unreachable member for lost
@@ -298,7 +306,7 @@ impl Mutation {
             Self::NoVersionGate => remove_gates(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
             Self::TwoChanges => join_together(plan),
             Self::RemovesWithoutQuorum => check_one_voter(plan),
-            Self::RetiresFirst => retire_first(plan),
+            Self::RetiresFirst | Self::RetiresBeforeForce => retire_first(plan),
             Self::JoinsAsVoter | Self::StartsEmpty => {
                 for change in steps(plan).filter_map(membership_change) {
                     match change {

@@ -198,7 +198,9 @@ impl Sim {
             }
             "member-declared" | "member-started" | "no-learner" => world.added_voters + world.added_learners > 0,
             "no-alarm" => world.alarm.is_some(),
-            "disk-room" | "disk-backup" | "room-for-restore" | "disk-store" => any(&|no| world.disk_is_full(no)),
+            "disk-room" | "disk-data" | "disk-backup" | "room-for-restore" | "disk-store" => {
+                any(&|no| world.disk_is_full(no))
+            }
             "cluster-version-decided" => {
                 let version_of = |no: MemberNo| world.members[no].data.applied().cluster_version;
                 any(&|no| version_of(no) != version_of(0) || version_of(no) == UNDECIDED)

@@ -1,17 +1,18 @@
 //! The recovery trial. A majority of members fails. Then faults occur, controllers die, and the operator repeats
 //! `recover`.
 
-use crate::journal::{Effect, Ending, Entry};
+use crate::journal::{Effect, Ending, Entry, FailureCause};
 use crate::observe::inventory::{Inventory, Observed};
-use crate::plan::membership::recover::Request;
+use crate::plan::membership::recover::{Proof, Request, Verdict};
 use crate::plan::model::{Kind, MembershipOperation, Plan};
+use crate::runtime::TrialOutcome;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::member::Declared;
 use crate::sim::member_list::ListChange;
 use crate::sim::membership::Condition;
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::Payload;
-use crate::sim::render::log_ends;
+use crate::sim::render::{log_ends, number_of};
 use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
 use crate::units::{MemberName, RaftIndex};
 
@@ -22,6 +23,8 @@ pub struct Recovery {
     pub lost: Vec<MemberName>,
     /// See [`Request::forced`].
     pub forced: Option<MemberName>,
+    /// `forced` before the current run.
+    forced_earlier: Option<MemberName>,
     has_succeeded: bool,
 }
 
@@ -32,7 +35,10 @@ impl Recovery {
             Entry::Intent { effect: Effect::Membership { member, operation: MembershipOperation::Force }, .. } => {
                 self.forced = Some(member.clone());
             }
-            Entry::RunStarted { .. } => self.has_succeeded = false,
+            Entry::Outcome { result, .. } if result.failure_cause() == Some(FailureCause::Undone) => {
+                self.forced = self.forced_earlier.clone();
+            }
+            Entry::RunStarted { .. } => (self.forced_earlier, self.has_succeeded) = (self.forced.clone(), false),
             Entry::RunEnded { ending: Ending::Succeeded } => (self.forced, self.has_succeeded) = (None, true),
             _ => {}
         }
@@ -98,7 +104,8 @@ impl Sim {
         }
         self.world.deaf_until[keeps_data] = self.world.now + self.world.rng.pick(&[0, 0, 50 * TICK]);
         for &no in failed {
-            let conditions = [Condition::Stopped, Condition::DataLost, Condition::HostGone, Condition::HostGone];
+            let conditions =
+                [Condition::Stopped, Condition::DataLost, Condition::Damaged, Condition::HostGone, Condition::HostGone];
             let condition = if no == keeps_data { Condition::Stopped } else { self.world.rng.pick(&conditions) };
             self.let_time_pass(15);
             self.put_in_condition(no, condition);
@@ -165,7 +172,9 @@ impl Sim {
     /// Replaces the members that the recovery did not rebuild, as the hints of `apply` say.
     pub(super) fn replace_left_out(&mut self) {
         let (world, list) = (&self.world, self.world.list());
-        let is_left_out = |no: &MemberNo| !world.members[*no].has_data || !world.votes_in(&list, *no);
+        let is_left_out = |no: &MemberNo| {
+            !world.members[*no].has_data || world.members[*no].is_damaged || !world.votes_in(&list, *no)
+        };
         let left_out = world.present().filter(is_left_out).map(|no| world.members[no].name.clone());
         self.scenario.replace = left_out.collect();
     }
@@ -173,7 +182,7 @@ impl Sim {
     /// Returns the planner's request. A mutation forges it, together with the inventory.
     pub(super) fn recovery_request(&self, inventory: &mut Inventory) -> Request {
         let Recovery { from, lost, forced, .. } = self.recovery.clone();
-        let mut request = Request { from, lost, logs: log_ends(&self.world), forced };
+        let mut request = Request { from, lost, logs: log_ends(&self.world), forced, ..Request::default() };
         if self.mutated(Mutation::RecoversFromOldest) {
             let reversed = |index: RaftIndex| RaftIndex(u64::from(u32::MAX) - index.0);
             request.logs.values_mut().for_each(|log| log.commit = reversed(log.commit));
@@ -188,6 +197,17 @@ impl Sim {
             request.lost.extend(unreachable.map(|view| view.name.clone()));
         }
         request
+    }
+
+    /// Carries out a proof that the planner asks for.
+    pub(super) fn prove(&self, name: &MemberName, proof: &Proof) -> Verdict {
+        let no = number_of(&self.world, name).filter(|_| !self.mutated(Mutation::SurvivorUnproven));
+        match (proof, no.map(|no| self.world.trial(no, true))) {
+            (Proof::Trial(_), Some(TrialOutcome::Exited { .. })) => Verdict::Exited { fatal: None },
+            (Proof::Trial(_), _) => Verdict::Served,
+            // A simulated disk has space for a copy, or is too full for any start.
+            (Proof::ReadOnly(_), _) => Verdict::Intact,
+        }
     }
 
     /// Returns whether a refusal of a recovery, or of an `apply` after it, is true.
@@ -206,11 +226,14 @@ impl Sim {
             "survivor-found" => {
                 let mut candidates = all().filter(|(no, member)| {
                     let is_wanted = self.recovery.from.as_ref().is_none_or(|from| *from == member.name);
-                    member.declared == Declared::Present && is_wanted && member.has_data && world.votes_in(&list, *no)
+                    member.declared == Declared::Present
+                        && is_wanted
+                        && member.has_data
+                        && !member.is_damaged
+                        && world.votes_in(&list, *no)
                 });
                 world.alarm.is_some() || candidates.all(|(no, _)| !world.reachable(no))
             }
-            "disk-rollback-point" => all().any(|(no, _)| world.disk_is_full(no)),
             // The learner that an interrupted recovery has left cannot be recognized without its host.
             "no-learner" => all().any(|(no, _)| list.seats[no].is_some_and(|it| it.is_learner) && !world.reachable(no)),
             // Quorum came back before the recovery had replaced it.

@@ -13,12 +13,17 @@ impl Sim {
     pub fn check_survivor(&mut self, plan: &Plan) {
         let (world, list) = (&self.world, self.world.list());
         let Some(chosen) = plan.survivor().and_then(|(name, _)| number_of(world, name)) else { return };
+        if world.members[chosen].is_damaged {
+            let what = format!("{} is chosen, but cannot start on its data", world.members[chosen].name);
+            return self.world.violate("proven-first", what);
+        }
         if self.recovery.from.is_some() || self.recovery.forced.is_some() || world.alarm.is_some() {
             return;
         }
         let is_newer = |no: &MemberNo| {
             let member = &world.members[*no];
-            let is_candidate = world.reachable(*no) && member.has_data && world.votes_in(&list, *no);
+            let is_candidate =
+                world.reachable(*no) && member.has_data && !member.is_damaged && world.votes_in(&list, *no);
             is_candidate && member.data.commit > world.members[chosen].data.commit
         };
         let newer = world.present().find(is_newer);
@@ -30,7 +35,7 @@ impl Sim {
 }
 
 impl ActiveRun<'_> {
-    /// Returns whether the current effect is part of making a cluster of one, which may stop and retire any member.
+    /// Returns whether the current effect is part of making a cluster of one, which may stop any member.
     pub fn is_forcing(&self) -> bool {
         let forces = |step: &&Step| match &step.action {
             Action::Membership(action) => matches!(action.change, MembershipChange::ForceNewCluster { .. }),
@@ -47,7 +52,11 @@ impl ActiveRun<'_> {
             let member = &truth.members[*no];
             self.hosts.contains(no) && truth.list.is_voter(*no) && member.answers && member.is_healthy
         };
-        let begins = matches!(self.effect(), Some(Effect::Membership { operation: MembershipOperation::Stop, .. }));
+        let survivor = self.plan.survivor().map(|(name, _)| name);
+        let begins = matches!(
+            self.effect(),
+            Some(Effect::Membership { member, operation: MembershipOperation::Suspend }) if Some(member) == survivor
+        );
         if begins && truth.voters > 1 && (0..truth.members.len()).filter(serves).count() >= truth.quorum() {
             self.sim.world.violate("quorum", "a recovery begins although the cluster has quorum".to_owned());
         }
@@ -79,8 +88,12 @@ impl ActiveRun<'_> {
 impl World {
     /// Checks that the other members cannot form a cluster, and that a repeated recovery keeps the writes since the first.
     pub fn check_forced_start(&mut self, survivor: MemberNo) {
-        let has_data = |no: &MemberNo| *no != survivor && self.members[*no].has_data && !self.members[*no].is_gone();
-        let others = || (0..self.members.len()).filter(has_data);
+        let may_run = |no: &MemberNo| {
+            let member = &self.members[*no];
+            let starts = member.process.is_some() || member.restart_at.is_some() || member.unit_enabled;
+            *no != survivor && member.has_data && !member.is_damaged && !member.is_gone() && starts
+        };
+        let others = || (0..self.members.len()).filter(may_run);
         let could_lead = others().find(|&no| {
             let list = self.members[no].data.applied().list;
             let voters = list.seats.iter().flatten().filter(|seat| !seat.is_learner).count();

@@ -7,13 +7,13 @@ use crate::observe::inventory::{
     Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
     ListedMember, ListedMembers, MemberFacts, MemberView, NextStart, Observed, RollbackPointFacts, SnapFile, UnitFacts,
 };
-use crate::observe::options::Sources;
 use crate::observe::wal::LogEnd;
 use crate::sim::member::{Declared, Member, Point};
 use crate::sim::member_list::{Roster, address, member_id};
 use crate::sim::raft::UNDECIDED;
 use crate::sim::replacement_files::{point_path, run_id};
-use crate::sim::scenario::{DATA_SIZE, KNOWLEDGE};
+use crate::sim::scenario::DATA_SIZE;
+use crate::sim::settings::{CONFIG_FILE, bypasses_config_file};
 use crate::sim::world::{MemberNo, World};
 use crate::spec::model::{Cluster, Runtime};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Version};
@@ -347,8 +347,8 @@ fn point_facts(world: &World, member: &Member, point: &Point) -> RollbackPointFa
 fn facts(world: &World, no: MemberNo) -> MemberFacts {
     let member = &world.members[no];
     let binary = member.binary.map(|release| &world.releases[release]);
-    let extra = member.process.as_ref().map_or(&[][..], |process| &process.extra_args);
-    let running = Sources { args: [member.settings.args().as_slice(), extra].concat(), environment: Vec::new() };
+    let of_drop_in = if world.shows_join_options { member.next_start_args.as_slice() } else { &[] };
+    let extra = member.process.as_ref().map_or(of_drop_in, |process| &process.extra_args);
     MemberFacts {
         container: None,
         binary: BinaryFacts {
@@ -367,12 +367,12 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             free: Some(free(world, no)),
             device: Some(DISK),
         },
-        options: running.options(None, &KNOWLEDGE),
-        config_file: None,
+        options: member.settings.options(extra),
+        config_file: (member.settings.is_config_file && !bypasses_config_file(extra)).then(|| CONFIG_FILE.to_owned()),
         started_by_other: false,
         restart: Default::default(),
         environment_unread: false,
-        args: running.args.clone(),
+        args: [member.settings.args().as_slice(), extra].concat(),
         options_sha256: Sha256::of(member.settings.text.as_bytes()),
         data_dir: DataDirFacts {
             path: DATA_DIR.to_owned(),
@@ -410,8 +410,8 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             cluster_id: None,
         },
         certificates: Vec::new(),
-        next_start: (!extra.is_empty())
-            .then(|| NextStart { args: member.settings.args(), options: member.settings.options() }),
+        next_start: (extra != of_drop_in)
+            .then(|| NextStart { args: member.settings.args(), options: member.settings.options(&[]) }),
         files: member.settings.files(),
     }
 }

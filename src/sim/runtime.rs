@@ -11,7 +11,8 @@ use crate::plan::model::Operation;
 use crate::runtime::{
     CreateSpec, Death, Digest, Exit, Installer, Keep, Kept, LogCursor, LogLines, MemberNow, MemberRuntime, Preflight,
     PreflightOutcome, PreparedSwap, ProcessNow, Program, Refusal, Room, RuntimeError, START_WATCH, StageProgress,
-    Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, SwapTarget, Templates, staged_path,
+    Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, SwapTarget, Templates, Trial, TrialOutcome,
+    staged_path,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::controller::Command;
@@ -110,7 +111,11 @@ impl SimMember<'_> {
         let (no, is_supervised) = (self.no, self.is_supervised);
         let launched = self.command("start", |run| match more {
             ExtraArgs::InDropIn if run.sim.world.members[no].next_start_args.is_empty() => Err(Refusal::Failed),
-            ExtraArgs::None | ExtraArgs::InDropIn => Ok(run.launch(no)),
+            ExtraArgs::InDropIn => Ok(run.launch(no)),
+            ExtraArgs::None => {
+                run.sim.world.members[no].next_start_args.clear();
+                Ok(run.launch(no))
+            }
             ExtraArgs::Once(more) => {
                 run.sim.world.members[no].next_start_args = more.to_vec();
                 let was_running = run.launch(no);
@@ -204,6 +209,17 @@ impl MemberRuntime for SimMember<'_> {
         self.start_with(ExtraArgs::InDropIn, watch).await
     }
 
+    async fn start_retired(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let no = self.no;
+        self.command("create the data directory", |run| {
+            let creates = !run.sim.mutated(Mutation::DataDirAssumed);
+            run.sim.world.members[no].has_data_dir |= creates;
+            Ok(())
+        })
+        .await?;
+        self.start_joining(more, watch).await
+    }
+
     async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.bridge.with(|run| run.check_copied(self.no));
         self.start_with(ExtraArgs::Once(more), watch).await
@@ -244,14 +260,34 @@ impl MemberRuntime for SimMember<'_> {
         id: &str,
     ) -> Result<Vec<String>, RuntimeError> {
         let no = self.no;
-        self.command("retire", |run| {
-            if !run.is_forcing() {
-                run.sim.world.check_retirement(no);
+        let retired = self.command("retire", |run| {
+            run.sim.world.check_retirement(no);
+            run.sim.world.retire(no, id)
+        });
+        let had_data = retired.await?;
+        self.change("finish the retirement", |world| {
+            world.members[no].has_data_dir |= had_data;
+            if service == crate::runtime::RetiredService::MovedAside {
+                world.members[no].remove_service();
             }
-            run.sim.world.retire(no, service != crate::runtime::RetiredService::MovedAside, id)
+            Ok(())
         })
         .await?;
         Ok(Vec::new())
+    }
+
+    async fn try_start(&self, trial: &Trial, _timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
+        let no = self.no;
+        self.query("trial start", |run| run.sim.world.trial(no, trial.copies_data)).await
+    }
+
+    async fn disable(&self) -> Result<(), RuntimeError> {
+        let no = self.no;
+        self.change("disable", |world| {
+            world.members[no].unit_enabled = false;
+            Ok(())
+        })
+        .await
     }
 
     async fn enable(&self) -> Result<(), RuntimeError> {

@@ -367,6 +367,7 @@ fn world(
         members: (0..members).map(|number| member(number, &mut rng)).collect(),
         changes_members: false,
         learners_respond_early: false,
+        shows_join_options: false,
         releases,
         ladder: KNOWLEDGE.minors().to_vec(),
         added_voters: 0,

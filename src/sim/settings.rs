@@ -2,6 +2,7 @@
 //! to it.
 
 use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
+use crate::observe::config_file::{self, Entry};
 use crate::observe::inventory::OptionFact;
 use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
@@ -23,26 +24,48 @@ const SALT: u64 = 0x5e77_1465;
 pub struct Settings {
     /// One argument per line.
     pub text: String,
+    /// The member reads these options from a config file, which the model never edits.
+    pub is_config_file: bool,
     pub kept: Vec<KeptSettings>,
+}
+
+pub const CONFIG_FILE: &str = "/etc/etcd/etcd.yml";
+
+pub fn bypasses_config_file(extra_args: &[String]) -> bool {
+    extra_args.iter().any(|arg| arg == "--config-file=")
 }
 
 impl Settings {
     pub fn files(&self) -> Vec<SettingsFile> {
+        if self.is_config_file {
+            return Vec::new();
+        }
         vec![SettingsFile { path: FILE.to_owned(), kind: SettingsKind::Arguments, text: self.text.clone() }]
     }
 
     pub fn args(&self) -> Vec<String> {
+        if self.is_config_file {
+            return vec![format!("--config-file={CONFIG_FILE}")];
+        }
         self.text.lines().map(str::to_owned).collect()
     }
 
-    pub fn options(&self) -> Vec<OptionFact> {
-        Sources { args: self.args(), environment: Vec::new() }.options(None, &KNOWLEDGE)
+    /// Returns the options of a start with these extra arguments.
+    pub fn options(&self, extra: &[String]) -> Vec<OptionFact> {
+        let entry = |line: &str| {
+            let (key, value) = line.strip_prefix("--")?.split_once('=')?;
+            Some(Entry { key: key.to_owned(), value: value.to_owned(), yaml_type: "string" })
+        };
+        let entries = || self.text.lines().filter_map(entry).collect::<Vec<_>>();
+        let reads_file = self.is_config_file && !bypasses_config_file(extra);
+        let config = reads_file.then(|| config_file::options(&entries(), None, &KNOWLEDGE));
+        Sources { args: [self.args().as_slice(), extra].concat(), environment: Vec::new() }.options(config, &KNOWLEDGE)
     }
 
     /// Returns an option that the version does not know, if there is one.
     pub fn unknown_to(&self, version: &Version) -> Option<String> {
         let is_absent = |name: &str| matches!(KNOWLEDGE.flag_state(name, version), FlagState::Absent { .. });
-        self.options().into_iter().map(|option| option.name).find(|name| is_absent(name))
+        self.options(&[]).into_iter().map(|option| option.name).find(|name| is_absent(name))
     }
 }
 

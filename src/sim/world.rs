@@ -64,6 +64,8 @@ pub struct World {
     pub changes_members: bool,
     /// Part of a mutation: a learner responds before it has applied its own name.
     pub learners_respond_early: bool,
+    /// An observation takes the options in a leftover drop-in for the member's own. Only a mutation does.
+    pub shows_join_options: bool,
     /// The number of voters and learners that were added externally and never started.
     pub added_voters: usize,
     pub added_learners: usize,
@@ -240,7 +242,8 @@ impl World {
         let is_stopping =
             member.process.as_ref().is_some_and(|process| matches!(process.state, State::Stopping { .. }));
         member.process = None;
-        if !is_stopping && member.restarts && member.restarted < MAX_RESTARTS {
+        // The drop-in with one-time arguments turns restarts off.
+        if !is_stopping && member.restarts && member.next_start_args.is_empty() && member.restarted < MAX_RESTARTS {
             member.restarted += 1;
             member.restart_at = Some(again);
         }
@@ -279,6 +282,13 @@ impl World {
         let Some(release) = self.members[no].runs() else { return };
         let minor = self.releases[release].version.minor();
         let behavior = self.members[no].behavior_of(release);
+        if self.members[no].is_damaged || !self.members[no].has_data_dir {
+            self.log(|world| {
+                format!("{} exits because its data is damaged or it has no directory", world.members[no].name)
+            });
+            self.die(no);
+            return;
+        }
         if self.changes_members && !self.join_if_empty(no) {
             self.log(|world| format!("{} exits because it has no data and cannot join", world.members[no].name));
             self.die(no);

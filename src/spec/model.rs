@@ -680,6 +680,8 @@ pub enum Toggle {
 pub enum HoldPoint {
     /// Right before the step that completes a rung.
     NoReturn,
+    /// After the additions, before the first serving member is removed for good.
+    Remove,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

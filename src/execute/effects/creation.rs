@@ -26,7 +26,10 @@ impl Performer<'_> {
     pub(super) async fn create(&self, action: &CreateAction) -> Result<EffectResult, ExecuteError> {
         let member = self.world.member(&action.member)?;
         // The certificates come first, so that a member that exists can always be started.
-        if let Some(certificates) = self.world.certificates {
+        let is_provisioned = action.spec.joins && member.facts.is_none() && self.plan.tries(&action.member);
+        if let Some(certificates) =
+            self.world.certificates.filter(|_| !is_provisioned || self.plan.retires(&action.member))
+        {
             certificates.provision(self.run, action).await?;
         }
         member.runtime.create(&action.spec, &Templates::default()).await?;

@@ -1,4 +1,5 @@
-//! Turns the survivor of a lost quorum into a cluster of one.
+//! Turns the survivor of a lost quorum into a cluster of one. Until it has served as one, a failure returns every member to where
+//! it was.
 
 use super::{POLL_INTERVAL, Task};
 use crate::etcd::MemberRequest;
@@ -7,32 +8,38 @@ use crate::execute::effects::{done, skipped};
 use crate::execute::event::Event;
 use crate::execute::member::{copy_timeout, describe_death};
 use crate::execute::observer::Observer;
-use crate::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::observe::inventory::{Alarm, EtcdFacts};
-use crate::runtime::{CopyRequest, DataPaths, Digest, MemberNow, StartOutcome};
-use crate::units::{Bytes, MemberId};
+use crate::plan::model::{MembershipChange, Suspension};
+use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
+use crate::spec::listed;
+use crate::units::{Bytes, MemberId, MemberName};
 
-/// The number of log lines that are shown if the forced start fails.
-const LOG_LINES: u32 = 20;
+/// How a forced start ended.
+enum Forced {
+    /// It is a cluster of one, or may have served as one. Going back could then lose writes.
+    Kept(EffectResult),
+    /// It has exited without having served. Its log may be rewritten.
+    Exited(EffectResult),
+    NotStarted(EffectResult),
+}
 
 impl Task<'_, '_> {
-    /// Stops the survivor, unless quorum has returned since the plan was made.
-    pub(super) async fn stop_survivor(&self, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
-        // Without quorum a health check takes seconds, so it is only made if some member sees a leader. A member that is
-        // alone in its list was forced by an earlier run.
-        let has_leader = |facts: &EtcdFacts| facts.leader.is_some() && facts.members.len() > 1;
-        if observer.observation(&[], false).await.responding().any(|(_, facts)| has_leader(facts)) {
-            let observation = observer.observation(&[], true).await;
-            let serves =
-                |facts: &EtcdFacts| has_leader(facts) && (facts.unhealthy.is_none() || !facts.alarms.is_empty());
-            if let Some((name, _)) = observation.responding().find(|(_, facts)| serves(facts)) {
-                let reason = format!("the cluster has quorum again, according to {name}, so nothing was changed");
-                return Ok(EffectResult::Refused { reason, todo: vec!["check it with `quorate status`".to_owned()] });
-            }
-        }
+    /// Stops the member. The survivor is the first, and is left running if quorum has returned since the plan was made.
+    pub(super) async fn suspend(&self, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
         let started = self.performer.world.clock.stopwatch();
+        if !self.is_survivor(self.name) {
+            self.member()?.runtime.disable().await?;
+        } else if let Some(name) = member_with_quorum(observer).await {
+            let reason = format!("the cluster has quorum again, according to {name}, so nothing was changed");
+            return Ok(EffectResult::Refused { reason, todo: vec!["check it with `quorate status`".to_owned()] });
+        }
         self.stop(observer).await?;
         Ok(done(Detail::Stopped { took_ms: crate::execute::wait::millis(started.elapsed()) }))
+    }
+
+    fn is_survivor(&self, name: &MemberName) -> bool {
+        self.performer.plan.survivor().is_some_and(|(survivor, _)| survivor == name)
     }
 
     pub(super) async fn copy_data(&self, size: Bytes) -> Result<EffectResult, ExecuteError> {
@@ -64,48 +71,61 @@ impl Task<'_, '_> {
         arguments: &[String],
         observer: &mut Observer<'_>,
     ) -> Result<EffectResult, ExecuteError> {
-        let member = self.member()?;
+        let forced = self.start_alone(arguments, observer).await;
+        let ended = self.member()?.runtime.end_joining().await;
+        let forced = forced?;
+        ended?;
+        let copies = |change: &MembershipChange| matches!(change, MembershipChange::CopyAside { .. });
+        let (mut result, is_reverted) = match forced {
+            Forced::Kept(result) => return Ok(result),
+            Forced::NotStarted(result) => (result, true),
+            Forced::Exited(mut result) => {
+                let has_copy = self.performer.plan.has_membership_change(self.name, copies);
+                let reverted = self.revert(has_copy, observer).await;
+                if let Err(error) = &reverted {
+                    add_to_reason(&mut result, &format!("returning to its copy also failed: {error}"));
+                }
+                (result, has_copy && reverted.is_ok())
+            }
+        };
+        // Started on a rewritten log, the survivor could be a cluster of one next to the others.
+        self.resume(|name| is_reverted || name != self.name, &mut result, observer).await;
+        if let EffectResult::Failed { cause, .. } = &mut result {
+            *cause = is_reverted.then_some(FailureCause::Undone);
+        }
+        Ok(result)
+    }
+
+    async fn start_alone(&self, arguments: &[String], observer: &mut Observer<'_>) -> Result<Forced, ExecuteError> {
+        let (member, world) = (self.member()?, self.performer.world);
         // A reboot may have started it again.
         self.stop(observer).await?;
         let paths = DataPaths { data: &member.site.data_dir, wal: member.site.wal_dir.as_deref() };
         if !member.host.inspect_data(paths, self.performer.run).await?.holds_data {
             let reason = format!("{} no longer has data in {}, so it was not started", self.name, paths.data);
-            return Ok(EffectResult::Refused { reason, todo: vec!["check that its disk is mounted".to_owned()] });
+            let todo = vec!["check that its disk is mounted".to_owned()];
+            return Ok(Forced::NotStarted(EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }));
         }
-        let result = self.start_alone(arguments, observer).await;
-        let ended = member.runtime.end_joining().await;
-        let mut result = result?;
-        ended?;
-        if let EffectResult::Failed { todo, .. } = &mut result {
-            todo.push(
-                "if its data is damaged, move the *.quorate-replaced-* paths of another member back and run `quorate \
-                 recover -from=NAME`, or run `quorate restore BACKUP`"
-                    .to_owned(),
-            );
-        }
-        Ok(result)
-    }
-
-    async fn start_alone(
-        &self,
-        arguments: &[String],
-        observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
-        let (member, world) = (self.member()?, self.performer.world);
         let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
         let what = format!("starting {} as a cluster of one", self.name);
         (self.performer.events)(Event::slow_operation(self.step.id, what, Some(timeout)));
-        let cursor = member.runtime.log_cursor().await?;
-        let pid = match member.runtime.start_once(arguments, member.runtime.start_watch(timeout)).await? {
-            StartOutcome::Running(process) => process.pid,
-            StartOutcome::Died(death) => {
-                return Ok(EffectResult::failed(&describe_death(self.name, &death), death.log));
+        let cursor = member.runtime.log_cursor().await.ok();
+        let pid = match member.runtime.start_once(arguments, member.runtime.start_watch(timeout)).await {
+            Ok(StartOutcome::Running(process)) => process.pid,
+            Ok(StartOutcome::Died(death)) => {
+                return Ok(Forced::Exited(EffectResult::failed(&describe_death(self.name, &death), death.log)));
             }
+            Err(error @ RuntimeError::Refused { .. }) => {
+                return Ok(Forced::Exited(EffectResult::from_error(&error, Vec::new())));
+            }
+            Err(error) => return Err(error.into()),
         };
+        let (mut process, mut has_served) = (None, false);
         loop {
             let observation = observer.observation(&[], false).await;
             let facts = observation.members.get(self.name).and_then(|observed| observed.known());
             if let Some(facts) = facts.filter(|facts| facts.leader == Some(facts.member_id)) {
+                has_served = true;
                 // Some releases leave learners in the list. A failed request is repeated by the next round.
                 match facts.members.iter().find(|listed| listed.id != facts.member_id) {
                     Some(other) => drop(member.client.change_members(MemberRequest::Remove(other.id)).await),
@@ -114,25 +134,102 @@ impl Task<'_, '_> {
                         for alarm in facts.alarms.iter().filter(is_of_other) {
                             self.disarm(alarm).await?;
                         }
-                        return Ok(done(Detail::Started { pid }));
+                        return Ok(Forced::Kept(done(Detail::Started { pid })));
                     }
                 }
             }
-            let has_exited = matches!(member.runtime.is_running(Digest::Skip).await?, MemberNow::Stopped { .. });
+            let has_exited = self.has_exited(&mut process).await?;
             if has_exited || started.elapsed() > timeout {
-                let log = member.runtime.log_lines_since(&cursor, LOG_LINES).await.map(|log| log.lines);
-                let how = if has_exited { "exited before it became" } else { "did not become" };
-                let reason = format!("{} {how} a cluster of one", self.name);
-                return Ok(EffectResult::failed(&reason, log.unwrap_or_default()));
+                let failure = self.not_serving(has_exited, started.elapsed(), cursor).await?;
+                return Ok(if has_exited && !has_served { Forced::Exited(failure) } else { Forced::Kept(failure) });
             }
             world.clock.sleep(POLL_INTERVAL).await;
         }
     }
 
+    /// Ends any restart loop, and returns the survivor to the copy of its data if it has one.
+    async fn revert(&self, has_copy: bool, observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
+        let (member, performer) = (self.member()?, self.performer);
+        // A reboot must not start it between two renames, or on a log that may be rewritten.
+        member.runtime.disable().await?;
+        self.stop(observer).await?;
+        if has_copy {
+            let copy = Aside::Copied { run: performer.run, version: &performer.plan.summary.to };
+            member.host.move_back(member.site, copy, performer.run).await?;
+        }
+        Ok(())
+    }
+
+    /// Undoes the suspensions if a step before the forced start has failed.
+    pub(super) async fn resume_if_failed(
+        &self,
+        result: Result<EffectResult, ExecuteError>,
+        observer: &mut Observer<'_>,
+    ) -> EffectResult {
+        let mut result = result.unwrap_or_else(|error| EffectResult::from_error(&error, Vec::new()));
+        if matches!(result, EffectResult::Failed { .. }) {
+            self.resume(|_| true, &mut result, observer).await;
+        }
+        result
+    }
+
+    /// Enables and starts the wanted members that were suspended up to this step, and adds the outcome to the failure.
+    async fn resume(
+        &self,
+        is_wanted: impl Fn(&MemberName) -> bool,
+        failure: &mut EffectResult,
+        observer: &mut Observer<'_>,
+    ) {
+        let mut started = Vec::new();
+        for step in self.performer.plan.steps().take_while(|step| step.id <= self.step.id) {
+            let Some((name, MembershipChange::Suspend(suspension))) = step.membership_change() else { continue };
+            if !is_wanted(name) {
+                continue;
+            }
+            observer.forget(name);
+            match self.resume_one(name, *suspension).await {
+                Ok(true) => started.push(name.as_str()),
+                Ok(false) => {}
+                Err(error) => add_to_reason(failure, &format!("starting {name} again also failed: {error}")),
+            }
+        }
+        let started =
+            if started.is_empty() { String::new() } else { format!(", and {} started again", listed(started)) };
+        add_to_reason(failure, &format!("no data was moved aside{started}"));
+    }
+
+    /// Returns whether the member runs. Without quorum it does not get ready, so that is not awaited.
+    async fn resume_one(&self, name: &MemberName, suspension: Suspension) -> Result<bool, ExecuteError> {
+        let member = self.performer.world.member(name)?;
+        let paths = DataPaths { data: &member.site.data_dir, wal: member.site.wal_dir.as_deref() };
+        if suspension == Suspension::default() || !member.host.inspect_data(paths, self.performer.run).await?.holds_data
+        {
+            return Ok(false);
+        }
+        if suspension.enables_again {
+            member.runtime.enable().await?;
+        }
+        Ok(suspension.starts_again && matches!(member.runtime.start(START_WATCH).await?, StartOutcome::Running(_)))
+    }
+
     /// Restarts the member with its own configuration, so that not even its process keeps the option.
     pub(super) async fn restart(&self, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+        // An earlier run may have disabled it.
+        self.member()?.runtime.enable().await?;
         self.stop(observer).await?;
         self.start_with(&[]).await
+    }
+
+    /// Brings back what `run` has moved aside. The member stays stopped and disabled.
+    pub(super) async fn move_back(&self, run: &str, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+        let member = self.member()?;
+        if member.facts.is_some() {
+            member.runtime.disable().await?;
+            self.stop(observer).await?;
+        }
+        let from = Aside::Retired { run, files: &member.runtime.own_files() };
+        member.host.move_back(member.site, from, self.performer.run).await?;
+        Ok(done(Detail::Nothing))
     }
 
     /// Disarms the CORRUPT alarms of these members, which have left. etcd keeps an alarm when its member is removed.
@@ -153,5 +250,23 @@ impl Task<'_, '_> {
             _ => {}
         }
         Ok(())
+    }
+}
+
+/// Returns a member that serves with a quorum of several.
+async fn member_with_quorum(observer: &mut Observer<'_>) -> Option<MemberName> {
+    // Without quorum a health check takes seconds, so it is only made if some member sees a leader. A member that is alone in its
+    // list was forced by an earlier run.
+    let has_leader = |facts: &EtcdFacts| facts.leader.is_some() && facts.members.len() > 1;
+    if !observer.observation(&[], false).await.responding().any(|(_, facts)| has_leader(facts)) {
+        return None;
+    }
+    let serves = |facts: &EtcdFacts| has_leader(facts) && (facts.unhealthy.is_none() || !facts.alarms.is_empty());
+    observer.observation(&[], true).await.responding().find(|(_, facts)| serves(facts)).map(|(name, _)| name.clone())
+}
+
+fn add_to_reason(failure: &mut EffectResult, text: &str) {
+    if let EffectResult::Failed { reason, .. } = failure {
+        *reason = format!("{reason}; {text}");
     }
 }

@@ -107,6 +107,19 @@ impl DataDirFacts {
     }
 }
 
+/// Why a member's data cannot become a cluster of one.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Damage {
+    #[error("its database file is truncated or corrupt")]
+    Database,
+    #[error("its database ends at raft index {applied}, before its snapshot at {snapshot}")]
+    BehindSnapshot { applied: RaftIndex, snapshot: RaftIndex },
+    #[error("its WAL is corrupt at {path}")]
+    Log { path: String },
+    #[error("it is a learner")]
+    Learner,
+}
+
 /// A copy of a member's data that a run made while the member was stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

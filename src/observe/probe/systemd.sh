@@ -27,7 +27,7 @@ find_unread_drop_ins() {
     unit_id=${unit_id%%"$nl"*}
     set +f
     for file in "/etc/systemd/system/$unit_id".d/*.conf "/run/systemd/system/$unit_id".d/*.conf; do
-        case $files in *"/${file##*/}$nl"*) continue ;; esac
+        case $files:${file##*/} in *"/${file##*/}$nl"* | *:zz-quorate-joining.conf) continue ;; esac
         [ ! -s "$file" ] || unit_state=${unit_state}UnreadDropIn=yes$nl
     done
     set -f
@@ -70,6 +70,12 @@ report_unit() {
         -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
         -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
     [ -n "$show" ] || return 0
+    # The one-time arguments of an interrupted run are not the member's configuration. The next start removes them.
+    own=/run/systemd/system/$name.d/zz-quorate-joining.conf.own
+    if [ -r "$own" ]; then
+        show=$(printf '%s\n' "$show" | sed -e '/^ExecStart=/d' -e '/^Restart=/d' -e '/^NeedDaemonReload=/s/yes/no/' \
+            -e '/^DropInPaths=/s| *[^ =]*/zz-quorate-joining[.]conf||' && grep -aE '^(ExecStart|Restart)=' "$own")
+    fi
     names=
     files=
     unit_state=
@@ -148,7 +154,9 @@ report_unit() {
     # `systemctl show` joins arguments with spaces. If the running process has the same words, none contains a space,
     # and the bus query, which would double the time, can be skipped.
     [ -z "$main_pid" ] || running_words=$(tr '\0' '\n' 2>/dev/null <"/proc/$main_pid/cmdline")$nl
-    if [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
+    if [ -r "$own" ]; then
+        emit_text exec "$(tail -n 1 "$own")"
+    elif [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
         emit_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"
     fi
     [ -z "$environment" ] || report_variables

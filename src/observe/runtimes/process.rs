@@ -116,6 +116,6 @@ fn managed_process(output: &ProbeOutput) -> Option<&Process> {
         let binary = format!("{}/etcd", managed.home);
         let runs_it =
             |process: &&Process| process.exe == binary || process.argv.first().is_some_and(|first| *first == binary);
-        output.processes.iter().find(runs_it)
+        output.processes.iter().filter(|process| !process.is_trial()).find(runs_it)
     })
 }

@@ -1,6 +1,7 @@
 //! The format of etcd's write-ahead log, which all versions share: a sequence of length-prefixed protobuf records.
 //! See `wal/decoder.go` for the frames and `wal/wal.go` (`Create`, `cut`) for the record types.
 
+use crc_fast::CrcAlgorithm;
 use prost::Message as _;
 
 use crate::observe::inventory::V2Entries;
@@ -9,6 +10,7 @@ use crate::units::{ClusterId, MemberId, RaftIndex};
 const METADATA_RECORD: i64 = 1;
 const ENTRY_RECORD: i64 = 2;
 const STATE_RECORD: i64 = 3;
+const CHECKSUM_RECORD: i64 = 4;
 const SNAPSHOT_RECORD: i64 = 5;
 
 /// `raftpb.EntryNormal`. The other entry types are membership changes.
@@ -20,11 +22,17 @@ const LENGTH_BITS: u64 = 0x00ff_ffff_ffff_ffff;
 /// Set when the record is padded to eight bytes.
 const HAS_PADDING: u64 = 1 << 63;
 
+/// A longer record is not a torn write, because it is far above etcd's request size limit.
+const MAX_TORN_RECORD: u64 = 16 * 1024 * 1024;
+
 /// `walpb.Record`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Record {
     #[prost(int64, tag = "1")]
     kind: i64,
+    /// The CRC-32C of the data of all records so far.
+    #[prost(uint32, tag = "2")]
+    checksum: u32,
     #[prost(bytes = "vec", tag = "3")]
     data: Vec<u8>,
 }
@@ -108,6 +116,35 @@ pub fn owner_of(mut head: &[u8]) -> Option<(MemberId, ClusterId)> {
         head = &head[size..];
     }
     None
+}
+
+/// Returns whether every record of a WAL file has the right checksum. etcd itself cuts off a write that a crash has torn, which is at
+/// the end of the newest file.
+pub(crate) fn is_intact(mut bytes: &[u8], is_newest: bool) -> bool {
+    let mut checksum = None;
+    loop {
+        let is_valid = match frame(bytes) {
+            Frame::Record(record, size) => {
+                let expected = checksum.filter(|_| record.kind != CHECKSUM_RECORD).map(|before: u32| {
+                    let mut digest =
+                        crc_fast::Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!before));
+                    digest.update(&record.data);
+                    digest.finalize()
+                });
+                checksum = Some(record.checksum);
+                expected.is_none_or(|expected| expected == u64::from(record.checksum)).then_some(size)
+            }
+            Frame::End | Frame::Incomplete if bytes.iter().all(|&byte| byte == 0) => return checksum.is_some(),
+            Frame::End | Frame::Incomplete | Frame::Invalid => None,
+        };
+        let Some(size) = is_valid else {
+            // In a torn write, nothing follows the record that it began.
+            let length = bytes.first_chunk().map_or(0, |header| u64::from_le_bytes(*header) & LENGTH_BITS);
+            let written = bytes.iter().rposition(|&byte| byte != 0).unwrap_or_default() as u64;
+            return is_newest && checksum.is_some() && length <= MAX_TORN_RECORD && written < length + 7;
+        };
+        bytes = &bytes[size..];
+    }
 }
 
 /// Appends `bytes` to `pending`, and passes each complete record in it to `each`.
@@ -278,13 +315,38 @@ mod tests {
     use super::*;
 
     fn framed(kind: i64, data: Vec<u8>) -> Vec<u8> {
-        let record = Record { kind, data }.encode_to_vec();
+        let record = Record { kind, checksum: 0, data }.encode_to_vec();
         let padding = (8 - record.len() % 8) % 8;
         let mut frame = record.len() as u64;
         if padding > 0 {
             frame |= HAS_PADDING | (padding as u64) << 56;
         }
         [frame.to_le_bytes().as_slice(), &record, &vec![0; padding]].concat()
+    }
+
+    #[test]
+    fn only_a_torn_write_at_the_very_end_is_tolerated() {
+        let mut file = framed(CHECKSUM_RECORD, Vec::new());
+        let mut all = Vec::new();
+        for data in [&b"the first entry, long enough"[..], b"the second entry, long enough"] {
+            all.extend_from_slice(data);
+            let record = Record { kind: ENTRY_RECORD, checksum: crc_fast::crc32_iscsi(&all), data: data.to_vec() };
+            let record = record.encode_to_vec();
+            file.extend((record.len() as u64).to_le_bytes().into_iter().chain(record));
+        }
+        let end = file.len();
+        file.resize(4096, 0);
+        assert!(is_intact(&file, false));
+        let changed = |at: std::ops::Range<usize>, byte: u8| {
+            let mut file = file.clone();
+            file[at].fill(byte);
+            file
+        };
+        let torn = changed(end - 10..end, 0);
+        assert!(is_intact(&torn, true) && !is_intact(&torn, false));
+        assert!(!is_intact(&changed(40..41, b'x'), true), "a changed byte in an earlier record");
+        assert!(!is_intact(&changed(end - 1..end, b'x'), true), "a changed byte in a whole last record");
+        assert!(!is_intact(&[0; 4096], true));
     }
 
     fn log(cluster_id: u64) -> Vec<u8> {

@@ -78,7 +78,7 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
 }
 
 /// Returns a member's WAL directory, and the names in it.
-async fn list(host: &Host, data_dir: &str, wal_dir: Option<&str>) -> Option<(String, String)> {
+pub(super) async fn list(host: &Host, data_dir: &str, wal_dir: Option<&str>) -> Option<(String, String)> {
     let dir = wal_dir.map_or_else(|| format!("{data_dir}/member/wal"), str::to_owned);
     let listing = output_of(host, "ls", &["--", &format!("{dir}/")]).await?;
     Some((dir, String::from_utf8_lossy(&listing).into_owned()))
@@ -100,7 +100,7 @@ async fn output_of(host: &Host, program: &str, args: &[&str]) -> Option<Vec<u8>>
 
 /// Returns the files that hold `index` and all later entries, in order. A file is named `SEQUENCE-FIRST_INDEX.wal`, in
 /// hexadecimal.
-fn files_from(listing: &str, index: RaftIndex) -> Vec<&str> {
+pub(super) fn files_from(listing: &str, index: RaftIndex) -> Vec<&str> {
     let mut files: Vec<(u64, u64, &str)> = listing
         .lines()
         .filter_map(|name| {

@@ -118,6 +118,25 @@ pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, 
     check_claims(claims, findings);
 }
 
+/// Checks that each member that joins has space for the cluster's data. Its old data is moved aside, which frees nothing.
+pub fn check_joins<'a>(members: impl Iterator<Item = &'a SurveyedMember<'a>>, db_size: Bytes, findings: &mut Findings) {
+    let claims = members.filter_map(|member| {
+        let data = member.facts().map(|facts| &facts.data_dir).or(member.host()?.data_without_member.as_ref());
+        let data = data.filter(|data| data.device.is_some())?;
+        Some(Claim {
+            member,
+            rule: PlanRule::DiskData,
+            path: data.path.clone(),
+            purpose: format!("the cluster's data and a WAL file in {}", data.path),
+            // The headroom covers the second WAL file.
+            size: Bytes(db_size.0.saturating_add(FIRST_LOG.0 - HEADROOM.0)),
+            free: data.free,
+            device: data.device,
+        })
+    });
+    check_claims(claims.collect(), findings);
+}
+
 /// Checks the hosts of a restore, which needs extra space next to each data directory.
 pub fn check_restore(
     input: &Input<'_>,

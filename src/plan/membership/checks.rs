@@ -83,7 +83,7 @@ pub fn check(
     cluster: &Cluster,
     kept: &Survey<'_>,
     changes: &Changes<'_>,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
@@ -199,7 +199,7 @@ fn check_leader(changes: &Changes<'_>, findings: &mut Findings) {
 fn check_version(
     kept: &Survey<'_>,
     changes: &Changes<'_>,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {

@@ -5,25 +5,30 @@ use std::collections::BTreeMap;
 use super::changes::{Change, Changes};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
-use super::only;
+use super::{only, trial};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{HostFacts, MemberFacts};
+use crate::observe::inventory::{HostFacts, MemberFacts, OptionSource};
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{disk_space, safe_start};
 use crate::plan::model::{CreateAction, ReleasePin, Retirement};
 use crate::plan::rules::PlanRule;
-
+use crate::plan::steps::settings::at_start;
 use crate::plan::steps::upgrade::release_size;
 use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
-use crate::runtime::render_unit;
+use crate::runtime::{Trial, render_unit};
 use crate::spec::model::{Cluster, Member};
 use crate::units::{HIDDEN, MemberName, Version};
 
 /// A member that joins.
 pub struct Joiner {
     pub peer_urls: Vec<String>,
+    pub client_urls: Vec<String>,
+    /// The trial before anything changes.
+    pub trial: Trial,
+    /// A second trial once it is created, if that gives it the files of another member.
+    pub trial_of_copy: Option<Trial>,
     /// `None` if it keeps its adopted unit.
     pub create: Option<CreateAction>,
     /// See [`crate::plan::model::Joining::first_start`].
@@ -62,7 +67,7 @@ pub fn prepare(
                 None
             }
             (_, Some(facts)) if !input.cluster.runtime.is_managed() => {
-                Some(with_own_unit(input, changes, (change, facts), &peers, findings))
+                Some(with_own_unit(input, changes, (change, &at_start(facts)), &peers, findings))
             }
             (Some(host), _) => created(input, changes, (change, host), (&peers, pins), findings),
         };
@@ -122,26 +127,28 @@ fn created(
     })
     .pop()?;
     check_no_secret(change, &action.args, findings);
-    if !whole.cluster.runtime.is_managed() && !whole.cluster.runtime.uses_images() {
-        copy_files(whole, change.declared, &mut action, findings);
-    }
+    let copies = !whole.cluster.runtime.is_managed() && !whole.cluster.runtime.uses_images();
+    let trial_of_copy = if copies { copy_files(whole, change.declared, &mut action, findings) } else { None };
     let wal_dir = action.spec.site().ok().and_then(|site| site.wal_dir);
-    let peer_urls = match cluster.settings.get("initial-advertise-peer-urls") {
-        Some(urls) => urls.split(',').map(str::to_owned).collect(),
-        None => action.spec.advertise_peer_urls.clone(),
+    let urls = |option: &str, default: &Vec<String>| {
+        cluster.settings.get(option).map_or_else(|| default.clone(), |it| split(it))
     };
     Some(Joiner {
-        peer_urls,
+        peer_urls: urls("initial-advertise-peer-urls", &action.spec.advertise_peer_urls),
+        client_urls: urls("advertise-client-urls", &action.spec.advertise_client_urls),
+        trial: trial::of_new_member(&action),
+        trial_of_copy,
         first_start: Vec::new(),
         on_failure: Retirement { data_dir: action.data_dir.clone(), wal_dir, keeps_service: false },
         create: Some(action),
     })
 }
 
-/// Gives a new member of an adopted cluster the files of an existing one, or warns that it keeps the template's unit.
-fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findings: &mut Findings) {
+/// Gives a new member of an adopted cluster the files of an existing one and returns their trial, or warns that it keeps the
+/// template's unit.
+fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findings: &mut Findings) -> Option<Trial> {
     let survey = Survey::from_inventory(input.inventory);
-    let Some(model) = Model::find(input.cluster, &survey) else { return };
+    let model = Model::find(input.cluster, &survey)?;
     let (name, from) = (&new.name, &model.declared.name);
     let unit_of = |member: &MemberName| {
         let service = survey.member(member).and_then(|member| member.host()?.service()?.unit_name());
@@ -157,6 +164,7 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
             }
             action.spec.copied = Some(copied);
             action.unit_file = render_unit(&action.spec).ok();
+            Some(trial::of_copied_service(action, reads_config_file(model.facts)))
         }
         Err(obstacle) => {
             let text = format!(
@@ -164,6 +172,7 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
                  copied, because {obstacle}"
             );
             findings.warn(PlanRule::MemberFiles, Some(name), text, None);
+            None
         }
     }
 }
@@ -224,7 +233,7 @@ fn with_own_unit(
     if own.is_none() {
         refuse("it does not set initial-advertise-peer-urls".to_owned(), "set that option to its peer URL");
     }
-    let peer_urls: Vec<String> = own.iter().flat_map(|urls| urls.split(',')).map(|url| url.trim().to_owned()).collect();
+    let peer_urls = own.map(split).unwrap_or_default();
     let all = peers.iter().map(|(name, url)| (name, url)).chain(peer_urls.iter().map(|url| (name, url)));
     let all: Vec<String> = all.map(|(name, url)| format!("{name}={url}")).collect();
 
@@ -237,16 +246,32 @@ fn with_own_unit(
     create::disks_mounted(&Survey::from_inventory(&inventory), findings);
     let data = &facts.data_dir;
     let on_failure = Retirement { data_dir: data.path.clone(), wal_dir: data.wal_dir.clone(), keeps_service: true };
-    Joiner { peer_urls, create: None, first_start, on_failure }
+    let arch = change.member.host().map_or("", |host| host.arch.as_str());
+    let trial = trial::Existing { facts, version, arch, knowledge: input.knowledge }.of_join(name, &first_start);
+    let client_urls = value("advertise-client-urls").map(split).unwrap_or_default();
+    Joiner { peer_urls, client_urls, trial, trial_of_copy: None, create: None, first_start, on_failure }
+}
+
+fn split(urls: &str) -> Vec<String> {
+    urls.split(',').map(|url| url.trim().to_owned()).collect()
+}
+
+/// Returns whether the member's next start reads a config file. The process of an interrupted run may have bypassed it.
+fn reads_config_file(facts: &MemberFacts) -> bool {
+    match &facts.next_start {
+        Some(next) => next.options.iter().any(|option| matches!(option.source, OptionSource::ConfigFile { .. })),
+        None => facts.config_file.is_some(),
+    }
 }
 
 /// etcd ignores all flags if it has a config file. Returns the arguments that replace the file for a start that needs
 /// an extra flag, or none if the member has no such file.
 pub fn instead_of_config_file(facts: &MemberFacts, version: &Version, knowledge: &Knowledge) -> Vec<String> {
-    if facts.config_file.is_none() {
+    if !reads_config_file(facts) {
         return Vec::new();
     }
-    let options = flags(facts, version, knowledge).into_iter().filter(|(name, _)| *name != "config-file");
+    let facts = at_start(facts);
+    let options = flags(&facts, version, knowledge).into_iter().filter(|(name, _)| *name != "config-file");
     options.map(|(name, value)| format!("--{name}={value}")).chain(["--config-file=".to_owned()]).collect()
 }
 

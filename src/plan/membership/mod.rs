@@ -9,6 +9,7 @@
 mod bootstrap;
 mod changes;
 mod checks;
+mod clients;
 mod copy;
 mod derive;
 mod history;
@@ -16,10 +17,11 @@ mod joining;
 mod projection;
 pub(crate) mod recover;
 mod steps;
+mod trial;
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::Inventory;
+use crate::observe::inventory::{Inventory, ListedMember};
 use crate::plan::checks::findings::Findings;
 use crate::plan::checks::{disk_space, quota, safe_start};
 use crate::plan::model::{Kind, Plan, Refusal};
@@ -66,14 +68,14 @@ pub(crate) fn wanted_releases(input: &Input<'_>, replace: &[MemberName]) -> BTre
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose {
+enum Purpose<'a> {
     /// The declared version and settings follow.
     Apply,
-    /// The members join a survivor, and nothing follows.
-    Recovery,
+    /// The members join a survivor, and nothing follows. `former` is the old member list, if a member reports it.
+    Recovery { former: &'a [ListedMember] },
 }
 
-fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose) -> Result<Plan, Vec<Refusal>> {
+fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
     if !input.cluster.runtime.changes_membership() {
         checks::refuse_fixed_membership(changes, &mut findings);
@@ -96,17 +98,20 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose) -> R
     let running = Input { cluster: &kept_cluster, inventory: &hosts, ..*input };
     let pins = releases::pins(&running, &Survey::from_inventory(&hosts), &mut findings);
     let joiners = joining::prepare(input, changes, &pins, &mut findings);
+    let db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();
+    disk_space::check_joins(changes.joining().map(|change| &change.member), db_size.unwrap_or_default(), &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
 
+    clients::warn(&input.cluster.rollout, changes, &joiners, purpose, &mut findings);
     let later = match purpose {
         Purpose::Apply => projection::forecast(input, changes, &mut findings)?,
-        Purpose::Recovery => Vec::new(),
+        Purpose::Recovery { .. } => Vec::new(),
     };
     let edits = bootstrap::edits(input, changes, &joiners, &mut findings);
     // A stopped survivor may have an alarm that nobody can report.
-    let no_space = purpose == Purpose::Recovery || quota::is_exhausted(&kept, input.knowledge);
+    let no_space = purpose != Purpose::Apply || quota::is_exhausted(&kept, input.knowledge);
     let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits, no_space);
     let mut plan = create::assemble(input, &kept, findings, steps, pins.into_values().cloned().collect());
     plan.kind = Kind::Membership;
@@ -116,7 +121,7 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose) -> R
     (summary.from, summary.to) = (Some(changes.version.clone()), changes.version.clone());
     summary.members = changes.list.len();
     summary.leader = changes.leader.cloned();
-    summary.db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();
+    summary.db_size = db_size;
     summary.revision = kept.serving().filter_map(|(_, etcd)| etcd.revision).max();
     (summary.v2_keys, summary.v3_keys) = kept.serving().next().map_or((None, None), |(_, it)| (it.v2_keys, it.v3_keys));
     for rung in &mut plan.rungs {

@@ -14,7 +14,8 @@ use crate::plan::steps::upgrade::{StepList, release_size};
 use crate::plan::summary::estimate;
 use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
-use crate::spec::model::Toggle;
+use crate::runtime::Trial;
+use crate::spec::model::{HoldPoint, Toggle};
 use crate::units::{Bytes, MemberId, MemberName, Span};
 
 /// etcd refuses a membership change until its members have been connected for this long (`HealthInterval`).
@@ -77,7 +78,12 @@ pub fn build(
     }
     builder.disarm();
     builder.back_up(late, kept, "the backup is verified before a member joins");
+    let held = builder.first_held_removal();
     for change in &changes.all {
+        if held == Some(change.name()) {
+            let why = "clients must know the remaining members before this one stops serving";
+            builder.push(action(change.name(), MembershipChange::Hold), why, Undo::NothingToUndo, Span::default());
+        }
         if change.is_up() {
             builder.leave(change);
         }
@@ -89,7 +95,16 @@ pub fn build(
     builder.steps.list
 }
 
-impl Builder<'_> {
+impl<'a> Builder<'a> {
+    /// Returns the member before whose removal the run pauses, unless the last run has paused there.
+    fn first_held_removal(&self) -> Option<&'a MemberName> {
+        let removed = || self.changes.all.iter().filter(|change| change.is_up() && !change.joins).map(Change::name);
+        let was_held =
+            |name| self.input.held.is_some_and(|held| held.is_before_removal_of(self.changes.cluster_id, name));
+        let holds = self.input.cluster.rollout.hold_before == Some(HoldPoint::Remove) && !removed().all(was_held);
+        removed().next().filter(|_| holds)
+    }
+
     fn gate(&self) -> Gate {
         let mut peer_urls = self.voters.clone();
         peer_urls.sort();
@@ -149,11 +164,19 @@ impl Builder<'_> {
             self.push(Action::Preflight { version, members: created }, why, Undo::NothingToUndo, estimate::SHORT);
         }
         for (name, joiner) in joiners {
+            self.trial(name, joiner.trial.clone());
+        }
+        for (name, joiner) in joiners {
             let peers = self.changes.kept.iter().map(|member| member.view.name.clone()).collect();
             let check = MembershipChange::CheckPeers { peer_urls: joiner.peer_urls.clone(), peers };
             let why = "finds a wrong address or a firewall before the member list changes";
             self.push(action(name, check), why, Undo::NothingToUndo, estimate::SHORT);
         }
+    }
+
+    fn trial(&mut self, name: &MemberName, trial: Trial) {
+        let why = "shows that its binary, account, options and disk work before the member list changes";
+        self.push(action(name, MembershipChange::Trial(trial)), why, Undo::NothingToUndo, estimate::SHORT);
     }
 
     fn leave(&mut self, change: &Change<'_>) {
@@ -186,10 +209,14 @@ impl Builder<'_> {
         }
     }
 
-    fn join(&mut self, name: &MemberName, Joiner { peer_urls, create, first_start, on_failure }: Joiner) {
+    fn join(&mut self, name: &MemberName, joiner: Joiner) {
+        let Joiner { peer_urls, create, trial_of_copy, first_start, on_failure, .. } = joiner;
         if let Some(create) = create {
             let why = "it is created before it is added, so that it can start at once";
             self.push(Action::CreateMember(Box::new(create)), why, Undo::RemoveCreated, estimate::SHORT);
+        }
+        if let Some(trial) = trial_of_copy {
+            self.trial(name, trial);
         }
         let before = vec![self.gate()];
         self.voters.extend(peer_urls.iter().cloned());

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::observe::settings::SettingsChange;
+use crate::runtime::Trial;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +43,22 @@ pub enum MembershipChange {
         /// The members that the user named as lost.
         lost: Vec<MemberName>,
     },
+    /// Start a member that is about to join in a scratch directory, as a cluster of one.
+    Trial(Trial),
+    /// Stop a member for a recovery, and keep a reboot from starting it unless it is the survivor. Its data stays in place.
+    Suspend(Suspension),
+    /// Bring back the data, and any other files, that this run has moved aside.
+    MoveBack { run: String },
+    /// Pause before this member is removed (`hold_before = "remove"`).
+    Hold,
+}
+
+/// What is undone if the recovery fails before its survivor has served.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Suspension {
+    pub starts_again: bool,
+    pub enables_again: bool,
 }
 
 /// What is moved aside when a member leaves its host. Each path gets the suffix `.quorate-replaced-RUN`.
@@ -93,6 +110,9 @@ pub enum MembershipOperation {
     CopyData,
     Force,
     Restart,
+    Trial,
+    Suspend,
+    MoveBack,
 }
 
 impl MembershipChange {
@@ -110,11 +130,28 @@ impl MembershipChange {
             Self::DisarmCorrupt { .. } => &[MembershipOperation::DisarmCorrupt],
             Self::CopyAside { .. } => &[MembershipOperation::Stop, MembershipOperation::CopyData],
             Self::ForceNewCluster { .. } => &[MembershipOperation::Force, MembershipOperation::Restart],
+            Self::Trial(_) => &[MembershipOperation::Trial],
+            Self::Suspend(_) => &[MembershipOperation::Suspend],
+            Self::MoveBack { .. } => &[MembershipOperation::MoveBack],
+            Self::Hold => &[],
+        }
+    }
+}
+
+impl super::Step {
+    pub(crate) fn membership_change(&self) -> Option<(&MemberName, &MembershipChange)> {
+        match &self.action {
+            super::Action::Membership(action) => Some((&action.member, &action.change)),
+            _ => None,
         }
     }
 }
 
 impl super::Plan {
+    fn membership_changes(&self) -> impl Iterator<Item = (&MemberName, &MembershipChange)> {
+        self.steps().filter_map(super::Step::membership_change)
+    }
+
     /// Returns whether the plan removes the member from the member list or from its host.
     pub(crate) fn removes(&self, name: &MemberName) -> bool {
         self.has_membership_change(name, |change| {
@@ -124,7 +161,7 @@ impl super::Plan {
 
     /// Returns whether the plan adds the member to the member list.
     pub(crate) fn adds(&self, name: &MemberName) -> bool {
-        self.has_membership_change(name, |change| matches!(change, MembershipChange::Join(_)))
+        self.joining_of(name).is_some()
     }
 
     pub(crate) fn edits_initial_cluster(&self, name: &MemberName) -> bool {
@@ -140,25 +177,40 @@ impl super::Plan {
 
     /// Returns the member that the plan makes a cluster of one, and the members that were named as lost.
     pub(crate) fn survivor(&self) -> Option<(&MemberName, &[MemberName])> {
-        self.steps().find_map(|step| match &step.action {
-            super::Action::Membership(MembershipAction {
-                member,
-                change: MembershipChange::ForceNewCluster { lost, .. },
-            }) => Some((member, lost.as_slice())),
+        self.membership_changes().find_map(|(member, change)| match change {
+            MembershipChange::ForceNewCluster { lost, .. } => Some((member, lost.as_slice())),
             _ => None,
         })
     }
 
+    /// Returns the member whose data the plan brings back for a recovery, which is planned afterwards.
+    pub(crate) fn moves_back(&self) -> Option<&MemberName> {
+        let mut changes = self.membership_changes();
+        changes.find_map(|(member, change)| matches!(change, MembershipChange::MoveBack { .. }).then_some(member))
+    }
+
     /// Returns the cluster's ID. In a recovery, it may be known only from the survivor's data.
     pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
-        let of_survivor = self.steps().find_map(|step| match step.action {
-            super::Action::Membership(MembershipAction {
-                change: MembershipChange::ForceNewCluster { cluster_id, .. },
-                ..
-            }) => Some(cluster_id),
+        let of_survivor = self.membership_changes().find_map(|(_, change)| match change {
+            MembershipChange::ForceNewCluster { cluster_id, .. } => Some(*cluster_id),
             _ => None,
         });
         of_survivor.or(self.basis.cluster_id)
+    }
+
+    pub(crate) fn joining_of(&self, name: &MemberName) -> Option<&Joining> {
+        self.membership_changes().find_map(|(member, change)| match change {
+            MembershipChange::Join(joining) if member == name => Some(joining),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn tries(&self, name: &MemberName) -> bool {
+        self.has_membership_change(name, |change| matches!(change, MembershipChange::Trial(_)))
+    }
+
+    pub(crate) fn retires(&self, name: &MemberName) -> bool {
+        self.has_membership_change(name, |change| matches!(change, MembershipChange::Retire(_)))
     }
 
     pub(crate) fn disarms_corrupt(&self) -> bool {
@@ -168,14 +220,17 @@ impl super::Plan {
 
     /// Returns the options that make `recover` choose the same survivor again.
     pub(super) fn recover_options(&self) -> impl Iterator<Item = String> {
-        self.survivor().into_iter().flat_map(|(from, lost)| {
+        let survivor = self.survivor().or_else(|| Some((self.moves_back()?, &[][..])));
+        survivor.into_iter().flat_map(|(from, lost)| {
             std::iter::once(format!("-from={from}")).chain(lost.iter().map(|name| format!("-lost={name}")))
         })
     }
 
-    fn has_membership_change(&self, name: &MemberName, is_wanted: impl Fn(&MembershipChange) -> bool) -> bool {
-        self.steps().any(|step| {
-            matches!(&step.action, super::Action::Membership(action) if action.member == *name && is_wanted(&action.change))
-        })
+    pub(crate) fn has_membership_change(
+        &self,
+        name: &MemberName,
+        is_wanted: impl Fn(&MembershipChange) -> bool,
+    ) -> bool {
+        self.membership_changes().any(|(member, change)| member == name && is_wanted(change))
     }
 }

@@ -3,6 +3,13 @@
 use super::{check, gate};
 use crate::units::Rule;
 
+pub(super) const CLIENT_URLS: Rule = check(
+    "client-urls",
+    "Clients must know the endpoints that remain before a member's client URL goes away.",
+    "A client that knows only removed members loses the cluster, and with it its leases and locks.",
+    "Update the clients first. If their new endpoints do not exist yet, set hold_before = \"remove\" in the `rollout` block.",
+);
+
 pub(super) const INITIAL_CLUSTER: Rule = check(
     "initial-cluster",
     "A member's initial-cluster should list the current members once the member list has changed.",

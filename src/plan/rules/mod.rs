@@ -186,6 +186,7 @@ plan_rules! {
     KubeletRunning => pods::KUBELET_RUNNING,
     OneManifest => pods::ONE_MANIFEST,
     ProbesValid => pods::PROBES_VALID,
+    ClientUrls => membership::CLIENT_URLS,
     InitialCluster => membership::INITIAL_CLUSTER,
     MemberCanJoin => membership::MEMBER_CAN_JOIN,
     MemberFiles => membership::MEMBER_FILES,

@@ -27,7 +27,7 @@ pub(super) const RECOVERY_LOSES_WRITES: Rule = check(
 
 pub(super) const SURVIVOR_FOUND: Rule = check(
     "survivor-found",
-    "A cluster is recovered from a declared voter that has its data and can be started with an additional option.",
+    "A cluster is recovered from a declared voter whose data has been shown to start, with an additional option.",
     "All other members copy their data from it.",
     "Choose another member with `quorate recover -from=NAME`. If no member has data, restore a backup.",
 );

@@ -257,8 +257,8 @@ fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
                     facts.data_dir.path
                 ),
                 must: "a member of an existing cluster must not be started empty".to_owned(),
-                fix: "find its data. If only a minority has lost its data, start the other members by hand, then \
-                     remove this member from the cluster and add a new one. Otherwise run `quorate restore BACKUP`"
+                fix: "find its data. If only a minority has lost its data, start the other members on their hosts, \
+                     then run `quorate apply -replace=NAME`. Otherwise run `quorate recover`"
                     .to_owned(),
             },
             None,

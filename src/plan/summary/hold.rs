@@ -1,34 +1,48 @@
 //! Decides whether a run pauses before the point of no return, or continues because it already paused there.
 
+use std::collections::BTreeSet;
+
 use crate::plan::model::{Action, GoesOn, Operation, Plan, Step, StepId};
 use crate::plan::path::target::Transition;
 use crate::plan::survey::Survey;
 use crate::units::{ClusterId, MemberName, Version};
 
-/// A cluster's latest run, which paused at the hold. The member that it paused before must be the only one left.
-/// Otherwise members have changed since, and the user has not approved continuing from that state.
+/// A cluster's latest run, which paused at the hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Held {
     pub run: String,
     cluster_id: Option<ClusterId>,
-    member: MemberName,
-    from: Version,
-    to: Version,
+    before: Before,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Before {
+    /// This member must be the only one left. Otherwise members have changed since, and the user has not approved continuing from
+    /// that state.
+    LastMember {
+        member: MemberName,
+        from: Version,
+        to: Version,
+    },
+    Removals(BTreeSet<MemberName>),
 }
 
 impl Held {
     /// Describes a run of `plan` that paused before the given step.
     pub fn from_run(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
-        let Action::Member(action) = &plan.step(before)?.action else {
-            return None;
+        let before = match &plan.step(before)?.action {
+            Action::Member(action) => {
+                Before::LastMember { member: action.member.clone(), from: action.from.clone(), to: action.to.clone() }
+            }
+            Action::Membership(_) => Before::Removals(plan.declared.absent.iter().map(|it| it.name.clone()).collect()),
+            _ => return None,
         };
-        Some(Self {
-            run: run.to_owned(),
-            cluster_id: plan.basis.cluster_id,
-            member: action.member.clone(),
-            from: action.from.clone(),
-            to: action.to.clone(),
-        })
+        Some(Self { run: run.to_owned(), cluster_id: plan.basis.cluster_id, before })
+    }
+
+    /// Returns whether the run paused before it would have removed this member.
+    pub(crate) fn is_before_removal_of(&self, cluster_id: ClusterId, name: &MemberName) -> bool {
+        self.cluster_id == Some(cluster_id) && matches!(&self.before, Before::Removals(names) if names.contains(name))
     }
 
     #[doc(hidden)]
@@ -38,9 +52,9 @@ impl Held {
     }
 
     fn matches_remaining_member(&self, survey: &Survey<'_>, way: &Transition) -> bool {
-        let same_cluster = survey.cluster_id() == self.cluster_id;
-        let same_member = way.left.len() == 1 && way.left.contains(&self.member);
-        same_cluster && same_member && way.from == self.from && way.to == self.to
+        let Before::LastMember { member, from, to } = &self.before else { return false };
+        let same_member = way.left.len() == 1 && way.left.contains(member);
+        survey.cluster_id() == self.cluster_id && same_member && way.from == *from && way.to == *to
     }
 }
 

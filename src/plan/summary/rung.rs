@@ -28,7 +28,8 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, steps: Ve
             .chain(requirements::general_changes(rung, way, survey))
             .collect()
     });
-    if known.is_none() && !way.left.is_empty() && input.cluster.rollout.hold_before.is_some() {
+    let hold = input.cluster.rollout.hold_before.filter(|point| *point == HoldPoint::NoReturn);
+    if known.is_none() && !way.left.is_empty() && hold.is_some() {
         advisories.push(Note {
             rule: PlanRule::NothingToHoldBefore.name().to_owned(),
             member: None,
@@ -75,12 +76,8 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, steps: Ve
             Direction::Down => format!("a regular upgrade to {from}; no data is lost"),
         },
         source: rollback_source(rung, way),
-        hold: input.cluster.rollout.hold_before,
-        goes_on: input
-            .cluster
-            .rollout
-            .hold_before
-            .and_then(|HoldPoint::NoReturn| hold::skip_reason(input.held, survey, way, &steps)),
+        hold,
+        goes_on: hold.and_then(|_| hold::skip_reason(input.held, survey, way, &steps)),
     });
     let mut clients = client_notes(input, &way.from, &steps);
     if way.is_downgrade() {

@@ -7,8 +7,10 @@ use crate::observe::inventory::Observed;
 use crate::observe::options::Sources;
 use crate::observe::settings::{SettingsFile, SettingsKind};
 use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusal};
-use crate::plan::{Input, membership};
+use crate::plan::{Held, Input, membership};
 use crate::runtime::Templates;
+use crate::spec::model::HoldPoint;
+use crate::units::Bytes;
 use crate::view::{Style, plan_text};
 
 impl Situation {
@@ -38,6 +40,10 @@ impl Situation {
     }
 
     fn membership(&self, replace: &[&str]) -> Option<Result<Plan, Vec<Refusal>>> {
+        self.membership_after(None, replace)
+    }
+
+    fn membership_after(&self, held: Option<&Held>, replace: &[&str]) -> Option<Result<Plan, Vec<Refusal>>> {
         let input = Input {
             cluster: &self.cluster,
             state_dir: Path::new("/srv/prod/.quorate"),
@@ -47,7 +53,7 @@ impl Situation {
             knowledge: &KNOWLEDGE,
             releases: &self.releases,
             missing_releases: &self.missing,
-            held: None,
+            held,
             creation: self.creation,
             cut_off: self.interrupted,
             until: None,
@@ -73,6 +79,10 @@ pub(super) fn outline(plan: &Plan) -> String {
         Action::CreateMember(create) => Some(format!("create {}", create.member)),
         Action::Membership(action) => match action.change {
             MembershipChange::CheckPeers { .. } | MembershipChange::SetInitialCluster(_) => None,
+            MembershipChange::Trial(_) => None,
+            MembershipChange::Hold => Some("pause".to_owned()),
+            MembershipChange::Suspend(_) => Some(format!("stop {}", action.member)),
+            MembershipChange::MoveBack { .. } => Some(format!("move back {}", action.member)),
             MembershipChange::DisarmCorrupt { .. } => Some("disarm".to_owned()),
             MembershipChange::CopyAside { .. } => Some(format!("copy {}", action.member)),
             MembershipChange::ForceNewCluster { .. } => Some(format!("force {}", action.member)),
@@ -390,4 +400,55 @@ fn a_member_is_replaced_under_a_no_space_alarm() {
     let plan = full.every_etcd(|etcd| etcd.unhealthy = Some("ALARM NOSPACE".to_owned())).changed(&["m3"]);
     assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
     assert!(!healthy("3.5.33").managed().down("m3").changed(&["m3"]).tolerates_no_space());
+}
+
+#[test]
+fn every_join_is_tried_before_anything_changes() {
+    let plan = with_members("3.5.33", 4).managed().not_created("m4").changed(&["m3"]);
+    let is_trial = |change: &MembershipChange| matches!(change, MembershipChange::Trial(_));
+    let first: Vec<_> =
+        plan.steps().filter_map(|step| step.membership_change()).take_while(|(_, it)| is_trial(it)).collect();
+    assert_eq!(first.iter().map(|(member, _)| member.as_str()).collect::<Vec<_>>(), ["m3", "m4"]);
+    let MembershipChange::Trial(trial) = first[1].1 else { panic!() };
+    let last = |option: &str| trial.arguments.iter().rev().find_map(|it| it.strip_prefix(option)).unwrap();
+    assert!(
+        last("--listen-client-urls=").split(',').chain([last("--listen-peer-urls=")]).all(|url| url.ends_with(":0"))
+    );
+    assert!(last("--initial-cluster=").starts_with("m4=") && !last("--initial-cluster=").contains(','));
+}
+
+#[test]
+fn a_member_without_disk_space_for_the_data_is_not_removed() {
+    let full = healthy("3.5.33").managed().down("m3").facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
+    assert_eq!(full.rules_against(&["m3"]), ["disk-data"]);
+}
+
+#[test]
+fn a_removed_client_url_comes_first_in_the_plan() {
+    let plan = with_members("3.5.33", 4).managed().not_created("m4").absent("m1").changed(&[]);
+    let text = unwrapped(&plan_text(&plan, Style::plain(100)));
+    let (first, _) = text.split_once("+ member").unwrap();
+    let (lost, needed) = first.split_once("They need these endpoints:").unwrap();
+    let url = |member: &str| {
+        plan.declared
+            .client_url(plan.declared.with_absent().members.iter().find(|it| it.name.as_str() == member).unwrap())
+    };
+    assert!(lost.contains(&url("m1")) && !needed.contains(&url("m1")), "{text}");
+    assert!(["m2", "m3", "m4"].iter().all(|member| needed.contains(&url(member))), "{text}");
+    assert!(!warns(&healthy("3.5.33").managed().changed(&["m3"]), "client-urls"));
+}
+
+#[test]
+fn the_run_pauses_once_between_the_additions_and_the_removals() {
+    let holding = |situation: Situation| {
+        situation.managed().absent("m1").declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::Remove))
+    };
+    let plan = holding(with_members("3.5.33", 4).not_created("m4")).changed(&[]);
+    assert!(outline(&plan).ends_with("join m4, pause, remove m1, retire m1"), "{}", outline(&plan));
+    let pause =
+        plan.steps().find(|step| matches!(step.membership_change(), Some((_, MembershipChange::Hold)))).unwrap();
+    let held = Held::from_run("run-1", &plan, pause.id).unwrap();
+    let added = holding(with_members("3.5.33", 4));
+    assert!(outline(&added.changed(&[])).contains("pause"), "an interrupted run has not paused");
+    assert!(!outline(&added.membership_after(Some(&held), &[]).unwrap().unwrap()).contains("pause"));
 }

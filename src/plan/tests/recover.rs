@@ -6,15 +6,14 @@ use super::builders::*;
 use super::membership_changes::{outline, warns};
 use crate::observe::wal::LogEnd;
 use crate::plan::Input;
-use crate::plan::membership::recover::{self, Request};
+use crate::plan::membership::recover::{self, Decision, Proof, Request, Verdict};
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::testing::member_id;
 use crate::runtime::Templates;
 use crate::units::{ClusterId, RaftIndex};
 use crate::view::{Style, plan_text};
 
-const ALL_STEPS_FROM_M1: &str =
-    "copy m1, retire m2, retire m3, force m1, backup m1, create m2, join m2, create m3, join m3";
+const ALL_STEPS_FROM_M1: &str = "stop m1, copy m1, stop m2, stop m3, force m1, retire m2, retire m3, backup m1, create m2, join m2, create m3, join m3";
 
 fn cluster_id() -> ClusterId {
     healthy("3.5.33").inventory.members[0].etcd.known().unwrap().cluster_id
@@ -38,7 +37,19 @@ fn all_down() -> Situation {
 }
 
 impl Situation {
+    /// Plans, and passes each proof that the request has no verdict for.
     fn recovery(&self, request: &Request) -> Result<Plan, Vec<Refusal>> {
+        let mut request = request.clone();
+        loop {
+            match self.decide(&request)? {
+                Decision::Plan(plan) => return Ok(*plan),
+                Decision::Prove(name, Proof::Trial(_)) => request.verdicts.insert(name, Verdict::Served),
+                Decision::Prove(name, Proof::ReadOnly(_)) => request.verdicts.insert(name, Verdict::Intact),
+            };
+        }
+    }
+
+    fn decide(&self, request: &Request) -> Result<Decision, Vec<Refusal>> {
         let input = Input {
             cluster: &self.cluster,
             state_dir: Path::new("/srv/prod/.quorate"),
@@ -64,7 +75,7 @@ impl Situation {
 }
 
 #[test]
-fn the_others_lose_their_data_before_the_newest_log_is_forced() {
+fn the_others_keep_their_data_until_the_newest_log_is_forced() {
     let plan = all_down().recovery(&with_logs(&[(1, 90), (2, 80), (3, 70)])).unwrap();
     assert_eq!(outline(&plan), ALL_STEPS_FROM_M1);
     assert_eq!(plan.finished_by(), ["recover", "-from=m1"]);
@@ -87,7 +98,7 @@ fn unreachable_members_that_could_be_a_quorum_must_be_named() {
     assert!(refusals[0].fix.contains("`quorate recover -lost=m2 -lost=m3`"), "{refusals:?}");
     assert_eq!(situation.not_recovered(&lost(&["m2", "m9"])), "member-declared");
     let plan = situation.recovery(&lost(&["m2", "m3"])).unwrap();
-    assert_eq!(outline(&plan), "copy m1, force m1, backup m1");
+    assert_eq!(outline(&plan), "stop m1, copy m1, force m1, backup m1");
     assert!(warns(&plan, "lost-members"));
 }
 
@@ -101,7 +112,7 @@ fn an_old_host_is_not_forgotten_when_the_address_changes() {
     });
     assert_eq!(moved.not_recovered(&Request::default()), "quorum-lost");
     let plan = moved.recovery(&lost(&["m2", "m3"])).unwrap();
-    assert_eq!(outline(&plan), "copy m1, force m1, backup m1, create m2, join m2, create m3, join m3");
+    assert_eq!(outline(&plan), "stop m1, copy m1, force m1, backup m1, create m2, join m2, create m3, join m3");
 }
 
 #[test]
@@ -147,4 +158,62 @@ fn a_full_database_does_not_prevent_a_recovery() {
     let plan = full.recovery(&with_logs(&[(1, 90)])).unwrap();
     assert_eq!(outline(&plan), ALL_STEPS_FROM_M1);
     assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
+}
+
+fn failing(members: &[&str], request: Request) -> Request {
+    let exited = |member: &&str| (name(member), Verdict::Exited { fatal: Some("bad page".to_owned()) });
+    Request { verdicts: members.iter().map(exited).collect(), ..request }
+}
+
+#[test]
+fn candidates_are_proven_in_the_order_of_their_logs() {
+    let logs = || with_logs(&[(1, 80), (2, 90), (3, 70)]);
+    let Ok(Decision::Prove(first, Proof::Trial(trial))) = all_down().decide(&logs()) else { panic!() };
+    assert_eq!(first, name("m2"));
+    assert!(trial.copies_data && trial.arguments.contains(&"--force-new-cluster=true".to_owned()));
+    let plan = all_down().recovery(&failing(&["m2"], logs())).unwrap();
+    assert_eq!(outline(&plan), ALL_STEPS_FROM_M1);
+    let text = unwrapped(&plan_text(&plan, Style::plain(100)));
+    assert!(text.contains("m2 is not the survivor: a copy of its data exits at startup: bad page"), "{text}");
+    assert!(text.contains("m2 has committed 10 more entries"), "{text}");
+    assert_eq!(all_down().not_recovered(&failing(&["m1", "m2", "m3"], logs())), "survivor-found");
+}
+
+#[test]
+fn an_older_log_is_not_chosen_without_evidence_against_the_newer() {
+    let mut slow = with_logs(&[(1, 80), (2, 90)]);
+    slow.verdicts.insert(name("m2"), Verdict::TimedOut);
+    assert_eq!(all_down().not_recovered(&slow), "survivor-found");
+    let forced = failing(&["m2"], Request { forced: Some(name("m2")), ..with_logs(&[(1, 80), (2, 90)]) });
+    assert!(all_down().recovery(&forced).unwrap_err()[0].fix.contains("`quorate recover -from=m1`"));
+}
+
+#[test]
+fn a_running_learner_is_never_the_survivor() {
+    let situation = healthy("3.5.33").managed().without_leader().down("m1").down("m2");
+    let plan = situation.etcd("m3", |etcd| etcd.is_learner = true).recovery(&with_logs(&[(1, 1)])).unwrap();
+    assert_eq!(plan.survivor().unwrap().0, &name("m1"));
+}
+
+#[test]
+fn data_is_checked_in_place_if_a_copy_does_not_fit() {
+    let with_free = |mebi| all_down().facts("m1", move |facts| facts.data_dir.free = crate::units::Bytes::mebi(mebi));
+    let request = with_logs(&[(1, 90)]);
+    assert!(matches!(with_free(70).decide(&request), Ok(Decision::Prove(_, Proof::ReadOnly(_)))));
+    let plan = with_free(70).recovery(&request).unwrap();
+    assert_eq!(outline(&plan), ALL_STEPS_FROM_M1.replace("copy m1, ", ""));
+    assert!(warns(&plan, "disk-rollback-point") && warns(&plan, "survivor-found"));
+    assert_eq!(with_free(10).not_recovered(&request), "disk-data");
+}
+
+#[test]
+fn data_that_was_moved_aside_is_used_only_if_no_member_has_any() {
+    let retired = |request: Request| Request { retired: [(name("m3"), "run-7".to_owned())].into(), ..request };
+    let from_m3 = |request: Request| Request { from: Some(name("m3")), ..retired(request) };
+    let damaged = || failing(&["m1"], with_logs(&[(1, 90)]));
+    assert!(all_down().recovery(&retired(damaged())).unwrap_err()[0].fix.contains("`quorate recover -from=m3`"));
+    let plan = all_down().recovery(&from_m3(damaged())).unwrap();
+    assert_eq!(outline(&plan), "move back m3");
+    assert_eq!(plan.finished_by(), ["recover", "-from=m3"]);
+    assert_eq!(all_down().not_recovered(&from_m3(with_logs(&[(1, 90)]))), "survivor-found");
 }

@@ -11,8 +11,8 @@ use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, s
 use super::site::check_path;
 use super::{
     CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
-    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts,
-    staged_path, store_dir,
+    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log,
+    member_args, scripts, staged_path, store_dir,
 };
 use crate::host::Host;
 use crate::spec::model::Process;
@@ -134,6 +134,14 @@ impl MemberRuntime for ProcessMember<'_> {
         let (data, wal) = checked(at)?;
         let args = [self.dir, &data, &wal, check_id(id)?];
         Ok(run_script(self.host, scripts::RETIRE_PROCESS, &args, RENAME_DEADLINE).await?.texts("aside"))
+    }
+
+    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
+        trial.run((self.host, self.site), scripts::TRY_PROCESS, (&[self.dir], &trial.arguments), timeout).await
+    }
+
+    fn own_files(&self) -> Vec<String> {
+        vec![self.dir.to_owned()]
     }
 
     /// Nothing starts a plain process at boot.

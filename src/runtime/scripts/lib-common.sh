@@ -21,9 +21,18 @@ emit() {
     printf '\n%s %s %s\n' "$nonce" "$1" "$2"
 }
 
-# Prints each line of standard input as a response line, truncated to 500 bytes.
+# An awk function that truncates a line to 500 bytes. A fatal log line is kept whole, apart from its stack trace.
+shortened='
+    function is_fatal(text) { return text ~ /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C [|] |"msg":"failed to (verify flags|start etcd)"/ }
+    function shortened(text) {
+        if (!is_fatal(text)) return substr(text, 1, 500)
+        sub(/,"stacktrace":".*"[}]$/, "}", text)
+        return substr(text, 1, 1900)
+    }'
+
+# Prints each line of standard input as a response line.
 emit_lines() {
-    cut -b 1-500 | sed "s/^/$nonce $1 /"
+    awk -v before="$nonce $1 " "$shortened"' { print before shortened($0) }'
 }
 
 finish() {
@@ -31,11 +40,12 @@ finish() {
     exit 0
 }
 
-# Prints the last lines of a log. If a panic message is further up, prints it before its stack trace.
+# Prints the last lines of a log. If a fatal message is further up, prints it before its stack trace. A panic that etcd has just logged
+# is repeated by Go with fewer details.
 newest_lines() { # MAX-LINES
-    awk -v max="$1" '
+    awk -v max="$1" "$shortened"'
         { line[NR % max] = $0 }
-        /^panic: |^fatal error: / { why = $0; at = NR }
+        is_fatal($0) || /^panic: |^fatal error: / && (!at || NR > at + 3) { why = $0; at = NR }
         END {
             from = NR > max ? NR - max + 1 : 1
             if (at && at < from) { print why; from++ }
@@ -46,9 +56,9 @@ newest_lines() { # MAX-LINES
 # awk functions that need the variable `max`. add() takes a log line. show() prints the older warnings and errors, then
 # the newest lines. Older lines that differ only in their numbers are capped at 20, which is enough to count them.
 # shellcheck disable=SC2034 # used by the scripts that are put behind this
-log_lines='
+log_lines=$shortened'
     function add(text, old, kind) {
-        line[++n] = substr(text, 1, 500)
+        line[++n] = shortened(text)
         if (n <= max) return
         old = line[n - max]
         delete line[n - max]
@@ -212,6 +222,18 @@ is_busy() { # DATA [WAL]
     set -f
     [ -n "$found" ] || return 1
     find_holder "$@"
+}
+
+# Succeeds if a directory belongs to an account, or is open to more than its owner.
+is_writable_by() { # ACCOUNT DIR
+    case $(stat -L -c '%u %A' -- "$2" 2>/dev/null) in
+        "$(id -u -- "$1" 2>/dev/null) "* | *' d????w'* | *' d???????w'*) return 0 ;;
+    esac
+    return 1
+}
+
+give_to() { # ACCOUNT PATH
+    chown -- "$1:$(id -g -- "$1")" "$2"
 }
 
 # Sets $free (in KB) and $file_system for the file system that contains a path.

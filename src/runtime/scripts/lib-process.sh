@@ -35,8 +35,8 @@ is_in_proc() { # DIR
           if (target == ENVIRON["EXE"]) { head = substr($0, 1, at - 1); n = split(head, part, "/"); print part[n - 1] } }')
     set -f
     for candidate in $candidates; do
-        # Skip a `--version` call by another quorate run.
-        if tr '\0' '\n' 2>/dev/null <"/proc/$candidate/cmdline" | grep -qx -e --version; then continue; fi
+        # Skip a `--version` call or a trial start by another quorate run.
+        if tr '\0' '\n' 2>/dev/null <"/proc/$candidate/cmdline" | grep -qx -e --version -e '--data-dir=.*[.]quorate-trial-.*'; then continue; fi
         if read_process "$candidate"; then
             pid=$candidate
             read_exe "$pid"

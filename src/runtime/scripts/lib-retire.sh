@@ -25,8 +25,8 @@ empty_directory() { # PATH
 
 # The WAL goes first, so that an interrupted retirement still shows a member with data, and is repeated.
 move_data_aside() { # DATA WAL
-    [ -e "$1" ] || return 0
-    data_dir "$1"
+    real=$1
+    [ ! -e "$1" ] || data_dir "$1"
     refuse_if_busy "$real" "$2"
     if [ -e "$2" ]; then
         unit_of_wal "$2"

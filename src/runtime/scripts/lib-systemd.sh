@@ -149,14 +149,33 @@ report_unit() {
     esac
 }
 
-# Prints the path of the drop-in that makes a unit join an existing cluster for one start.
+# Prints the path of the drop-in that gives a unit more arguments for one start. It is under /run, so a reboot removes it. While systemd
+# has it loaded, a file with the additional suffix .own records the unit's own command for the probe.
 joining_drop_in() { # UNIT
     printf '/run/systemd/system/%s.d/zz-quorate-joining.conf' "$1"
 }
 
+has_joining_drop_in() { # UNIT
+    drop_in=$(joining_drop_in "$1")
+    [ -e "$drop_in" ] || [ -e "$drop_in.own" ]
+}
+
 remove_joining_drop_in() { # UNIT
     drop_in=$(joining_drop_in "$1")
-    rm -f -- "$drop_in" || return
-    rmdir -- "${drop_in%/*}" 2>/dev/null
-    systemctl daemon-reload
+    rm -f -- "$drop_in" && systemctl daemon-reload && rm -f -- "$drop_in.own" || return
+    rmdir -- "${drop_in%/*}" 2>/dev/null || :
+}
+
+# Removes the drop-in of an interrupted run. Needs the variables of unit_props.
+remove_stale_drop_in() { # UNIT
+    has_joining_drop_in "$1" || return 0
+    # Earlier releases let systemd restart the unit with the drop-in. Without it, that loop could start a member that has no data.
+    [ -e "$drop_in.own" ] || [ "$prop_active" != activating ] || systemctl stop -- "$1" >/dev/null 2>&1
+    output=$(remove_joining_drop_in "$1" 2>&1) || refuse_failed "removing $drop_in" "$output"
+}
+
+# Sets $account to the unit's user. It is empty for root, and for a dynamic user, whose directories systemd makes itself.
+find_account() { # UNIT
+    account=$(systemctl show --no-pager -p User -p DynamicUser -- "$1" 2>/dev/null |
+        awk '/^User=/ { user = substr($0, 6) } /^DynamicUser=yes/ { dynamic = 1 } END { if (!dynamic) print user }')
 }

@@ -12,7 +12,7 @@ main() {
     move_data_aside "$data" "$wal"
     [ $# = 0 ] || move_commands_aside
     for file in "$@"; do move_aside "$file"; done
-    [ "$reload" = no ] || output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
+    [ "$reload" = no ] || output=$(remove_joining_drop_in "$service" 2>&1) || refuse failed "systemctl daemon-reload: $output"
     finish ok
 }
 

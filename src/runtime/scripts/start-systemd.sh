@@ -1,24 +1,40 @@
 # Starts a unit and watches it for a limited time. A Type=notify unit is ready when systemctl returns. Arguments: UNIT
-# SECONDS LINES [joining [WAL]].
+# SECONDS LINES [WORDS UNTIL DATA WAL].
 #
-# With WAL, the unit is enabled and loses its options to join as soon as that directory has a log.
+# WORDS are more arguments for this start, in a drop-in that also turns off restarts. UNTIL says how long the drop-in stays:
+#
+#   started   until this script ends
+#   joined    until the directory WAL has a log, when the unit is also enabled. DATA is created if it is missing
+#   ended     until end-joining.sh
 main() {
-    unit=$1 seconds=$2 lines=$3
-    # A reboot removes the drop-in. Without it, a member that has no data would found a cluster.
-    [ -z "${4-}" ] || [ -e "$(joining_drop_in "$unit")" ] || refuse failed "the options for $unit to join are gone, so it was not started"
+    unit=$1 seconds=$2 lines=$3 until=${5-}
+    if [ -n "$until" ]; then
+        # A lost connection must not leave the drop-in behind.
+        trap '' HUP INT PIPE TERM
+        unit_props "$unit"
+        once_command "$unit" "$4"
+        [ "$until" != joined ] || make_data_dir "$6"
+        write_drop_in
+    elif has_joining_drop_in "$unit"; then
+        unit_props "$unit"
+        remove_stale_drop_in "$unit"
+    fi
     find_log_file "$unit"
     log_offset=$log_size
     now
     start_time=$now
-    if [ -n "${5-}" ]; then end_joining_early "$unit" "$5" >/dev/null 2>&1 & fi
+    if [ "$until" = joined ]; then end_joining_early "$unit" "$7" >/dev/null 2>&1 & fi
     start_unit
-    [ -z "${5-}" ] || wait "$!" || refuse failed "removing the options to join from $unit, or reloading systemd, failed"
     # Earlier starts count toward the start limit. systemd does not report that the limit blocked this start, because
     # the result stays that of the previous failure. Detect it by the fact that no process has started since.
     if [ "$prop_active" = failed ] && [ "$((${prop_started:-0} / 10000))" -lt "$start_time" ]; then
         systemctl reset-failed -- "$unit" >/dev/null 2>&1
         start_unit
     fi
+    case $until in
+        started) problem=$(remove_joining_drop_in "$unit" 2>&1) || refuse_failed "removing $drop_in" "$problem" ;;
+        joined) wait && end_joining_if_logged "$unit" "$7" >/dev/null 2>&1 ;;
+    esac
     report_unit
     emit type "$prop_type"
     case $prop_active:$prop_sub in
@@ -62,29 +78,80 @@ main() {
     finish ok
 }
 
+write_drop_in() {
+    drop_in=$(joining_drop_in "$unit")
+    output=$({ mkdir -p -- "${drop_in%/*}" &&
+        { systemctl show --no-pager -p ExecStart -p Restart -- "$unit" && printf '%s\n' "$own_start"; } >"$drop_in.part" &&
+        mv -f -- "$drop_in.part" "$drop_in.own" &&
+        printf '[Service]\nRestart=no\nExecStart=\nExecStart=%s\n' "$command" >"$drop_in.part" &&
+        mv -f -- "$drop_in.part" "$drop_in" && systemctl daemon-reload; } 2>&1) || {
+        rm -f -- "$drop_in.part"
+        remove_joining_drop_in "$unit" >/dev/null 2>&1
+        refuse_failed "writing $drop_in" "$output"
+    }
+}
+
+# An account other than root usually cannot create its data directory, or write to a new disk that is mounted there.
+make_data_dir() { # DATA
+    find_account "$unit"
+    [ -n "$account" ] && [ ! -d "$1/member" ] && ! is_writable_by "$account" "$1" || return 0
+    real=$(readlink -f -- "$1" 2>/dev/null) || real=$1
+    output=$({ (umask 022 && mkdir -p -- "${real%/*}/") && mkdir -p -- "$real" && give_to "$account" "$real"; } 2>&1) ||
+        refuse_failed "creating $1" "$output"
+    ! command -v restorecon >/dev/null 2>&1 || restorecon -- "$real" >/dev/null 2>&1
+}
+
 # A member with a WAL ignores the options to join. A reload is slow, so it runs while the member catches up.
 end_joining_early() { # UNIT WAL
-    set +f
     for _ in 1 2 3 4 5 6 7 8 9 10; do
         short_sleep 1
-        for file in "$2"/*.wal; do
-            [ -f "$file" ] || continue
-            systemctl enable --no-reload -- "$1" || return 0
-            remove_joining_drop_in "$1"
-            return
-        done
+        ! end_joining_if_logged "$@" || return 0
     done
 }
 
+end_joining_if_logged() ( # UNIT WAL
+    has_joining_drop_in "$1" || return 0
+    set +f
+    for file in "$2"/*.wal; do
+        [ -f "$file" ] && systemctl enable --no-reload -- "$1" && remove_joining_drop_in "$1"
+        return
+    done
+)
+
 start_unit() {
-    output=$(with_timeout "$seconds" systemctl start -- "$unit" 2>&1)
+    output=$({
+        systemctl start -- "$unit" 2>&1 &
+        waiting=$!
+        watch_start "$waiting" >/dev/null &
+        watching=$!
+        wait "$waiting"
+        code=$?
+        kill -9 "$watching"
+        exit "$code"
+    } 2>/dev/null)
     code=$?
     unit_props "$unit"
-    # NRestarts needs systemd 235. Without it, a unit that is starting although its start job failed must have been
-    # restarted. Exit codes 124 and 143 come from timeout, and mean that the job is still running.
-    case $prop_restarts:$code:$prop_active in
-        :0:* | :124:* | :143:*) ;;
-        :*:activating) prop_restarts=1 ;;
-    esac
+    # NRestarts needs systemd 235. Without it, a unit that is still starting before the time is up must have been restarted.
+    now
+    if [ "$code" != 0 ] && [ "$prop_active" = activating ] && [ "$((now - start_time))" -lt "$((seconds * 100))" ]; then
+        prop_restarts=${prop_restarts:-1}
+    fi
+}
+
+# Ends the wait of systemctl, but not its job, when the time is up or a process of this start has exited. systemd may keep the job
+# pending through a restart loop.
+watch_start() { # PID
+    first=
+    while now && [ "$((now - start_time))" -lt "$((seconds * 100))" ]; do
+        short_sleep 5
+        unit_props "$unit"
+        [ "$((${prop_started:-0} / 10000))" -ge "$start_time" ] || continue
+        case $prop_sub:$first in
+            auto-restart*) break ;;
+            *: | *:"$prop_started") first=$prop_started ;;
+            *) break ;;
+        esac
+    done
+    kill -9 "$1"
 }
 main "$@" </dev/null

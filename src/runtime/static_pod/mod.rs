@@ -13,8 +13,8 @@ use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, s
 use super::site::check_path;
 use super::{
     CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Refusal,
-    RetiredService, Room, RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts,
-    staged_path,
+    RetiredService, Room, RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log,
+    member_args, scripts, staged_path,
 };
 use crate::observe::DEFAULT_DATA_DIR;
 use crate::observe::inventory::Engine;
@@ -159,6 +159,11 @@ impl MemberRuntime for PodMember<'_> {
         let keeps_manifest = if service == RetiredService::MovedAside { "no" } else { "yes" };
         let args = [self.site.binary.as_str(), &data, &wal, check_id(id)?, keeps_manifest];
         Ok(run_script(self.installer.host, scripts::RETIRE_POD, &args, RENAME_DEADLINE).await?.texts("aside"))
+    }
+
+    /// A pod would need a network plugin to be cut off from the host's network, so the image's etcd runs on the host.
+    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
+        self.installer.try_start(self.site, trial, timeout).await
     }
 
     /// The start has put the manifest back, which is all that a reboot needs.

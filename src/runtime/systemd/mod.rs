@@ -16,7 +16,8 @@ use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, s
 use super::site::{check_path, check_unit};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
-    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, log, scripts, staged_path, store_dir,
+    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Trial, TrialOutcome, log, scripts,
+    staged_path, store_dir,
 };
 use crate::host::Host;
 use crate::observe::DEFAULT_DATA_DIR;
@@ -70,10 +71,11 @@ pub(super) struct SystemdMember<'a> {
 }
 
 impl SystemdMember<'_> {
-    /// Starts the unit with more arguments. They are removed once the directory `wal`, if one is given, has a log.
-    async fn join(&self, more: &[String], watch: Duration, wal: &str) -> Result<StartOutcome, RuntimeError> {
-        run_script(self.host, scripts::START_JOINING, &[self.unit, &quote_for_unit(more)], MARGIN).await?;
-        let args = [self.unit, &seconds(watch), LAST_LINES, "joining", wal];
+    /// Starts the unit with more arguments. `start-systemd.sh` explains `until`.
+    async fn start_with(&self, more: &[String], until: &str, watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let data = &self.site.data_dir;
+        let wal = self.site.wal_dir.clone().unwrap_or_else(|| format!("{data}/member/wal"));
+        let args = [self.unit, &seconds(watch), LAST_LINES, &quote_for_unit(more), until, data, &wal];
         started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
     }
 }
@@ -109,18 +111,20 @@ impl MemberRuntime for SystemdMember<'_> {
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.join(more, watch, "").await
+        self.start_with(more, "ended", watch).await
     }
 
     async fn start_retired(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        let wal = self.site.wal_dir.clone().unwrap_or_else(|| format!("{}/member/wal", self.site.data_dir));
-        self.join(more, watch, &wal).await
+        self.start_with(more, "joined", watch).await
     }
 
     async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        let args = [self.unit, &quote_for_unit(more), &seconds(watch)];
-        run_script(self.host, scripts::START_JOINING, &args, start_deadline(watch)).await?;
-        self.start(watch).await
+        self.start_with(more, "started", watch).await
+    }
+
+    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
+        let own = [self.unit, &quote_for_unit(&trial.arguments)];
+        trial.run((self.host, self.site), scripts::TRY_SYSTEMD, (&own, &[]), timeout).await
     }
 
     async fn end_joining(&self) -> Result<(), RuntimeError> {
@@ -168,19 +172,27 @@ impl MemberRuntime for SystemdMember<'_> {
     }
 
     async fn retire(&self, at: DataPaths<'_>, service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
-        let ((data, wal), file) = (checked(at)?, format!("{UNIT_DIR}/{}", self.unit));
+        let ((data, wal), files) = (checked(at)?, self.own_files());
         // A reload is slow, and joining starts with one.
         let reload = if service == RetiredService::Reused { "no" } else { "yes" };
         let mut args = vec![self.unit, &data, &wal, check_id(id)?, reload];
         if service == RetiredService::MovedAside {
-            // The unit goes last, because it is how the next observation finds an unfinished retirement.
-            args.extend([self.site.binary.as_str(), &file]);
+            args.extend(files.iter().map(String::as_str));
         }
         Ok(run_script(self.host, scripts::RETIRE_SYSTEMD, &args, RENAME_DEADLINE).await?.texts("aside"))
     }
 
     async fn enable(&self) -> Result<(), RuntimeError> {
         run_script(self.host, scripts::ENABLE_SYSTEMD, &[self.unit], MARGIN).await.map(drop)
+    }
+
+    async fn disable(&self) -> Result<(), RuntimeError> {
+        run_script(self.host, scripts::DISABLE_SYSTEMD, &[self.unit], MARGIN).await.map(drop)
+    }
+
+    /// The unit goes last, because it is how the next observation finds an unfinished retirement.
+    fn own_files(&self) -> Vec<String> {
+        vec![self.site.binary.clone(), format!("{UNIT_DIR}/{}", self.unit)]
     }
 }
 
@@ -189,9 +201,9 @@ fn seconds(duration: Duration) -> String {
     duration.as_millis().div_ceil(1000).max(1).to_string()
 }
 
-/// Quotes arguments for a command line in a unit file.
+/// Quotes arguments for a command in a unit file, each on its own line, because systemd 219 reads only 2,048 bytes of a line.
 fn quote_for_unit(words: &[String]) -> String {
-    words.iter().map(|word| systemd_quote(word, "%$")).collect::<Vec<_>>().join(" ")
+    words.iter().map(|word| systemd_quote(word, "%$")).collect::<Vec<_>>().join(" \\\n")
 }
 
 #[cfg(test)]
@@ -201,6 +213,6 @@ mod tests {
     #[test]
     fn arguments_are_quoted_for_a_unit() {
         let words = ["--data-dir=/var/lib/my etcd".to_owned(), "--name=50%$x\"".to_owned()];
-        assert_eq!(quote_for_unit(&words), r#""--data-dir=/var/lib/my etcd" "--name=50%%$$x\"""#);
+        assert_eq!(quote_for_unit(&words), [r#""--data-dir=/var/lib/my etcd" \"#, r#""--name=50%%$$x\"""#].join("\n"));
     }
 }

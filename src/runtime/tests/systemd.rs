@@ -326,21 +326,21 @@ async fn quorates_drop_in_is_installed_and_removed() {
     assert_eq!(lab.sh(&format!("ls -A {dir}; rm -r {dir} /opt/quorate-drop")).await, "limits.conf\n");
 }
 
-/// After a reboot, a removed member exits and waits for its restart, and the options to join are gone.
+/// After a reboot, a removed member exits and waits for its restart.
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
-async fn a_retired_member_is_not_started_without_the_options_to_join() {
+async fn a_retired_member_is_not_restarted_or_started_with_ignored_options() {
     let (lab, unit) = (Lab::open().await, "quorate-retired.service");
-    let site = lab.unit(unit, &["ExecStart=/bin/false", "Restart=always", "RestartSec=1h"]).await;
+    let site = lab.unit(unit, &["ExecStart=/bin/false --config-file=/etc/x", "Restart=always", "RestartSec=1h"]).await;
     let state = async || lab.sh(&format!("systemctl show -P SubState {unit}")).await;
     lab.sh(&format!("systemctl start {unit}; until systemctl show {unit} | grep -qx MainPID=0; do sleep 0.1; done"))
         .await;
     assert_eq!(state().await, "auto-restart\n");
-    let paths = DataPaths { data: &site.data_dir, wal: None };
-    member_runtime(&lab.host, &site).retire(paths, RetiredService::Reused, "run-1").await.unwrap();
+    let (paths, runtime) = (DataPaths { data: &site.data_dir, wal: None }, member_runtime(&lab.host, &site));
+    runtime.retire(paths, RetiredService::Reused, "run-1").await.unwrap();
     assert_eq!(state().await, "dead\n");
-    let started = response::run_script(&lab.host, scripts::START_SYSTEMD, &[unit, "5", "5", "joining"], LONG).await;
-    assert!(started.is_err_and(|error| error.to_string().contains("to join are gone")));
+    let started = runtime.start_retired(&["--initial-cluster-state=existing".to_owned()], LONG).await;
+    assert!(started.is_err_and(|error| error.to_string().contains("reads a config file")));
     assert_eq!(state().await, "dead\n");
     lab.clear(unit, &site.data_dir).await;
 }

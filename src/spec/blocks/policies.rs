@@ -85,7 +85,11 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
         allow_downtime: section.flag("allow_downtime", cx).map_or(defaults.allow_downtime, |flag| flag.value),
         soak: duration(&section, "soak", cx).unwrap_or(defaults.soak),
         rung_soak: duration(&section, "rung_soak", cx).unwrap_or(defaults.rung_soak),
-        hold_before: section.choice("hold_before", &[("no-return", HoldPoint::NoReturn)], cx),
+        hold_before: section.choice(
+            "hold_before",
+            &[("no-return", HoldPoint::NoReturn), ("remove", HoldPoint::Remove)],
+            cx,
+        ),
         on_failure: section.choice("on_failure", &failures, cx).unwrap_or(defaults.on_failure),
         ready_timeout: timeout(&section, "ready_timeout", cx).unwrap_or(defaults.ready_timeout),
         stop_timeout: timeout(&section, "stop_timeout", cx).unwrap_or(defaults.stop_timeout),

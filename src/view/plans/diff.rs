@@ -36,6 +36,7 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
         page.text(2, Tone::Warn, &mixed);
     }
     page.paragraph_break();
+    write_client_warning(&mut page, plan);
     write_changes(&mut page, plan);
     for rung in &plan.rungs {
         page.paragraph_break();
@@ -82,6 +83,14 @@ fn cluster_line(plan: &Plan) -> String {
     facts.extend(plan.survivor().map(|_| "no quorum".to_owned()));
     facts.extend(summary.db_size.map(|size| size.to_string()));
     format!("Cluster {}: {}", plan.cluster, facts.join(", "))
+}
+
+/// Clients may have to change before the plan is approved, so this comes first.
+pub(super) fn write_client_warning(page: &mut Page, plan: &Plan) {
+    for note in plan.warnings.iter().filter(|note| note.is(PlanRule::ClientUrls)) {
+        page.hanging(0, Tone::Warn, "Warning:", &format!("{} ({})", note.text, note.rule));
+        page.paragraph_break();
+    }
 }
 
 fn write_attribute(page: &mut Page, indent: usize, marker: &str, name: &str, text: &str) {
@@ -259,7 +268,8 @@ fn write_notes(page: &mut Page, plan: &Plan) {
     }
     let checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
     let checks = checks.map(|check| format!("{} ({})", check.text, check.rule));
-    let notes = merged_notes(&plan.warnings).into_iter().map(|(text, note)| format!("{text} ({})", note.rule));
+    let notes = merged_notes(&plan.warnings).into_iter().filter(|(_, note)| !note.is(PlanRule::ClientUrls));
+    let notes = notes.map(|(text, note)| format!("{text} ({})", note.rule));
     for warning in checks.chain(notes) {
         page.hanging(0, Tone::Warn, "Warning:", &warning);
     }

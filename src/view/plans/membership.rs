@@ -26,6 +26,8 @@ pub(super) fn totals(plan: &Plan) -> String {
         (number > 0).then(|| format!("{} to {verb}", count(number, "member", "members")))
     });
     let recovery = plan.survivor().map(|(survivor, _)| format!("recover from {survivor}"));
+    let recovery =
+        recovery.or_else(|| Some(format!("move the data of {} back, then plan the recovery", plan.moves_back()?)));
     let parts: Vec<String> = recovery.into_iter().chain(parts).collect();
     if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") }
 }
@@ -39,12 +41,14 @@ pub(super) fn settings(action: &MembershipAction) -> Option<&SettingsChange> {
 
 pub(super) fn marker(action: &MembershipAction) -> Option<&'static str> {
     match action.change {
-        MembershipChange::CheckPeers { .. } => None,
+        MembershipChange::CheckPeers { .. } | MembershipChange::Trial(_) | MembershipChange::Hold => None,
         MembershipChange::Remove { .. } | MembershipChange::Retire(_) => Some("-"),
         MembershipChange::Join(_) => Some("+"),
         MembershipChange::SetInitialCluster(_)
         | MembershipChange::DisarmCorrupt { .. }
         | MembershipChange::CopyAside { .. }
+        | MembershipChange::Suspend(_)
+        | MembershipChange::MoveBack { .. }
         | MembershipChange::ForceNewCluster { .. } => Some("~"),
     }
 }
@@ -59,6 +63,10 @@ pub(super) fn verb(action: &MembershipAction) -> &'static str {
         MembershipChange::DisarmCorrupt { .. } => "disarm",
         MembershipChange::CopyAside { .. } => "copy",
         MembershipChange::ForceNewCluster { .. } => "recover",
+        MembershipChange::Trial(_) => "try",
+        MembershipChange::Suspend(_) => "stop",
+        MembershipChange::MoveBack { .. } => "move back",
+        MembershipChange::Hold => "pause",
     }
 }
 
@@ -73,7 +81,11 @@ pub(super) fn describe(MembershipAction { member, change }: &MembershipAction) -
         MembershipChange::Join(_) => format!("add {member} as a voter and start it"),
         MembershipChange::SetInitialCluster(_) => format!("update the initial-cluster of {member}, without a restart"),
         MembershipChange::DisarmCorrupt { .. } => "disarm the CORRUPT alarm".to_owned(),
-        MembershipChange::CopyAside { .. } => format!("stop {member} and copy its data aside"),
+        MembershipChange::CopyAside { .. } => format!("copy the data of {member} aside"),
+        MembershipChange::Trial(_) => format!("start {member} in a scratch directory, as a trial"),
+        MembershipChange::Suspend(_) => format!("stop {member}"),
+        MembershipChange::MoveBack { run } => format!("move back the data of {member} that run {run} moved aside"),
+        MembershipChange::Hold => "pause before the removals (hold_before)".to_owned(),
         MembershipChange::ForceNewCluster { .. } => format!("start {member} as a cluster of one (point of no return)"),
     }
 }
@@ -89,12 +101,19 @@ pub(super) fn headline(MembershipAction { member, change }: &MembershipAction) -
         MembershipChange::SetInitialCluster(_) => format!("{member}: its initial-cluster"),
         MembershipChange::DisarmCorrupt { .. } => format!("the CORRUPT alarm, through {member}"),
         MembershipChange::CopyAside { size } => format!("{member}: its data, {size}"),
+        MembershipChange::Trial(_) => format!("{member}: a trial start in a scratch directory"),
+        MembershipChange::Suspend(_) => format!("{member}: its data stays in place"),
+        MembershipChange::MoveBack { run } => format!("{member}: the data that run {run} moved aside"),
+        MembershipChange::Hold => format!("before {member} is removed (hold_before = \"remove\")"),
         MembershipChange::ForceNewCluster { .. } => format!("{member}: a cluster of one (point of no return)"),
     }
 }
 
 pub(super) fn details(action: &MembershipAction) -> Vec<(&'static str, String)> {
-    let mut rows = vec![("does", joined(action.change.operations().iter().map(|one| operation(*one).to_owned())))];
+    let operations = action.change.operations();
+    let mut rows = Vec::from_iter(
+        (!operations.is_empty()).then(|| ("does", joined(operations.iter().map(|one| operation(*one).to_owned())))),
+    );
     match &action.change {
         MembershipChange::Retire(Retirement { keeps_service, .. }) => {
             let what = if *keeps_service { "its data" } else { "its data, binary and service definition" };
@@ -104,6 +123,7 @@ pub(super) fn details(action: &MembershipAction) -> Vec<(&'static str, String)> 
             let then = if joining.bypasses_config_file() { ", then again with its config file" } else { "" };
             rows.push(("start", format!("once with {}{then}", joining.first_start.join(" "))));
         }
+        MembershipChange::Trial(trial) => rows.push(("start", format!("with {}", trial.arguments.join(" ")))),
         MembershipChange::ForceNewCluster { arguments, .. } => {
             rows.push(("start", format!("once with {}, then with its own configuration", arguments.join(" "))));
         }
@@ -123,7 +143,10 @@ pub(super) fn operation(operation: MembershipOperation) -> &'static str {
         MembershipOperation::Promote => "promote it once it has caught up",
         MembershipOperation::SetInitialCluster => "edit its configuration",
         MembershipOperation::DisarmCorrupt => "disarm the alarm",
-        MembershipOperation::Stop => "stop it",
+        MembershipOperation::Stop => "make sure that it is stopped",
+        MembershipOperation::Suspend => "stop it",
+        MembershipOperation::Trial => "start it as an empty cluster of one on free ports, until it serves",
+        MembershipOperation::MoveBack => "stop it, and move its data back",
         MembershipOperation::CopyData => "copy its data",
         MembershipOperation::Force => "start it once with force-new-cluster",
         MembershipOperation::Restart => "restart it without that option",
@@ -141,7 +164,9 @@ pub(super) fn operation_name(operation: MembershipOperation) -> &'static str {
         MembershipOperation::Promote => "promotion",
         MembershipOperation::SetInitialCluster => "configuration",
         MembershipOperation::DisarmCorrupt => "disarming",
-        MembershipOperation::Stop => "stop",
+        MembershipOperation::Stop | MembershipOperation::Suspend => "stop",
+        MembershipOperation::Trial => "trial start",
+        MembershipOperation::MoveBack => "move back",
         MembershipOperation::CopyData => "copy",
         MembershipOperation::Force => "forced start",
         MembershipOperation::Restart => "restart",

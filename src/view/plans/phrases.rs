@@ -243,6 +243,7 @@ pub fn undo(step: &Step) -> String {
         (Undo::StopAgain, Action::Member(_)) => "stop it again".to_owned(),
         (Undo::StopAgain, _) => "stop them again".to_owned(),
         (Undo::MoveBack, _) => "nothing is deleted: the old data is intact and can be moved back".to_owned(),
+        (Undo::StartAgain, _) => "start it again; this is automatic if the forced start fails".to_owned(),
         (Undo::RemoveCreated, _) => "remove what was created".to_owned(),
         (Undo::AddAgain, _) => "none for this member ID; the member can join again as a new one".to_owned(),
         (Undo::RemoveAgain, _) => "remove it again; this is automatic if it fails to start or to catch up".to_owned(),

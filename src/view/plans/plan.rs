@@ -136,6 +136,7 @@ fn write_head(page: &mut Page, plan: &Plan) {
     if let Some(mixed) = mixed_versions(plan) {
         page.text(2, Tone::Warn, &mixed);
     }
+    super::diff::write_client_warning(page, plan);
 }
 
 /// The cluster's name and its change of version.
@@ -355,7 +356,7 @@ pub(in crate::view) fn no_return_rows(no_return: &NoReturn) -> [(&'static str, S
         (Some(HoldPoint::NoReturn), Some(GoesOn::OnlyStarts)) => {
             "no: the remaining members are down with the new binary installed, and only need a start".to_owned()
         }
-        (None, _) => "no: set hold_before = \"no-return\" to pause the run here".to_owned(),
+        (None | Some(HoldPoint::Remove), _) => "no: set hold_before = \"no-return\" to pause the run here".to_owned(),
     };
     [
         ("before it", no_return.up_to_there.clone()),

@@ -44,6 +44,9 @@ pub struct RunSummary {
     /// The run only starts members that were all down.
     #[serde(skip)]
     pub only_starts: bool,
+    /// The run only brings back data for a recovery.
+    #[serde(skip)]
+    pub only_moves_back: bool,
     /// The run changes options but no binary.
     #[serde(skip)]
     pub only_options: bool,
@@ -136,6 +139,7 @@ impl RunSummary {
             only_starts: plan.kind == Kind::Upgrade
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
+            only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
             still_declared: Some(plan.declared.version.clone())
@@ -348,6 +352,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 }
                 Kind::Rollback => format!("is back at {to}"),
                 Kind::Restore => format!("is restored, at {to}"),
+                Kind::Recover if summary.only_moves_back => "has the data back in place, but no quorum yet".to_owned(),
                 Kind::Recover => "has quorum again".to_owned(),
                 Kind::Membership => "has the declared members".to_owned(),
             };
@@ -371,7 +376,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
 pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
         (Kind::Recover, _) => {
-            "stop all members, and move the survivor's copy and the other members' data back by hand".to_owned()
+            "to use another member's data instead, stop all members and run `quorate recover -from=NAME`".to_owned()
         }
         (Kind::Certificates, _) => {
             "declare the previous CA as ca_cert, keep the new one in trust, and apply".to_owned()

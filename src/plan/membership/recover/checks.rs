@@ -1,6 +1,5 @@
-//! Checks that quorum is really lost, chooses the survivor, and states what the recovery may lose.
+//! Checks that quorum is really lost and that the survivor can be forced, and states what the recovery may lose.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
@@ -8,18 +7,17 @@ use super::survivor::Survivor;
 use crate::observe::inventory::{EtcdFacts, FailureKind};
 use crate::plan::checks::disk_space::HEADROOM;
 use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::checks::hosts::{check_certificate_files, rollback_point_size};
+use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{health, restart, safe_start};
-use crate::plan::membership::joining::instead_of_config_file;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{Input, host_of};
 use crate::spec::listed;
 use crate::spec::model::Member;
-use crate::units::{Bytes, HIDDEN, MemberName};
+use crate::units::HIDDEN;
 
 /// The voters of the cluster that has lost its quorum.
-struct Voters {
+pub struct Voters {
     /// The peer URLs of each voter, by name. They may be unknown.
     urls: BTreeMap<String, Vec<String>>,
     quorum: usize,
@@ -30,73 +28,9 @@ pub fn has_quorum(etcd: &EtcdFacts) -> bool {
     !etcd.is_learner && etcd.leader.is_some() && (etcd.unhealthy.is_none() || !etcd.alarms.is_empty())
 }
 
-/// Returns the survivor. If there is none, `findings` has a refusal.
-pub fn choose<'a>(
-    input: &Input<'a>,
-    survey: &Survey<'a>,
-    request: &Request,
-    findings: &mut Findings,
-) -> Option<Survivor<'a>> {
-    if !health::one_cluster(survey, findings) || !is_quorum_lost(survey, request, findings) {
-        return None;
-    }
-    check_queried(survey, findings);
-    let witness = survey.serving_voters().map(|(_, etcd)| etcd).max_by_key(|etcd| etcd.raft_index);
-    let (mut survivors, mut others) = (Vec::new(), Vec::new());
-    for declared in &input.cluster.members {
-        let Some(&member) = survey.member(&declared.name) else { continue };
-        let survivor = Survivor::new(declared, member, request).and_then(|survivor| {
-            let is_lost = request.lost.contains(&declared.name);
-            let objection = is_lost.then_some("-lost names it").or_else(|| survivor.objection(witness?));
-            objection.map_or(Ok(survivor), Err)
-        });
-        match survivor {
-            Ok(survivor) => survivors.push(survivor),
-            Err(why) => others.push((&declared.name, why)),
-        }
-    }
-    // Of equal logs, prefer that of a member that is known to run. The sort is stable, so the spec's order comes last.
-    survivors.sort_by_key(|survivor| Reverse((survivor.commit, survivor.member.etcd().is_some())));
-
-    check_forced_is_known(survey, request, findings);
-    let named = |name: &MemberName| survivors.iter().find(|survivor| survivor.name() == name);
-    let chosen = match (&request.from, request.forced.as_ref().and_then(named)) {
-        (Some(name), _) => named(name).map(|it| Survivor { reason: "-from names it", ..it.clone() }),
-        (None, Some(it)) => Some(Survivor { reason: "the unfinished recovery started from it", ..it.clone() }),
-        (None, None) => survivors.first().cloned(),
-    };
-    let Some(chosen) = chosen else {
-        let causes = others.iter().filter(|(name, _)| request.from.as_ref().is_none_or(|from| from == *name));
-        let causes: Vec<String> = causes.map(|(name, why)| format!("{name}: {why}")).collect();
-        let seen = match &request.from {
-            Some(name) if causes.is_empty() => {
-                format!("-from names {name}, but the spec does not declare it, or declares it absent")
-            }
-            _ => format!("cannot recover from {}", causes.join("; ")),
-        };
-        let fix = match survivors.first() {
-            Some(newest) => format!("omit -from to recover from {}, which has the newest log", newest.name()),
-            None => "check the addresses, and that the data disks are mounted. If all data is lost, run `quorate \
-                     restore BACKUP`"
-                .to_owned(),
-        };
-        let must = "a cluster is recovered from a declared voter that has its data".to_owned();
-        findings.refuse(PlanRule::SurvivorFound, None, RefusalText { seen, must, fix }, None);
-        return None;
-    };
-
-    check_one_history(survey, request, (&chosen, &survivors), findings);
-    let voters = voters(input, witness, &chosen);
-    check_no_hidden_quorum(input, survey, request, &voters, findings);
-    check_can_start(input, request, &chosen, findings);
-    survivors.retain(|other| other.cluster_id == chosen.cluster_id);
-    warn_of_loss((&chosen, &survivors), &voters, findings);
-    Some(chosen)
-}
-
 /// The survivor of an unfinished recovery may be serving alone, and the members that were joining it have only part of
 /// its data.
-fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &mut Findings) {
+pub fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &mut Findings) {
     let forced = request.forced.as_ref().filter(|name| !request.lost.contains(name));
     let Some(member) = forced.and_then(|name| survey.member(name)).filter(|member| member.host().is_none()) else {
         return;
@@ -111,7 +45,7 @@ fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &mut 
 }
 
 /// A member that an unfinished recovery has forced has a quorum of one, and still has to be restarted.
-fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Findings) -> bool {
+pub fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Findings) -> bool {
     let mut serving = survey.serving().filter(|(view, _)| request.forced.as_ref() != Some(&view.name));
     let Some((view, _)) = serving.find(|(_, etcd)| has_quorum(etcd)) else { return true };
     let text = RefusalText {
@@ -124,7 +58,7 @@ fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Finding
 }
 
 /// Refuses if the spec is why a running member cannot be queried, because that member may be healthy.
-fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
+pub fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
     health::all_authorized(survey, findings);
     for member in &survey.members {
         let MemberState::Silent { why, kind, .. } = member.standing else { continue };
@@ -145,7 +79,7 @@ fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 /// The logs of different clusters cannot be compared, and a serving member of another cluster is never stopped.
-fn check_one_history(
+pub fn check_one_history(
     survey: &Survey<'_>,
     request: &Request,
     (chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]),
@@ -167,7 +101,7 @@ fn check_one_history(
 
 /// If no member reports the list, it is taken from the spec and the survivor's `initial-cluster`. Either may be outdated,
 /// so the members of both count, and the smaller quorum applies.
-fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<'_>) -> Voters {
+pub fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<'_>) -> Voters {
     if let Some(etcd) = witness {
         let voters = || etcd.members.iter().filter(|entry| !entry.is_learner);
         // A member without a name has never started.
@@ -189,7 +123,7 @@ fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<'_>)
 }
 
 /// Refuses while enough voters for a quorum may be serving unobserved.
-fn check_no_hidden_quorum(
+pub fn check_no_hidden_quorum(
     input: &Input<'_>,
     survey: &Survey<'_>,
     request: &Request,
@@ -294,7 +228,7 @@ impl Doubt {
 }
 
 /// Finds what would keep the survivor from being copied or started, while the other members still have their data.
-fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, findings: &mut Findings) {
+pub fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, findings: &mut Findings) {
     let (name, member, facts) = (chosen.name(), &chosen.member, chosen.facts);
     // After an interrupted forced start the option is quorate's own, and the run removes it.
     if request.forced.as_ref() != Some(name) {
@@ -303,7 +237,7 @@ fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, 
     }
     check_certificate_files(member.view, &facts.certificates, "correct the file on its host", findings);
     let mut refuse = |rule: PlanRule, seen: String, fix: &str| {
-        let must = "the survivor must be copied, and then started once with an additional option".to_owned();
+        let must = "the survivor must be started once with an additional option".to_owned();
         let fix = format!("{fix}, or choose another member with `quorate recover -from=NAME`");
         findings.refuse(rule, Some(member.view), RefusalText { seen, must, fix }, None);
     };
@@ -311,21 +245,33 @@ fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, 
         let seen = format!("the unit of {name} starts etcd through a script");
         refuse(PlanRule::SurvivorFound, seen, "make the unit start etcd directly");
     }
-    let arguments = instead_of_config_file(facts, chosen.version, input.knowledge);
+    let arguments = chosen.forced_arguments(input.knowledge);
     if let Some(argument) = arguments.iter().find(|argument| argument.contains(HIDDEN)) {
         let seen = format!("{name} needs {argument}, and quorate does not copy secrets");
         refuse(PlanRule::SurvivorFound, seen, "remove that option for now");
     }
     let data = &facts.data_dir;
-    let free = data.beside.map_or(data.free, |beside| beside.free);
-    let needed = Bytes(rollback_point_size(facts).0.saturating_add(HEADROOM.0));
-    if free < needed {
-        let seen = format!("a copy of {} needs {needed}, but {free} are free next to it", data.path);
-        refuse(PlanRule::DiskRollbackPoint, seen, "free up disk space");
+    if data.free < HEADROOM {
+        let seen = format!("a start in {} needs {HEADROOM}, but {} are free", data.path, data.free);
+        refuse(PlanRule::DiskData, seen, "free up disk space");
+    } else if !chosen.has_space_for_copy() {
+        let text = format!(
+            "no copy of {} is kept, because that needs {} next to it. If the forced start fails, the log of {name} may \
+             already be rewritten",
+            data.path,
+            chosen.space_for_copy()
+        );
+        findings.warn(PlanRule::DiskRollbackPoint, Some(name), text, None);
     }
 }
 
-fn warn_of_loss((chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]), voters: &Voters, findings: &mut Findings) {
+/// `rejected` are the members whose log is known, but whose data does not start.
+pub fn warn_of_loss(
+    chosen: &Survivor<'_>,
+    (survivors, rejected): (&[Survivor<'_>], &[Survivor<'_>]),
+    voters: &Voters,
+    findings: &mut Findings,
+) {
     let (name, commit) = (chosen.name(), chosen.commit);
     let logs: Vec<String> = survivors.iter().map(|it| format!("{} {}", it.name(), it.commit)).collect();
     findings.pass(PlanRule::SurvivorFound, format!("committed raft index: {}", logs.join(", ")));
@@ -336,7 +282,7 @@ fn warn_of_loss((chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]), voters: &
     if let Some(last) = chosen.last.filter(|last| *last > commit) {
         text.push_str(&format!(" Its own log has unconfirmed entries up to {last}."));
     }
-    for newer in survivors.iter().filter(|other| other.commit > commit) {
+    for newer in survivors.iter().chain(rejected).filter(|other| other.commit > commit) {
         text.push_str(&format!(" {} has committed {} more entries.", newer.name(), newer.commit.0 - commit.0));
     }
     let is_unread = |voter: &&str| survivors.iter().all(|survivor| survivor.name().as_str() != *voter);

@@ -4,19 +4,20 @@
 //! recovery starts again from the top, unless the survivor already serves without `force-new-cluster`.
 
 mod checks;
+mod choice;
+mod proof;
+mod steps;
 mod survivor;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::changes::Changes;
-use super::{Purpose, joining, only, plan_changes, steps};
-use crate::knowledge::Feature;
+use super::{Purpose, only, plan_changes};
 use crate::observe::inventory::{Inventory, Observed};
 use crate::observe::wal::LogEnd;
 use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::safe_start::is_forced;
-use crate::plan::model::{Action, Gate, Kind, MembershipChange, Plan, Refusal, Step, StepId, Undo};
+use crate::plan::model::{Kind, Plan, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::estimate;
 use crate::plan::survey::Survey;
@@ -24,6 +25,8 @@ use crate::plan::{Input, basis, create, replacing};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Version};
 
+use choice::Choice;
+pub(crate) use proof::{Proof, Verdict};
 use survivor::Survivor;
 
 /// What the user asks for, and what is known besides the inventory.
@@ -37,17 +40,28 @@ pub(crate) struct Request {
     pub logs: BTreeMap<MemberName, LogEnd>,
     /// The member that an unfinished recovery may have made a cluster of one. It may have accepted writes since.
     pub forced: Option<MemberName>,
+    /// The results of the proofs that the planner has asked for.
+    pub verdicts: BTreeMap<MemberName, Verdict>,
+    /// The newest run that has moved each member's data aside.
+    pub retired: BTreeMap<MemberName, String>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Decision {
+    Plan(Box<Plan>),
+    /// Plan again with the verdict of this proof.
+    Prove(MemberName, Proof),
 }
 
 /// Returns the release that the members join with, for each architecture.
 pub(crate) fn wanted_releases(input: &Input<'_>, request: &Request) -> BTreeSet<(Version, String)> {
-    let Ok(start) = Start::find(input, request, &mut Findings::default()) else { return BTreeSet::new() };
+    let Ok(Ok(start)) = Start::find(input, request, &mut Findings::default()) else { return BTreeSet::new() };
     let hosts = start.inventory.members.iter().filter_map(|view| view.host.known());
     hosts.map(|host| (start.cluster.version.clone(), host.arch.clone())).collect()
 }
 
-/// Returns the plan, or every reason to refuse. `input.inventory` includes the absent members.
-pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Refusal>> {
+/// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
+pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Decision, Vec<Refusal>> {
     let mut findings = Findings::default();
     if !input.cluster.runtime.changes_membership() {
         let text = RefusalText {
@@ -58,7 +72,10 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Ref
         findings.refuse(PlanRule::ContainerMembership, None, text, None);
         return Err(findings.refusals);
     }
-    let start = Start::find(input, request, &mut findings)?;
+    let start = match Start::find(input, request, &mut findings)? {
+        Ok(start) => start,
+        Err(first) => return Ok(first),
+    };
     let rejoining = Input { cluster: &start.cluster, inventory: &start.inventory, cut_off: true, ..*input };
     let survey = Survey::from_inventory(&start.inventory);
     let others = start.cluster.members.iter().map(|member| &member.name);
@@ -67,10 +84,12 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Ref
     let Some(changes) = Changes::compare(&rejoining, &survey, &replace) else {
         return Err(crate::plan::nonempty_refusals(findings, &survey));
     };
-    let mut plan = plan_changes(&rejoining, &changes, Purpose::Recovery)?;
+    let basis = basis::from_inventory(input.inventory);
+    let planned = plan_changes(&rejoining, &changes, Purpose::Recovery { former: &basis.member_list });
+    let mut plan = planned.map_err(|refusals| with_hint_to_leave_out(refusals, &replace))?;
 
     plan.kind = Kind::Recover;
-    (plan.declared, plan.basis) = (input.cluster.sealed(), basis::from_inventory(input.inventory));
+    (plan.declared, plan.basis) = (input.cluster.sealed(), basis);
     plan.summary.members = input.cluster.members.len();
     plan.warnings.splice(..0, findings.warnings);
     if let Some(survivor) = &start.survivor {
@@ -78,13 +97,34 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Ref
         plan.checks.retain(|check| PlanRule::from_name(&check.rule).is_none_or(|rule| !is_about_health(rule)));
         plan.summary.leader = None;
         for rung in &mut plan.rungs {
-            rung.steps = with_forced_start(input, request, survivor, std::mem::take(&mut rung.steps));
+            rung.steps = steps::with_forced_start(input, request, survivor, std::mem::take(&mut rung.steps));
             rung.clients = vec![format!("only {} serves at first", survivor.name())];
         }
         plan.summary.estimate = estimate::total(plan.steps());
     }
     plan.checks.splice(..0, findings.checks);
-    Ok(plan)
+    Ok(Decision::Plan(Box::new(plan)))
+}
+
+/// A member that cannot join need not keep the cluster down.
+fn with_hint_to_leave_out(mut refusals: Vec<Refusal>, rejoining: &[MemberName]) -> Vec<Refusal> {
+    for refusal in &mut refusals {
+        if let Some(name) = refusal.member.as_ref().filter(|name| rejoining.contains(name)) {
+            refusal.fix =
+                format!("{}. To recover without {name} for now, set state = \"absent\" in its block", refusal.fix);
+        }
+    }
+    refusals
+}
+
+/// Returns the plan that only brings back the data of a member. What it holds is known once it is in place.
+fn plan_move_back(input: &Input<'_>, name: &MemberName, run: &str) -> Plan {
+    let mut findings = Findings::default();
+    let text = format!("the data of {name} is as run {run} left it. The recovery is planned once it is back in place");
+    findings.warn(PlanRule::SurvivorFound, Some(name), text, None);
+    let survey = Survey::from_inventory(input.inventory);
+    let plan = create::assemble(input, &survey, findings, steps::move_back(name, run), Vec::new());
+    Plan { kind: Kind::Recover, ..plan }
 }
 
 fn is_about_health(rule: PlanRule) -> bool {
@@ -102,7 +142,12 @@ struct Start<'a> {
 }
 
 impl<'a> Start<'a> {
-    fn find(input: &Input<'a>, request: &Request, findings: &mut Findings) -> Result<Self, Vec<Refusal>> {
+    /// The inner error is what must be done before there is a survivor.
+    fn find(
+        input: &Input<'a>,
+        request: &Request,
+        findings: &mut Findings,
+    ) -> Result<Result<Self, Decision>, Vec<Refusal>> {
         let under_way = replacing::refusals(input.inventory);
         if !under_way.is_empty() {
             return Err(under_way);
@@ -115,9 +160,14 @@ impl<'a> Start<'a> {
         let (survivor, etcd) = match recovered {
             Some(etcd) => (None, etcd.clone()),
             None => {
-                let survivor = checks::choose(input, &survey, request, findings);
-                let Some(survivor) = survivor.filter(|_| findings.refusals.is_empty()) else {
-                    return Err(std::mem::take(&mut findings.refusals));
+                let choice = choice::choose(input, &survey, request, findings);
+                let survivor = match choice.filter(|_| findings.refusals.is_empty()) {
+                    Some(Choice::Survivor(survivor)) => survivor,
+                    Some(Choice::Unproven(name, proof)) => return Ok(Err(Decision::Prove(name, proof))),
+                    Some(Choice::Retired(name, run)) => {
+                        return Ok(Err(Decision::Plan(Box::new(plan_move_back(input, &name, &run)))));
+                    }
+                    None => return Err(std::mem::take(&mut findings.refusals)),
                 };
                 let etcd = survivor.alone(input.cluster);
                 (Some(survivor), etcd)
@@ -148,44 +198,6 @@ impl<'a> Start<'a> {
         for member in input.cluster.members.iter().filter(|member| inventory.member(&member.name).is_none()) {
             checks::warn_left_out(member, findings);
         }
-        Ok(Self { survivor, cluster, inventory })
+        Ok(Ok(Self { survivor, cluster, inventory }))
     }
-}
-
-/// Puts the steps that restore quorum before those of the membership change. No other member may keep its data beyond
-/// the forced start, because a majority of them would be a second cluster with the same ID.
-fn with_forced_start(input: &Input<'_>, request: &Request, survivor: &Survivor<'_>, steps: Vec<Step>) -> Vec<Step> {
-    let (name, facts) = (survivor.name(), survivor.facts);
-    let retires = |step: &Step| matches!(&step.action, Action::Membership(action) if matches!(action.change, MembershipChange::Retire(_)));
-    let (mut retirements, rest): (Vec<Step>, Vec<Step>) = steps.into_iter().partition(retires);
-    for step in &mut retirements {
-        "with its data, it could form a second cluster with other old members".clone_into(&mut step.why);
-    }
-
-    let size = rollback_point_size(facts);
-    let copy = steps::action(name, MembershipChange::CopyAside { size });
-    let why = "a forced start rewrites its log, so the original is kept".to_owned();
-    let copy = create::step(copy, why, Vec::new(), Undo::NothingToUndo, estimate::transfer(size));
-
-    let mut arguments = joining::instead_of_config_file(facts, survivor.version, input.knowledge);
-    if !input.knowledge.features(survivor.version).has(Feature::ForcedStartKeepsApplied) {
-        // The database may contain entries that the log loses, so members that replay the log would differ from the
-        // survivor. After a raft snapshot and a restart, they get its database instead.
-        arguments.push("--snapshot-count=1".to_owned());
-    }
-    arguments.push("--force-new-cluster=true".to_owned());
-    let (cluster_id, lost) = (survivor.cluster_id, request.lost.clone());
-    let force = steps::action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });
-    let mut peer_urls = survivor.peer_urls(input.cluster);
-    peer_urls.sort();
-    let within = input.cluster.rollout.gate_timeout;
-    let alone = Gate::Voters { members: vec![name.clone()], peer_urls, corrupt: Vec::new(), no_space: true, within };
-    let why = format!("without quorum, the member list can only be rewritten by force; {}", survivor.reason);
-    let force = create::step(force, why, vec![alone], Undo::MoveBack, estimate::START);
-
-    let mut all: Vec<Step> = [copy].into_iter().chain(retirements).chain([force]).chain(rest).collect();
-    for (number, step) in (1..).zip(&mut all) {
-        step.id = StepId(number);
-    }
-    all
 }

@@ -1,7 +1,9 @@
 //! The members that a cluster can be recovered from.
 
 use super::Request;
+use crate::knowledge::{Feature, Knowledge};
 use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, MemberFacts};
+use crate::plan::membership::joining::instead_of_config_file;
 use crate::plan::survey::SurveyedMember;
 use crate::spec::model::{Cluster, Member};
 use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, Version};
@@ -29,6 +31,9 @@ impl<'a> Survivor<'a> {
     pub fn new(declared: &'a Member, member: SurveyedMember<'a>, request: &Request) -> Result<Self, &'static str> {
         member.host().ok_or("its host cannot be reached")?;
         let facts = member.facts().filter(|facts| facts.data_dir.has_member).ok_or("it has no data")?;
+        if member.etcd().is_some_and(|etcd| etcd.is_learner) {
+            return Err("it is a learner");
+        }
         let (id, cluster_id, commit, last) = match (member.etcd(), request.logs.get(&declared.name)) {
             (Some(etcd), _) => (etcd.member_id, etcd.cluster_id, etcd.raft_index.unwrap_or_default(), None),
             (None, Some(log)) => (log.member_id, log.cluster_id, log.commit, Some(log.last)),
@@ -55,6 +60,18 @@ impl<'a> Survivor<'a> {
             Some(_) => witness.alarms.iter().any(is_corrupt).then_some("it has a CORRUPT alarm"),
             None => Some("it is not in the member list"),
         }
+    }
+
+    /// Returns the extra arguments of its forced start.
+    pub fn forced_arguments(&self, knowledge: &Knowledge) -> Vec<String> {
+        let mut arguments = instead_of_config_file(self.facts, self.version, knowledge);
+        if !knowledge.features(self.version).has(Feature::ForcedStartKeepsApplied) {
+            // The database may contain entries that the log loses, so members that replay the log would differ from the
+            // survivor. After a raft snapshot and a restart, they get its database instead.
+            arguments.push("--snapshot-count=1".to_owned());
+        }
+        arguments.push("--force-new-cluster=true".to_owned());
+        arguments
     }
 
     pub fn peer_urls(&self, cluster: &Cluster) -> Vec<String> {

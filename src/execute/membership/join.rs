@@ -1,0 +1,252 @@
+//! Proves that a member can start, adds it, starts it and promotes it. A member that fails is removed again.
+
+use std::time::Duration;
+
+use futures_util::future::join;
+
+use super::{POLL_INTERVAL, Task};
+use crate::etcd::MemberRequest;
+use crate::execute::effects::done;
+use crate::execute::event::Event;
+use crate::execute::gates::{GateObservation, judge};
+use crate::execute::member::{describe_death, with_fatal_message};
+use crate::execute::observer::Observer;
+use crate::execute::{ExecuteError, nudge};
+use crate::journal::{Detail, EffectResult};
+use crate::observe::inventory::ListedMember;
+use crate::plan::model::{Gate, Joining, Kind};
+use crate::runtime::{Digest, LogCursor, MemberNow, StartOutcome, Trial, TrialOutcome};
+
+/// The number of log lines that are shown if a start fails.
+const LOG_LINES: u32 = 20;
+
+impl Task<'_, '_> {
+    pub(super) async fn trial(&self, trial: &Trial, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+        let (member, name, performer) = (self.member()?, self.name, self.performer);
+        let (timeout, create) = (performer.world.cluster.rollout.ready_timeout, performer.plan.creation_of(name));
+        let outcome = match &trial.program {
+            Some(program) => {
+                if let Some((certificates, create)) =
+                    performer.world.certificates.zip(create.filter(|_| member.facts.is_none()))
+                {
+                    certificates.provision(performer.run, create).await?;
+                }
+                member.host.try_program(member.site, (trial, program), timeout.duration()).await?
+            }
+            None => member.runtime.try_start(trial, timeout.duration()).await?,
+        };
+        let (reason, log) = match outcome {
+            TrialOutcome::Served => return Ok(done(Detail::Nothing)),
+            TrialOutcome::Exited { log } => (with_fatal_message(format!("{name} exits in a trial start"), &log), log),
+            TrialOutcome::TimedOut { log } => (format!("{name} does not serve within {timeout} of a trial start"), log),
+            TrialOutcome::NotIsolated => return Err(ExecuteError::WrongStep { step: self.step.id }),
+        };
+        let mut todo = vec![format!("fix that on the host of {name}, which was not added")];
+        // A service that was created for it must not start at the next boot.
+        if let Some(joining) = performer.plan.joining_of(name).filter(|_| create.is_some() && trial.program.is_none()) {
+            self.retire(&joining.on_failure, false, observer).await?;
+        } else {
+            todo[0] = format!("fix that on the host of {name}; no member was changed");
+        }
+        if performer.plan.kind == Kind::Recover {
+            todo.push(format!("or, to recover without {name} for now, set state = \"absent\" in its block"));
+        }
+        Ok(EffectResult::Failed { reason, log, todo, cause: None })
+    }
+
+    /// Returns the member's entry in the list of any peer.
+    fn entry<'o>(&self, joining: &Joining, observation: &'o GateObservation) -> Option<&'o ListedMember> {
+        self.peers().iter().find_map(|peer| find(&observation.members.get(peer)?.known()?.members, joining))
+    }
+
+    pub(super) async fn add(
+        &self,
+        joining: &Joining,
+        observer: &mut Observer<'_>,
+    ) -> Result<EffectResult, ExecuteError> {
+        let request = MemberRequest::Add { peer_urls: &joining.peer_urls, as_learner: joining.as_learner };
+        let is_listed = |list: &[ListedMember]| find(list, joining).is_some();
+        let observation = self.change_list(request, &self.step.before, is_listed, observer).await?;
+        // Only a member that has never started may start without data.
+        match self.entry(joining, &observation) {
+            Some(entry) if entry.name.is_empty() => Ok(done(Detail::JoinedCluster { id: entry.id })),
+            _ => Ok(EffectResult::Refused {
+                reason: format!("a member with the peer URL of {} was added and started outside this run", self.name),
+                todo: vec!["check the member list with `quorate status`".to_owned()],
+            }),
+        }
+    }
+
+    pub(super) async fn start(
+        &self,
+        joining: &Joining,
+        observer: &mut Observer<'_>,
+    ) -> Result<EffectResult, ExecuteError> {
+        let runtime = &self.member()?.runtime;
+        if !joining.first_start.is_empty() {
+            let first = self.start_with(&joining.first_start).await?;
+            if !matches!(first, EffectResult::Done { .. }) {
+                return Ok(first);
+            }
+            runtime.enable().await?;
+            runtime.end_joining().await?;
+            if !joining.bypasses_config_file() {
+                return Ok(first);
+            }
+            // The restart shows that its config file works, while the cluster does not depend on it yet.
+            if !joining.as_learner {
+                // It already votes, so it is stopped only while all others are healthy.
+                let obstacle = |observation: &GateObservation| {
+                    let judgement = judge(&self.step.after, observation, Duration::MAX);
+                    (!judgement.passes()).then(|| judgement.waiting.join("; "))
+                };
+                if let Err((reasons, waited)) = self.wait_for(obstacle, observer).await {
+                    let reason = format!("{} was not restarted: {reasons}, after {waited:.0?}", self.name);
+                    return Ok(EffectResult::failed(&reason, Vec::new()));
+                }
+            }
+            self.stop(observer).await?;
+        }
+        observer.forget(self.name);
+        self.start_with(&[]).await
+    }
+
+    /// Starts the member and waits until it responds, which it does only after it has applied the log up to its start.
+    pub(super) async fn start_with(&self, arguments: &[String]) -> Result<EffectResult, ExecuteError> {
+        let (member, world) = (self.member()?, self.performer.world);
+        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
+        (self.performer.events)(Event::slow_operation(self.step.id, format!("starting {}", self.name), Some(timeout)));
+        let start = async {
+            let watch = member.runtime.start_watch(timeout);
+            let launch = match arguments {
+                [] => member.runtime.start(watch),
+                arguments => member.runtime.start_retired(arguments, watch),
+            };
+            let (cursor, outcome) = join(member.runtime.log_cursor(), launch).await;
+            let pid = match outcome? {
+                StartOutcome::Running(process) => process.pid,
+                StartOutcome::Died(death) => {
+                    return Ok(EffectResult::failed(&describe_death(self.name, &death), death.log));
+                }
+            };
+            let mut process = None;
+            while member.client.version().await.is_err() {
+                let has_exited = self.has_exited(&mut process).await?;
+                if has_exited || started.elapsed() > timeout {
+                    return self.not_serving(has_exited, started.elapsed(), cursor.ok()).await;
+                }
+                world.clock.sleep(POLL_INTERVAL).await;
+            }
+            Ok(done(Detail::Started { pid }))
+        };
+        nudge::while_starting(world, (self.name, &self.performer.plan.summary.to), start).await
+    }
+
+    /// Returns whether the process of the first call is gone. In a fast restart loop, there may always be another.
+    pub(super) async fn has_exited(&self, first: &mut Option<(u32, u64)>) -> Result<bool, ExecuteError> {
+        Ok(match self.member()?.runtime.is_running(Digest::Skip).await? {
+            MemberNow::Running(now) => *first.get_or_insert((now.pid, now.started)) != (now.pid, now.started),
+            MemberNow::Stopped { .. } => true,
+        })
+    }
+
+    /// Returns the failure of a member that was started, with what it has logged since `cursor`.
+    pub(super) async fn not_serving(
+        &self,
+        has_exited: bool,
+        waited: Duration,
+        cursor: Option<LogCursor>,
+    ) -> Result<EffectResult, ExecuteError> {
+        let (name, runtime) = (self.name, &self.member()?.runtime);
+        let log = match cursor {
+            Some(cursor) => runtime.log_lines_since(&cursor, LOG_LINES).await.map(|log| log.lines).unwrap_or_default(),
+            None => Vec::new(),
+        };
+        let reason = match has_exited {
+            true => with_fatal_message(format!("{name} exits at startup"), &log),
+            false => format!("{name} was started, but does not serve after {waited:.0?}"),
+        };
+        Ok(EffectResult::Failed { reason, log, todo: Vec::new(), cause: None })
+    }
+
+    pub(super) async fn promote(
+        &self,
+        joining: &Joining,
+        observer: &mut Observer<'_>,
+    ) -> Result<EffectResult, ExecuteError> {
+        let world = self.performer.world;
+        let (started, within) = (world.clock.stopwatch(), world.cluster.rollout.catch_up_timeout);
+        let what = format!("waiting for {} to catch up", self.name);
+        (self.performer.events)(Event::slow_operation(self.step.id, what, Some(within.duration())));
+        let (mut process, mut cursor) = (None, None);
+        let id = loop {
+            let observation = observer.observation(&[], false).await;
+            let is_ready = self.has_caught_up(&observation).await?;
+            if let Some(entry) = self.entry(joining, &observation).filter(|entry| is_ready && !entry.name.is_empty()) {
+                break entry.id;
+            }
+            let has_exited = self.has_exited(&mut process).await?;
+            if has_exited || started.elapsed() > within.duration() {
+                return self.not_serving(has_exited, started.elapsed(), cursor).await;
+            }
+            if cursor.is_none() {
+                cursor = self.member()?.runtime.log_cursor().await.ok();
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        };
+        let is_voter = |list: &[ListedMember]| list.iter().any(|listed| listed.id == id && !listed.is_learner);
+        self.change_list(MemberRequest::Promote(id), &self.step.before, is_voter, observer).await?;
+        Ok(done(Detail::Promoted { id }))
+    }
+
+    /// Removes and retires a member that failed to join, and adds the outcome to the failure.
+    pub(super) async fn undo_if_failed(
+        &self,
+        result: Result<EffectResult, ExecuteError>,
+        joining: &Joining,
+        observer: &mut Observer<'_>,
+    ) -> EffectResult {
+        let mut result = result.unwrap_or_else(|error| EffectResult::from_error(&error, Vec::new()));
+        if let EffectResult::Failed { reason, .. } = &mut result {
+            let outcome = match self.undo(joining, observer).await {
+                Ok(Some(aside)) if aside.is_empty() => "it was removed from the cluster again".to_owned(),
+                Ok(Some(aside)) => format!("it was removed from the cluster again, and moved to {}", aside.join(", ")),
+                Ok(None) => "it stays in the cluster, because it is already a voter".to_owned(),
+                Err(error) => format!("removing it again also failed: {error}"),
+            };
+            reason.push_str(&format!("; {outcome}"));
+        }
+        result
+    }
+
+    /// Returns `None` if the promotion took effect after all, because the cluster may then depend on the member.
+    async fn undo(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<Option<Vec<String>>, ExecuteError> {
+        // Without a member list, the member would seem to have been removed already.
+        let obstacle = |observation: &GateObservation| {
+            let has_list = observation.responding().any(|(name, _)| self.peers().contains(name));
+            (!has_list).then(|| "no other voter responds".to_owned())
+        };
+        let observation = self.wait_for(obstacle, observer).await;
+        let observation = observation.map_err(|(reasons, waited)| ExecuteError::OthersUnwell {
+            member: self.name.clone(),
+            reasons,
+            waited,
+        })?;
+        match self.entry(joining, &observation) {
+            Some(entry) if joining.as_learner && !entry.is_learner => return Ok(None),
+            Some(entry) => {
+                // The gate of a learner still applies, and keeps it from being removed if a promotion arrives late.
+                let within = self.performer.world.cluster.rollout.gate_timeout;
+                let serving = [Gate::Serving { members: self.peers().to_vec(), within }];
+                let gates = if joining.as_learner { self.step.before.as_slice() } else { serving.as_slice() };
+                self.remove(entry.id, gates, observer).await?;
+            }
+            None => {}
+        }
+        self.retire(&joining.on_failure, false, observer).await.map(Some)
+    }
+}
+
+fn find<'l>(list: &'l [ListedMember], joining: &Joining) -> Option<&'l ListedMember> {
+    list.iter().find(|listed| listed.peer_urls.iter().any(|url| joining.peer_urls.contains(url)))
+}

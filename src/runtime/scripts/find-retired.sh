@@ -1,0 +1,26 @@
+# Reports the newest run that has moved a member's data aside. Arguments: DATA [FILE...], where a FILE may be a directory that
+# was moved with DATA in it.
+main() {
+    data=$1
+    real=$(readlink -f -- "$data" 2>/dev/null) || real=$data
+    shift
+    {
+        runs_with "$real" /member
+        runs_with "$real/member" ''
+        for file in "$@"; do
+            case $data in "$file"/*) runs_with "$file" "${data#"$file"}/member" ;; esac
+        done
+    } | sort | tail -n 1 | emit_lines run
+    finish ok
+}
+
+# A name with a number after the run's ID holds what a failed start has left.
+runs_with() ( # PATH MEMBER-DIR
+    set +f
+    for aside in "$1".quorate-replaced-*; do
+        id=${aside##*.quorate-replaced-}
+        case $id in *.*) continue ;; esac
+        [ ! -f "$aside$2/snap/db" ] || printf '%s\n' "$id"
+    done
+)
+main "$@" </dev/null

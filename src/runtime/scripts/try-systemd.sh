@@ -1,0 +1,90 @@
+# Makes a trial start of a unit's etcd. Arguments: DATA WAL COPY SECONDS LINES UNIT WORDS.
+#
+# It runs in a temporary unit with the member's account, environment, limits and sandbox. That has none of the member's other
+# commands and no dependencies, because those act on the real member. A new unit needs no reload.
+main() {
+    copies=$3 seconds=$4 lines=$5 service=$6
+    [ "$copies" = no ] || require_own_network
+    unit_props "$service"
+    service=${prop_id:-$service}
+    # The empty values are overridden below, once the directories are known.
+    once_command "$service" "$7 \\$nl\"--data-dir=\"${2:+ \"--wal-dir=\"}"
+    find_account "$service"
+    open_trial "$1" "$2" "$copies" "$account"
+    # The instance stays the same, for the specifiers that depend on it.
+    case $service in *@*) name=quorate-trial-$nonce@${service#*@} ;; *) name=quorate-trial-$nonce.service ;; esac
+    output=$(trial_unit 2>&1 >"/run/systemd/system/$name") || {
+        end_trial
+        refuse_failed "writing /run/systemd/system/$name" "$output"
+    }
+    said=$(systemctl start -- "$name" 2>&1)
+    # etcd also reports readiness when it stops early, as a removed member does.
+    short_sleep 05
+    state=$(systemctl show --no-pager -p ActiveState -p Result -- "$name" 2>&1)
+    end_trial
+    case $state in
+        *ActiveState=active*) emit outcome served && finish ok ;;
+        *Result=timeout*) emit outcome timeout ;;
+        *) emit outcome exited ;;
+    esac
+    sync_journal
+    { printf '%s\n' "$said" | grep -av '^Job for\|^See '; journalctl -q --no-pager -o cat -u "$name" 2>/dev/null; } |
+        newest_lines "$lines" | emit_lines log
+    finish ok
+}
+
+trial_unit() {
+    printf '[Unit]\nDescription=Trial start by quorate\nDefaultDependencies=no\n[Service]\n'
+    systemctl cat --no-pager -- "$service" 2>/dev/null | own_settings
+    printf 'Type=notify\nNotifyAccess=all\nTimeoutStartSec=%s\nRuntimeMaxSec=60\nKillSignal=SIGKILL\n' "$seconds"
+    [ "$copies" = no ] || echo PrivateNetwork=yes
+    printf 'ExecStart=%s \\\n%s\n' "$command" "$(quoted "--data-dir=$trial" ${trial_wal:+"--wal-dir=$trial_wal"})" | with_own_names
+}
+
+quoted() { # WORD...
+    printf '%s\n' "$@" | sed -e 's/[\\"]/\\&/g' -e 's/[%$]/&&/g' -e 's/.*/"&"/' | tr '\n' ' '
+}
+
+# Keeps the lines of [Service] that describe the process. Outside the data directory, a sandbox would not let it write.
+own_settings() {
+    outside=
+    [ "${trial%/*}" = "$real" ] && [ "${trial_wal:-$trial/wal}" = "$trial/wal" ] || outside='|ProtectSystem|Read(Only|Write)(Paths|Directories)'
+    LEFT_OUT="^[ \t]*(Exec(Start|Stop|Reload|Condition)[A-Za-z]*|Type|Restart[A-Za-z]*|RemainAfterExit|PIDFile|BusName|Sockets|NotifyAccess\
+|Watchdog[A-Za-z]*|Timeout[A-Za-z]*|Runtime[A-Za-z]*|[A-Za-z]*Action|StartLimit[A-Za-z]*|Kill[A-Za-z]*|Standard[A-Za-z]*\
+|Log(Namespace|LevelMax)|SyslogIdentifier|NetworkNamespacePath$outside)[ \t]*=" PREFIX=${service%%[@.]*} awk '
+        /^[ \t]*[#;]/ { next }
+        !continued && /^[ \t]*\[/ { inside = /\[Service\]/; next }
+        !continued { keep = inside && $0 !~ ENVIRON["LEFT_OUT"] }
+        { continued = /\\$/ }
+        # A dynamic user is named after its unit. Under another name, systemd would give the data to another account.
+        keep && /^[ \t]*DynamicUser[ \t]*=[ \t]*(yes|true|on|1)/ && !named { print "User=" ENVIRON["PREFIX"] }
+        keep && /^[ \t]*User[ \t]*=/ { named = 1 }
+        keep { print }' | with_own_names
+}
+
+# Replaces the specifiers that stand for the unit's name.
+with_own_names() {
+    UNIT=$service awk '
+        BEGIN {
+            name["n"] = name["N"] = ENVIRON["UNIT"]
+            sub(/[.]service$/, "", name["N"])
+            name["p"] = name["N"]
+            sub(/@.*/, "", name["p"])
+        }
+        {
+            line = ""
+            while ((at = index($0, "%")) > 0) {
+                letter = substr($0, at + 1, 1)
+                line = line substr($0, 1, at - 1) ((letter in name) ? name[letter] : "%" letter)
+                $0 = substr($0, at + 2)
+            }
+            print line $0
+        }'
+}
+
+end_trial() {
+    { systemctl stop -- "$name"; systemctl reset-failed -- "$name"; } >/dev/null 2>&1
+    rm -f -- "/run/systemd/system/$name"
+    close_trial
+}
+main "$@" </dev/null
