@@ -167,6 +167,11 @@ lab_cluster_version_is() {
 # IN_NET array is prepended, to run it in a lab's network. Each worker waits 160 ms between writes and 320 ms between
 # reads, because full speed would starve the other scripts of CPU.
 start_writer() {
+  launch_writer "$@"
+  wait_for 60 "the writer's first write" test -e "$WORK/$1/ready"
+}
+# launch_writer NAME ENDPOINTS [OPTION...]: the same without the wait, for a cluster that has no quorum yet.
+launch_writer() {
   local name=$1 endpoints=$2
   shift 2
   mkdir -p "$WORK/$name"
@@ -176,7 +181,6 @@ start_writer() {
     >"$WORK/$name/stdout" 2>"$WORK/$name/stderr" </dev/null &
   eval "writer_$name=$!"
   on_exit stop_child $!
-  wait_for 60 "the writer's first write" test -e "$WORK/$name/ready"
 }
 IN_NET=()
 
