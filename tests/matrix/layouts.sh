@@ -76,7 +76,7 @@ systemd_reset() {
 systemd_pid() { at "$1" /usr/bin/systemctl show -p MainPID --value etcd | grep -vx 0; }
 systemd_stop() { at "$1" 'systemctl --no-block stop etcd; systemctl kill --signal=KILL etcd 2>/dev/null; systemctl stop etcd'; }
 systemd_log() { at "$1" "/usr/bin/journalctl --no-pager -o short-precise -u etcd --since=@$INSTALLED_AT"; }
-systemd_definition() { at "$1" 'systemctl cat etcd; systemctl is-enabled etcd; cat /etc/default/etcd /etc/etcd/*.yml; true' 2>&1; }
+systemd_definition() { at "$1" 'systemctl cat etcd; systemctl is-enabled etcd; cat /etc/default/etcd /etc/etcd/*.yml; true' 2>/dev/null; }
 systemd_is_enabled() { at "$1" systemctl --quiet is-enabled etcd; }
 
 MANIFEST=/etc/kubernetes/manifests/etcd.yaml
@@ -131,5 +131,5 @@ pods_stop() {
   retry 60 "the pod on $1 is gone" pod_is_gone "$1"
 }
 pods_log() { at "$1" 'cat /var/log/pods/*etcd*/etcd/*.log'; }
-pods_definition() { at "$1" "tail -v -n +1 $MANIFEST $PARKED; true" 2>&1; }
+pods_definition() { at "$1" "tail -v -n +1 $MANIFEST $PARKED; true" 2>/dev/null; }
 pods_is_enabled() { at "$1" test -f "$MANIFEST"; }
