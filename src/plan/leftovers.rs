@@ -151,7 +151,7 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
         why.filter(|_| keeps_rollback_data)
     };
     if let Some(first) = known.being_replaced.first()
-        && !matches!(leftover.kind, LeftoverKind::Part | LeftoverKind::Note | LeftoverKind::Unknown)
+        && !matches!(leftover.kind, LeftoverKind::Part | LeftoverKind::Trial | LeftoverKind::Note | LeftoverKind::Unknown)
     {
         return Some(format!("the data of {first} is being replaced; finish that first"));
     }
@@ -166,7 +166,7 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
         LeftoverKind::Release { .. } if known.shared_store.contains(member) && keeps_rollback_data => {
             Some("another etcd on this host may need it".to_owned())
         }
-        LeftoverKind::Release { .. } | LeftoverKind::Part => None,
+        LeftoverKind::Release { .. } | LeftoverKind::Part | LeftoverKind::Trial => None,
         LeftoverKind::RollbackPoint { run, .. } | LeftoverKind::Replaced { run } | LeftoverKind::Incoming { run } => {
             run_reason(run)
         }
@@ -280,6 +280,7 @@ mod tests {
             (release("3.0.17"), false, false),
             (LeftoverKind::UsedRelease, true, true),
             (LeftoverKind::Part, false, false),
+            (LeftoverKind::Trial, false, false),
             (LeftoverKind::Note, true, true),
             (LeftoverKind::Unknown, true, true),
             (LeftoverKind::Replaced { run: "r1".to_owned() }, true, false),
@@ -327,6 +328,7 @@ mod tests {
             assert!(why_kept(&m2, &left(kind), &known).is_some());
         }
         assert_eq!(why_kept(&m1, &left(LeftoverKind::Part), &known), None);
+        assert_eq!(why_kept(&m1, &left(LeftoverKind::Trial), &known), None);
         let shared = CleanupFacts { being_replaced: &none, shared_store: &m1s, extent: Extent::Usual, ..known };
         let release = LeftoverKind::Release { version: "3.0.17".parse().unwrap() };
         assert!(why_kept(&m1, &left(release), &shared).is_some());

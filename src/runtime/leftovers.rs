@@ -31,6 +31,7 @@ pub struct Leftover {
     pub path: String,
 }
 
+/// `DATA` is the data directory, its WAL directory or, inside a mount point, its `member` subdirectory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LeftoverKind {
     /// `STORE/VERSION`: a staged release, or a saved old binary.
@@ -49,6 +50,8 @@ pub enum LeftoverKind {
     Part,
     /// A name with quorate's prefix that matches no known pattern.
     Unknown,
+    /// `DATA.quorate-trial`: the scratch directory of an interrupted trial start.
+    Trial,
 }
 
 /// The result of a removal.
@@ -124,7 +127,11 @@ fn classify_sibling(path: &str) -> LeftoverKind {
     let owned = |run: &str| run.to_owned();
     if suffix == "replacing" {
         LeftoverKind::Note
+    } else if suffix == "trial" {
+        LeftoverKind::Trial
     } else if let Some(run) = suffix.strip_prefix("replaced-") {
+        // A run that moves a directory aside more than once numbers the later ones.
+        let run = run.rsplit_once('.').filter(|(_, number)| number.parse::<u32>().is_ok()).map_or(run, |(run, _)| run);
         LeftoverKind::Replaced { run: owned(run) }
     } else if let Some(run) = suffix.strip_prefix("in-").or_else(|| suffix.strip_prefix("restoring-")) {
         LeftoverKind::Incoming { run: owned(run) }
@@ -151,6 +158,8 @@ mod tests {
             ("part.quorate-20261121T095732Z-fc0332c1-v3.1.20", LeftoverKind::Part),
             ("quorate-replaced-20261121T095732Z-fc0332c1", LeftoverKind::Replaced { run: run() }),
             ("quorate-in-20261121T095732Z-fc0332c1", LeftoverKind::Incoming { run: run() }),
+            ("quorate-replaced-20261121T095732Z-fc0332c1.2", LeftoverKind::Replaced { run: run() }),
+            ("quorate-trial", LeftoverKind::Trial),
             ("quorate-replacing", LeftoverKind::Note),
             ("quorate-of-tomorrow", LeftoverKind::Unknown),
         ] {

@@ -242,6 +242,7 @@ fn kind_label(kind: &LeftoverKind) -> &'static str {
         LeftoverKind::Incoming { .. } => "data to be put in place",
         LeftoverKind::Note => "note",
         LeftoverKind::Part => "half of something",
+        LeftoverKind::Trial => "temporary file",
         LeftoverKind::Unknown => "unknown",
     }
 }

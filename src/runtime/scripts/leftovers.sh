@@ -15,7 +15,8 @@ main() {
             set +f
         done
     fi
-    for entry in "$data".quorate-* "$data".part.quorate-* ${wal:+"$wal".quorate-*} ${wal:+"$wal".part.quorate-*}; do
+    for entry in "$data".quorate-* "$data".part.quorate-* "$data"/member.quorate-* "$data"/member.part.quorate-* \
+        ${wal:+"$wal".quorate-*} ${wal:+"$wal".part.quorate-*}; do
         set -f
         list "$entry"
         set +f

@@ -27,7 +27,7 @@ is_run_from() {
     [ -n "$in_use" ]
 }
 
-# Succeeds and sets $kind if quorate created this path.
+# Succeeds and sets $kind if quorate created this path. For the kind `beside`, $unit is the directory that it is named after.
 is_ours() {
     kind=
     [ ! -L "$1" ] || return 1
@@ -43,7 +43,9 @@ is_ours() {
             [ -d "$1" ] || return 1
             kind=release
             ;;
-        "$data".quorate-* | "$data".part.quorate-*) kind=beside ;;
+        "$data".quorate-* | "$data".part.quorate-*) kind=beside unit=$data ;;
+        # A mount point cannot be renamed, so its `member` subdirectory takes its place.
+        "$data"/member.quorate-* | "$data"/member.part.quorate-*) kind=beside unit=$data/member ;;
         "${binary%/*}/.${binary##*/}.quorate-new" | "${binary%/*}/.${binary##*/}.quorate-part") kind=part ;;
         /var/tmp/quorate-backup.*)
             [ -d "$1" ] && [ "$directory" = /var/tmp ] || return 1
@@ -52,7 +54,7 @@ is_ours() {
         *)
             [ -n "$wal" ] || return 1
             case $1 in
-                "$wal".quorate-* | "$wal".part.quorate-*) kind=beside ;;
+                "$wal".quorate-* | "$wal".part.quorate-*) kind=beside unit=$wal ;;
                 *) return 1 ;;
             esac
             ;;
@@ -65,6 +67,7 @@ is_plain_end() {
     case $1 in
         "$store"/*) is_plain "$(printf '%s' "${1#"$store"/}" | tr / .)" ;;
         "$data".*) is_plain "${1#"$data".}" ;;
+        "$data"/member.*) is_plain "${1#"$data"/}" ;;
         *)
             if [ -n "$wal" ]; then
                 case $1 in "$wal".*) is_plain "${1#"$wal".}" && return 0 || return 1 ;; esac

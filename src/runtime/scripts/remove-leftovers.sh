@@ -22,7 +22,7 @@ remove() {
             fi
             ;;
         beside)
-            if [ -e "$data.quorate-replacing" ]; then
+            if [ -e "$data.quorate-replacing" ] && [ "$1" != "$unit.quorate-trial" ]; then
                 emit kept "$1 (the data is being replaced)"
                 return
             fi
@@ -35,10 +35,7 @@ remove() {
     # Rename it first, so that a partly removed copy is never mistaken for a complete one.
     gone=$1
     if [ "$kind" = beside ] && [ -d "$1" ]; then
-        case $1 in
-            "$data".*) gone=$data.part.quorate-replaced-$$ ;;
-            *) gone=$wal.part.quorate-replaced-$$ ;;
-        esac
+        gone=$unit.part.quorate-replaced-$$
         output=$(mv -- "$1" "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
     fi
     output=$(rm -rf -- "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }

@@ -146,3 +146,35 @@ async fn only_unused_quorate_leftovers_can_be_removed() {
     let removed = remove_leftovers(&fixture.host, &site, &store, std::slice::from_ref(&point)).await.unwrap();
     assert_eq!(removed.gone, [point]);
 }
+
+#[tokio::test]
+async fn leftovers_inside_the_data_directory_are_found_and_removed() {
+    let fixture = Fixture::new().await;
+    let (site, store) = odd_site(&fixture);
+    let run = || "r2".to_owned();
+    let expected = [
+        ("my data.quorate-trial", LeftoverKind::Trial),
+        ("my data/member.part.quorate-in-r2", LeftoverKind::Part),
+        ("my data/member.quorate-in-r2", LeftoverKind::Incoming { run: run() }),
+        ("my data/member.quorate-replaced-r2", LeftoverKind::Replaced { run: run() }),
+        ("my data/member.quorate-replaced-r2.2", LeftoverKind::Replaced { run: run() }),
+        ("my data/member.quorate-restoring-r2", LeftoverKind::Incoming { run: run() }),
+        ("my data/member.quorate-trial", LeftoverKind::Trial),
+    ];
+    let paths: Vec<String> = expected.iter().map(|(name, _)| make_dir(&fixture, name)).collect();
+    let others = ["my data/member", "my data/member.bak", "my data/member/snap.quorate-in-r2"];
+    let others = others.map(|name| make_dir(&fixture, name));
+    assert_eq!(found(&fixture, &site, &store).await, expected.map(|(name, kind)| (name.to_owned(), kind)));
+
+    // An unfinished replacement needs everything but the trials.
+    fs::write(fixture.path("my data.quorate-replacing"), "{}").unwrap();
+    let removed = remove_leftovers(&fixture.host, &site, &store, &paths).await.unwrap();
+    assert_eq!(removed.gone, ["my data.quorate-trial", "my data/member.quorate-trial"].map(|name| fixture.text(name)));
+    fs::remove_file(fixture.path("my data.quorate-replacing")).unwrap();
+
+    let all = [paths.as_slice(), &others].concat();
+    let removed = remove_leftovers(&fixture.host, &site, &store, &all).await.unwrap();
+    assert_eq!((removed.gone, removed.kept.len()), (paths, others.len()));
+    assert_eq!(found(&fixture, &site, &store).await, []);
+    assert!(others.iter().all(|path| Path::new(path).join("x").exists()));
+}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Destroys a systemd cluster, one of whose data directories is a mount point. Then creates it again and restores it.
+# Destroys a systemd cluster, one of whose data directories is a mount point. Then creates it again, restores and cleans it.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -36,3 +36,11 @@ run_expect 0 quorate destroy -auto-approve -skip-backup
 run_expect 0 quorate restore -auto-approve "$backup"
 assert_key value
 run_expect 0 quorate plan -detailed-exitcode
+
+log "clean also finds the data inside the mount point"
+on_host h3 mkdir /var/lib/etcd/member.quorate-trial
+run_expect 0 quorate clean -all -auto-approve
+assert_contains "$OUT" "/var/lib/etcd/member.quorate-replaced-$backup"
+assert_contains "$OUT" "temporary file"
+assert_eq "$(on_host h3 'ls -A /srv/disk; ls -A /var/lib | grep quorate || true')" member "what is left on h3"
+assert_key value
