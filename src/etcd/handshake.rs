@@ -26,6 +26,11 @@ pub(crate) struct Handshake {
 }
 
 impl Handshake {
+    #[cfg(test)]
+    pub fn accepting(cas: &[Certificate]) -> Self {
+        Self { presented: Vec::new(), accepted: Some(cas.iter().map(|ca| ca.subject_der.clone()).collect()) }
+    }
+
     /// Returns whether the member has loaded exactly these CAs, as far as their subjects show.
     pub fn has_loaded(&self, bundle: &[Certificate]) -> Option<bool> {
         let mut loaded: Vec<&Vec<u8>> = self.accepted.as_ref()?.iter().collect();

@@ -31,8 +31,8 @@ pub struct World {
     pub locks: Locks,
     /// The backup being restored, if any.
     pub restore: Option<RestoreWorld>,
-    /// The CA, if the run may issue certificates.
-    pub(crate) authority: Option<crate::pki::Authority>,
+    /// The CAs, if the run may issue certificates.
+    pub(crate) authority: Option<crate::pki::Authorities>,
 }
 
 /// A backup that was opened for a restore.

@@ -3,7 +3,7 @@
 use crate::etcd::Handshake;
 use crate::observe::access;
 use crate::observe::inventory::MemberFacts;
-use crate::pki::Certificate;
+use crate::pki::{Authorities, Authority, Certificate};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {
@@ -12,6 +12,17 @@ pub(crate) enum Side {
 }
 
 impl Side {
+    pub fn other(self) -> Self {
+        match self {
+            Self::Client => Self::Peer,
+            Self::Peer => Self::Client,
+        }
+    }
+
+    pub fn authority(self, all: &Authorities) -> &Authority {
+        all.peer.as_ref().filter(|_| self == Self::Peer).unwrap_or(&all.client)
+    }
+
     pub fn advertise_option(self) -> &'static str {
         match self {
             Self::Client => "advertise-client-urls",
@@ -59,6 +70,8 @@ pub(crate) struct TlsFile {
     pub purpose: Purpose,
     /// The path on the host.
     pub path: String,
+    /// The same with links resolved.
+    pub real_path: String,
     /// The address and port at which a handshake shows whether the file is loaded.
     pub listener: Option<(String, u16)>,
     /// Empty if the file cannot be read.
@@ -66,7 +79,7 @@ pub(crate) struct TlsFile {
     pub handshake: Option<Handshake>,
 }
 
-/// Returns the member's files, still without their content and handshakes.
+/// Returns the member's files, still without their real paths, content and handshakes.
 pub(crate) fn tls_files(facts: &MemberFacts) -> Vec<TlsFile> {
     let file = |(option, side, purpose): (&'static str, Side, Purpose)| {
         let value = &facts.option(option).filter(|set| !set.value.is_empty())?.value;
@@ -79,6 +92,7 @@ pub(crate) fn tls_files(facts: &MemberFacts) -> Vec<TlsFile> {
             purpose,
             path: resolved.or_else(mounted).unwrap_or_else(|| value.clone()),
             listener: access::tls_listener(facts, side.listen_option()).filter(|_| is_on_port),
+            real_path: String::new(),
             content: Vec::new(),
             handshake: None,
         })

@@ -31,9 +31,26 @@ pub(crate) struct Authority {
     key: KeyPair,
     /// What follows an issued certificate in its file: the CA and its issuers, without the root.
     intermediates: Vec<Certificate>,
-    /// The content of a member's CA file. The CA comes first.
-    pub bundle: Vec<Certificate>,
+    /// The CA, then the other accepted CAs, each with its issuers.
+    pub declared: Vec<Certificate>,
+    /// Those that are declared for their own sake, and not just as the issuer of another.
+    anchors: Vec<Certificate>,
     validity: Duration,
+}
+
+/// The CAs of a cluster.
+pub(crate) struct Authorities {
+    /// Signs server and client certificates, and peer certificates unless they have their own CA.
+    pub client: Authority,
+    pub peer: Option<Authority>,
+}
+
+impl Authorities {
+    /// Identifies the CAs and everything that is trusted.
+    pub fn digest(&self) -> Sha256 {
+        let all = [&self.client].into_iter().chain(&self.peer);
+        Sha256::of(all.map(|it| to_pem(&it.declared)).collect::<Vec<_>>().join("peer\n").as_bytes())
+    }
 }
 
 /// A new key and its certificate, as PEM.
@@ -60,27 +77,29 @@ impl Authority {
         let given = Certificate::all_in(ca_cert);
         let certificate = given.first().cloned().ok_or(PkiError::NoCertificate("ca_cert"))?;
         let key = checked_key(&certificate, ca_key, now)?;
-        let mut bundle = vec![certificate.clone()];
-        while let Some(last) = bundle.last().filter(|last| !last.is_signed_by(last))
-            && let Some(issuer) = given.iter().find(|it| !bundle.contains(it) && last.is_signed_by(it))
-        {
-            bundle.push(issuer.clone());
-        }
-        let intermediates = bundle.iter().filter(|it| !it.is_signed_by(it)).cloned().collect();
+        let mut declared = chain(&given);
+        let intermediates = declared.iter().filter(|it| !it.is_signed_by(it)).cloned().collect();
+        let mut anchors = vec![certificate.clone()];
         for pem in trust {
             let mut others = Certificate::all_in(pem);
-            if others.is_empty() {
-                return Err(PkiError::NoCertificate("an element of trust"));
-            }
-            others.retain(|other| !bundle.contains(other));
-            bundle.extend(others);
+            let chain = chain(&others);
+            let (_, issuers) = chain.split_first().ok_or(PkiError::NoCertificate("an element of trust"))?;
+            anchors.extend(others.iter().filter(|other| !issuers.contains(other)).cloned());
+            others.retain(|other| !declared.contains(other));
+            declared.extend(others);
         }
-        Ok(Self { certificate, key, intermediates, bundle, validity })
+        Ok(Self { certificate, key, intermediates, declared, anchors, validity })
     }
 
-    /// Identifies the CA and everything that is trusted.
-    pub fn digest(&self) -> Sha256 {
-        Sha256::of(to_pem(&self.bundle).as_bytes())
+    /// Returns the content for a CA file that now has `present`. The CA comes first. An issuer is kept but never added,
+    /// because the member would then accept everything else that it has signed.
+    pub fn bundle(&self, present: &[Certificate]) -> Vec<Certificate> {
+        self.declared.iter().filter(|ca| self.anchors.contains(ca) || present.contains(ca)).cloned().collect()
+    }
+
+    /// Returns whether the bundle depends on what a file has now.
+    pub fn has_issuers(&self) -> bool {
+        self.declared.iter().any(|ca| !self.anchors.contains(ca))
     }
 
     /// Issues a certificate for a new ECDSA P-256 key. It has the subject of `like`, or else only the common name.
@@ -167,6 +186,17 @@ impl Authority {
         let signed = der::encode(der::SEQUENCE, &[content.as_slice(), algorithm, signature.as_slice()]);
         Ok(to_pem(&[Certificate::from_der(&signed).ok_or_else(malformed)?]) + &to_pem(&self.intermediates))
     }
+}
+
+/// Returns the first certificate, followed by its issuers among the others.
+fn chain(given: &[Certificate]) -> Vec<Certificate> {
+    let mut chain = Vec::from_iter(given.first().cloned());
+    while let Some(last) = chain.last().filter(|last| !last.is_signed_by(last))
+        && let Some(issuer) = given.iter().find(|it| !chain.contains(it) && last.is_signed_by(it))
+    {
+        chain.push(issuer.clone());
+    }
+    chain
 }
 
 fn checked_key(ca: &Certificate, pem: &str, now: OffsetDateTime) -> Result<KeyPair, PkiError> {

@@ -6,7 +6,7 @@ mod der;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use authority::{Authority, KeyAndCertificate, Usage, new_ca};
+pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, Usage, new_ca};
 pub(crate) use certificate::{Certificate, to_pem};
 
 /// Why a CA cannot be used, or a certificate cannot be issued. No message quotes a key.

@@ -54,3 +54,31 @@ fn cas_with_one_subject_differ_whatever_their_kind_of_key() {
         }
     }
 }
+
+#[test]
+fn issuers_are_kept_in_a_bundle_but_never_added() {
+    let root = new_ca("root", 100 * DAY, NOW).unwrap();
+    let [old, new] = ["old", "new"].map(|name| intermediate(name, &root));
+    let with_root = |ca: &KeyAndCertificate| format!("{}{}", ca.certificate, root.certificate);
+    let bundle = |trust: &[String], present: &str| {
+        let authority = Authority::new((&with_root(&new), &new.key), trust, DAY, NOW).unwrap();
+        authority.bundle(&Certificate::all_in(present)).into_iter().map(|ca| ca.subject).collect::<Vec<_>>()
+    };
+    assert_eq!(bundle(&[], ""), ["CN=new"]);
+    assert_eq!(bundle(&[], &root.certificate), ["CN=new", "CN=root"]);
+    // A rotation moves the previous ca_cert to `trust`, with its chain.
+    assert_eq!(bundle(&[with_root(&old)], &old.certificate), ["CN=new", "CN=old"]);
+    assert_eq!(bundle(std::slice::from_ref(&root.certificate), ""), ["CN=new", "CN=root"]);
+}
+
+fn intermediate(name: &str, root: &KeyAndCertificate) -> KeyAndCertificate {
+    let params = |name: &str| {
+        let mut params = rcgen::CertificateParams::default();
+        params.distinguished_name.push(rcgen::DnType::CommonName, name);
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        params
+    };
+    let key = rcgen::KeyPair::generate().unwrap();
+    let issuer = rcgen::Issuer::new(params("root"), rcgen::KeyPair::from_pem(&root.key).unwrap());
+    KeyAndCertificate { certificate: params(name).signed_by(&key, &issuer).unwrap().pem(), key: key.serialize_pem() }
+}

@@ -151,7 +151,10 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
         why.filter(|_| keeps_rollback_data)
     };
     if let Some(first) = known.being_replaced.first()
-        && !matches!(leftover.kind, LeftoverKind::Part | LeftoverKind::Trial | LeftoverKind::Note | LeftoverKind::Unknown)
+        && !matches!(
+            leftover.kind,
+            LeftoverKind::Part | LeftoverKind::Trial | LeftoverKind::Note | LeftoverKind::Unknown
+        )
     {
         return Some(format!("the data of {first} is being replaced; finish that first"));
     }

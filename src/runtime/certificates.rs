@@ -6,19 +6,36 @@ use super::scripts;
 use super::service::MARGIN;
 use crate::host::Host;
 
-/// Returns the certificates in each file, without any key. The text of an unreadable file is empty.
-pub(crate) async fn read_certificates(host: &Host, paths: &[&str]) -> Result<Vec<String>, RuntimeError> {
+/// The PEM blocks of one kind in a file.
+pub(crate) struct PemFile {
+    /// The path with links resolved.
+    pub real_path: String,
+    /// Empty if the file is unreadable.
+    pub text: String,
+}
+
+/// Returns the certificates in each file, without any key.
+pub(crate) async fn read_certificate_files(host: &Host, paths: &[&str]) -> Result<Vec<PemFile>, RuntimeError> {
     read(host, "CERTIFICATE", paths).await
+}
+
+/// Returns the certificates in a file, or an empty text.
+pub(crate) async fn read_certificates(host: &Host, path: &str) -> Result<String, RuntimeError> {
+    Ok(read(host, "CERTIFICATE", &[path]).await?.into_iter().map(|file| file.text).collect())
 }
 
 /// Returns the private key in a file, or an empty text.
 pub(crate) async fn read_key(host: &Host, path: &str) -> Result<String, RuntimeError> {
-    Ok(read(host, "PRIVATE KEY", &[path]).await?.concat())
+    Ok(read(host, "PRIVATE KEY", &[path]).await?.into_iter().map(|file| file.text).collect())
 }
 
-async fn read(host: &Host, kind: &str, paths: &[&str]) -> Result<Vec<String>, RuntimeError> {
+async fn read(host: &Host, kind: &str, paths: &[&str]) -> Result<Vec<PemFile>, RuntimeError> {
     let response = run_script(host, scripts::READ_PEM, &[[kind].as_slice(), paths].concat(), MARGIN).await?;
-    Ok((0..paths.len()).map(|index| response.all(&format!("file{index}")).join("\n")).collect())
+    let file = |(index, path): (usize, &&str)| PemFile {
+        real_path: response.get(&format!("real{index}")).filter(|real| !real.is_empty()).unwrap_or(path).to_owned(),
+        text: response.all(&format!("file{index}")).join("\n"),
+    };
+    Ok(paths.iter().enumerate().map(file).collect())
 }
 
 /// Where to write a PEM file.

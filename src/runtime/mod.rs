@@ -50,7 +50,9 @@ pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
     find_kept, keep_binary, prepare_swap, swap_back, swap_binary,
 };
-pub(crate) use certificates::{PemTarget, read_certificates, read_key, write_certificates, write_key};
+pub(crate) use certificates::{
+    PemTarget, read_certificate_files, read_certificates, read_key, write_certificates, write_key,
+};
 pub use container::ContainerSite;
 pub use copy_progress::CopyProgress;
 pub use create::{create, remove_created};

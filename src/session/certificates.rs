@@ -8,19 +8,19 @@ use time::OffsetDateTime;
 use crate::etcd::{TlsAccess, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::world::{World, facts_of};
-use crate::observe::tls_files::{TlsFile, tls_files};
-use crate::pki::{Authority, Certificate, KeyAndCertificate, Usage, to_pem};
+use crate::observe::tls_files::{Side, TlsFile, tls_files};
+use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, to_pem};
 use crate::plan::certificates::{self, Observed, refusal};
 use crate::plan::model::{Action, Foreseen, Kind, Note, Plan};
 use crate::plan::rules::PlanRule;
 use crate::plan::{Input, maintenance};
-use crate::runtime::{read_certificates, read_key};
+use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::connect::Hosts;
 use crate::session::membership::Scope;
 use crate::session::plan::Live;
 use crate::session::releases::get;
 use crate::session::{Events, Session, SessionError};
-use crate::spec::model::{Certificates, Pem, Toggle};
+use crate::spec::model::{Certificates, DeclaredCa, Pem, Toggle};
 use crate::units::{Age, MemberName};
 
 impl Session {
@@ -33,8 +33,9 @@ impl Session {
         replace: &[MemberName],
         events: Events<'_>,
     ) -> Result<Plan, SessionError> {
-        let authority = self.authority(policy, &live.hosts).await?;
-        let observed = self.observe_certificates(policy, &authority, live, replace).await?;
+        let authorities = self.authorities(policy, &live.hosts).await?;
+        let observed = self.observe_certificates(policy, &authorities, live, replace).await?;
+        certificates::check_block(&self.input(live, self.creation()), &observed).map_err(SessionError::Refused)?;
         let pending = certificates::pending(&self.input(live, self.creation()), &observed);
         let mut plan = if pending.repair {
             self.drop_absent(live);
@@ -57,11 +58,13 @@ impl Session {
                 rest => self.plan_before(rest, &observed, live, events).await?,
             }
         };
-        let ca = &authority.certificate;
-        if ca.not_after <= observed.now + policy.renew_before.duration() {
-            let text =
-                format!("ca_cert expires on {}, and its certificates with it: rotate the CA", ca.not_after.date());
-            warn(&mut plan, PlanRule::CaUsable, text);
+        let peer = authorities.peer.as_ref().map(|peer| (Side::Peer, peer));
+        for (side, authority) in [(Side::Client, &authorities.client)].into_iter().chain(peer) {
+            let expiry = authority.certificate.not_after;
+            if expiry <= observed.now + policy.renew_before.duration() {
+                let text = format!("ca_cert expires on {}, and its certificates with it: rotate the CA", expiry.date());
+                warn(&mut plan, PlanRule::CaUsable, in_block(side, &text));
+            }
         }
         Ok(plan)
     }
@@ -137,7 +140,7 @@ impl Session {
     async fn observe_certificates<'a>(
         &self,
         policy: &'a Certificates,
-        authority: &'a Authority,
+        authorities: &'a Authorities,
         live: &Live,
         replace: &[MemberName],
     ) -> Result<Observed<'a>, SessionError> {
@@ -149,18 +152,32 @@ impl Session {
         let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
         let declared = identities.next().filter(|_| self.cluster.client.cert.is_some());
         let client = declared.map(Certificate::all_in).unwrap_or_default();
-        Ok(Observed { policy, authority, files, client, now: OffsetDateTime::now_utc() })
+        Ok(Observed { policy, authorities, files, client, now: OffsetDateTime::now_utc() })
     }
 
-    async fn authority(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authority, SessionError> {
-        let ca_cert = self.read_pem(&policy.ca_cert, PemKind::Certificate, hosts).await?;
-        let ca_key = self.read_pem(&policy.ca_key, PemKind::Key, hosts).await?;
+    async fn authorities(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authorities, SessionError> {
+        let client = self.authority((Side::Client, &policy.client_ca()), policy.validity, hosts).await?;
+        let peer = match &policy.peer {
+            Some(declared) => Some(self.authority((Side::Peer, declared), policy.validity, hosts).await?),
+            None => None,
+        };
+        Ok(Authorities { client, peer })
+    }
+
+    async fn authority(
+        &self,
+        (side, declared): (Side, &DeclaredCa),
+        validity: Age,
+        hosts: &Hosts,
+    ) -> Result<Authority, SessionError> {
+        let ca_cert = self.read_pem(&declared.ca_cert, PemKind::Certificate, hosts).await?;
+        let ca_key = self.read_pem(&declared.ca_key, PemKind::Key, hosts).await?;
         let mut trust = Vec::new();
-        for pem in &policy.trust {
+        for pem in &declared.trust {
             trust.push(self.read_pem(pem, PemKind::Certificate, hosts).await?);
         }
-        Authority::new((&ca_cert, &ca_key), &trust, policy.validity.duration(), OffsetDateTime::now_utc())
-            .map_err(unusable_ca)
+        Authority::new((&ca_cert, &ca_key), &trust, validity.duration(), OffsetDateTime::now_utc())
+            .map_err(|error| unusable_ca(in_block(side, &error.to_string())))
     }
 
     /// Returns the text from the spec, or from the first host that has the file.
@@ -174,7 +191,7 @@ impl Session {
             let Some(Ok(host)) = hosts.get(&member.name) else { continue };
             let text = match kind {
                 PemKind::Key => read_key(host, path).await,
-                PemKind::Certificate => read_certificates(host, &[path.as_str()]).await.map(|texts| texts.concat()),
+                PemKind::Certificate => read_certificates(host, path).await,
             };
             let text = text.map_err(ExecuteError::from)?;
             if !text.is_empty() {
@@ -192,7 +209,8 @@ impl Session {
         if plan.kind != Kind::Certificates && !creates_members(plan) && !lacks_identity {
             return Ok(());
         }
-        let (authority, now) = (self.authority(policy, &live.hosts).await?, OffsetDateTime::now_utc());
+        let authorities = self.authorities(policy, &live.hosts).await?;
+        let (authority, now) = (&authorities.client, OffsetDateTime::now_utc());
         // A new member is reached under an existing member's name, which may be an etcd user.
         let fallback = match accesses().find_map(|access| access.cert_pem.clone().zip(access.key_pem.clone())) {
             Some(existing) => existing,
@@ -203,7 +221,7 @@ impl Session {
         };
         let may_renew = plan.kind == Kind::Certificates && self.cluster.client.cert.is_none();
         let adapt = |access: &mut TlsAccess| {
-            access.also_trust(&to_pem(&authority.bundle));
+            access.also_trust(&to_pem(&authority.declared));
             if access.cert_pem.is_none() {
                 (access.cert_pem, access.key_pem) = (Some(fallback.0.clone()), Some(fallback.1.clone()));
             }
@@ -211,7 +229,7 @@ impl Session {
             let Some(own) = chain.first().filter(|_| may_renew) else { return };
             // A valid certificate from the old CA is the only kind that all members accept throughout a rotation.
             let stays_valid =
-                own.is_valid_at(now) && authority.bundle.iter().any(|ca| ca.is_valid_at(now) && ca.anchors(&chain));
+                own.is_valid_at(now) && authority.declared.iter().any(|ca| ca.is_valid_at(now) && ca.anchors(&chain));
             if (!stays_valid || own.is_signed_by(&authority.certificate))
                 && let Ok(renewed) = authority.renew(own, &[], now)
             {
@@ -222,7 +240,7 @@ impl Session {
             member.client.close().await;
             member.client = member.client.with_tls(&adapt);
         }
-        world.authority = Some(authority);
+        world.authority = Some(authorities);
         Ok(())
     }
 
@@ -234,15 +252,15 @@ impl Session {
     ) -> Result<KeyAndCertificate, SessionError> {
         let declared = self.cluster.certificates.as_ref();
         let declared = declared.ok_or_else(|| unusable_ca("the cluster has no `certificates` block"))?;
-        let policy =
-            Certificates { validity: validity.unwrap_or(declared.validity), trust: Vec::new(), ..declared.clone() };
-        let authority = if [&policy.ca_cert, &policy.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
+        let validity = validity.unwrap_or(declared.validity);
+        let ca = DeclaredCa { trust: Vec::new(), ..declared.client_ca() };
+        let authority = if [&ca.ca_cert, &ca.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
             let live = self.observe(Toggle::Off).await?;
-            let authority = self.authority(&policy, &live.hosts).await;
+            let authority = self.authority((Side::Client, &ca), validity, &live.hosts).await;
             live.close().await;
             authority?
         } else {
-            self.authority(&policy, &Hosts::default()).await?
+            self.authority((Side::Client, &ca), validity, &Hosts::default()).await?
         };
         authority.issue((name, None), Usage::Client, &[], OffsetDateTime::now_utc()).map_err(unusable_ca)
     }
@@ -260,13 +278,13 @@ async fn observe_files(live: &Live, name: &MemberName) -> Result<Option<Vec<TlsF
     let (Some(facts), Some(Ok(host))) = (facts_of(inventory, name), live.hosts.get(name)) else { return Ok(None) };
     let mut files = tls_files(facts);
     let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
-    let texts = read_certificates(host, &paths).await.map_err(ExecuteError::from)?;
+    let read = read_certificate_files(host, &paths).await.map_err(ExecuteError::from)?;
     let on_host = inventory.member(name).and_then(|view| view.host.known());
     let is_running = on_host.is_some_and(|it| it.processes.iter().any(|process| process.is_declared_member));
     let identity = live.observation.clients.get(name).and_then(|client| client.tls());
     let mut handshakes = BTreeMap::new();
-    for (file, text) in files.iter_mut().zip(texts) {
-        file.content = Certificate::all_in(&text);
+    for (file, read) in files.iter_mut().zip(read) {
+        (file.content, file.real_path) = (Certificate::all_in(&read.text), read.real_path);
         let Some(listener) = file.listener.as_ref().filter(|_| is_running) else { continue };
         if !handshakes.contains_key(listener) {
             handshakes.insert(listener.clone(), handshake(host, listener, identity).await);
@@ -290,6 +308,11 @@ fn postpone_certificates(mut plan: Plan) -> Plan {
 
 fn warn(plan: &mut Plan, rule: PlanRule, text: String) {
     plan.warnings.push(Note { rule: rule.name().to_owned(), member: None, text, source: None });
+}
+
+/// Marks a text about `ca_cert`, `ca_key` or `trust` if it means those of the `peer` block.
+fn in_block(side: Side, text: &str) -> String {
+    if side == Side::Peer { format!("in the `peer` block, {text}") } else { text.to_owned() }
 }
 
 fn unusable_ca(problem: impl ToString) -> SessionError {

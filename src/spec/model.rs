@@ -462,16 +462,47 @@ pub struct Certificates {
     pub names: Vec<String>,
     /// Whether a rotation pauses before the members present certificates from the new CA.
     pub holds_before_reissue: bool,
+    /// The CA of the peer ports. Without it, `ca_cert` and `trust` apply to both ports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer: Option<DeclaredCa>,
+    /// Whether one port may come to accept a CA of the other, although the members keep them apart.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_ca_merge: bool,
 }
 
 impl Certificates {
+    /// The CA of the client ports.
+    pub(crate) fn client_ca(&self) -> DeclaredCa {
+        DeclaredCa { ca_cert: self.ca_cert.clone(), ca_key: self.ca_key.clone(), trust: self.trust.clone() }
+    }
+
+    fn has_sealed(&self) -> bool {
+        self.client_ca().has_sealed() || self.peer.as_ref().is_some_and(DeclaredCa::has_sealed)
+    }
+
+    fn sealed(&self) -> Self {
+        let DeclaredCa { ca_cert, ca_key, trust } = self.client_ca().sealed();
+        Self { ca_cert, ca_key, trust, peer: self.peer.as_ref().map(DeclaredCa::sealed), ..self.clone() }
+    }
+}
+
+/// The CA that signs for one port, and the further CAs that the port accepts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct DeclaredCa {
+    pub ca_cert: Pem,
+    pub ca_key: Pem,
+    pub trust: Vec<Pem>,
+}
+
+impl DeclaredCa {
     fn has_sealed(&self) -> bool {
         [&self.ca_cert, &self.ca_key].into_iter().chain(&self.trust).any(|pem| matches!(pem, Pem::Sealed(_)))
     }
 
     fn sealed(&self) -> Self {
         let trust = self.trust.iter().map(Pem::sealed).collect();
-        Self { ca_cert: self.ca_cert.sealed(), ca_key: self.ca_key.sealed(), trust, ..self.clone() }
+        Self { ca_cert: self.ca_cert.sealed(), ca_key: self.ca_key.sealed(), trust }
     }
 }
 

@@ -9,8 +9,8 @@ use crate::etcd::{Handshake, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::environment::Certificates;
 use crate::execute::world::World;
-use crate::observe::tls_files::{Purpose, Side, TLS_OPTIONS};
-use crate::pki::{Certificate, PkiError, Usage, to_pem};
+use crate::observe::tls_files::{Purpose, Side, TLS_OPTIONS, tls_files};
+use crate::pki::{Authority, Certificate, PkiError, Usage, to_pem};
 use crate::plan::certificates::tls_hosts;
 use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, CreateAction};
 use crate::runtime::{PemTarget, layout, read_certificates, write_certificates, write_key};
@@ -26,15 +26,19 @@ const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 #[async_trait]
 impl Certificates for World {
     async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError> {
-        let authority = self.authority.as_ref().filter(|it| it.digest() == action.authority);
-        let authority = authority.ok_or(ExecuteError::CaChanged)?;
+        let authorities = self.authority.as_ref().filter(|it| it.digest() == action.authority);
+        let authorities = authorities.ok_or(ExecuteError::CaChanged)?;
         for file in &action.files {
             let host = &self.member(&file.member)?.host;
             let target = PemTarget { path: &file.path, run, account: None };
+            let authority = self.side_of(file)?.authority(authorities);
             match action.change {
-                CertificateChange::Trust => write_certificates(host, target, &to_pem(&authority.bundle)).await?,
+                CertificateChange::Trust => {
+                    write_certificates(host, target, &to_pem(&self.bundle(authority, file).await?)).await?;
+                }
                 CertificateChange::CheckTrust => {
-                    let has_loaded = |it: &Handshake| it.has_loaded(&authority.bundle) != Some(false);
+                    let bundle = self.bundle(authority, file).await?;
+                    let has_loaded = |it: &Handshake| it.has_loaded(&bundle) != Some(false);
                     self.check_listeners(file, &has_loaded).await?;
                 }
                 CertificateChange::Renew => {
@@ -56,7 +60,7 @@ impl Certificates for World {
     }
 
     async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError> {
-        let Some(authority) = &self.authority else { return Ok(()) };
+        let Some(authorities) = &self.authority else { return Ok(()) };
         let (name, now) = (&action.member, OffsetDateTime::now_utc());
         let host = &self.member(name)?.host;
         let account = action.user.as_deref().map(|user| (user, action.data_dir.as_str()));
@@ -64,9 +68,10 @@ impl Certificates for World {
         for (option, side, purpose) in TLS_OPTIONS {
             let Some(path) = self.new_path(action, option) else { continue };
             let target = PemTarget { path: &path, run, account };
+            let authority = side.authority(authorities);
             let (Purpose::Serve { key } | Purpose::Dial { key }) = purpose else {
                 if !written.contains(&path) {
-                    write_certificates(host, target, &to_pem(&authority.bundle)).await?;
+                    write_certificates(host, target, &to_pem(&self.new_bundle(authority, option).await)).await?;
                     written.push(path);
                 }
                 continue;
@@ -92,9 +97,37 @@ impl Certificates for World {
 }
 
 impl World {
+    /// Returns the port that uses a file. The planner refuses a file that both use with different CAs.
+    fn side_of(&self, file: &CertificateFile) -> Result<Side, ExecuteError> {
+        let mut files = self.member(&file.member)?.facts.iter().flat_map(tls_files);
+        let side = files.find(|it| it.path == file.path).map(|it| it.side);
+        side.ok_or_else(|| failure(&file.member, &file.path, "no option of the member names it any more"))
+    }
+
+    async fn read_all(&self, name: &MemberName, path: &str) -> Result<Vec<Certificate>, ExecuteError> {
+        Ok(Certificate::all_in(&read_certificates(&self.member(name)?.host, path).await?))
+    }
+
     async fn read_certificate(&self, name: &MemberName, path: &str) -> Result<Option<Certificate>, ExecuteError> {
-        let texts = read_certificates(&self.member(name)?.host, &[path]).await?;
-        Ok(Certificate::all_in(&texts.concat()).into_iter().next())
+        Ok(self.read_all(name, path).await?.into_iter().next())
+    }
+
+    async fn bundle(&self, authority: &Authority, file: &CertificateFile) -> Result<Vec<Certificate>, ExecuteError> {
+        let present = if authority.has_issuers() { self.read_all(&file.member, &file.path).await? } else { Vec::new() };
+        Ok(authority.bundle(&present))
+    }
+
+    /// Returns the CAs for a new member. It gets the issuers that all readable files of the same option have.
+    async fn new_bundle(&self, authority: &Authority, option: &str) -> Vec<Certificate> {
+        let mut files = Vec::new();
+        for (name, member) in self.members.iter().filter(|_| authority.has_issuers()) {
+            if let Some(file) = member.facts.iter().flat_map(tls_files).find(|it| it.option == option) {
+                files.extend(self.read_all(name, &file.path).await.ok().filter(|content| !content.is_empty()));
+            }
+        }
+        let mut common = files.pop().unwrap_or_default();
+        common.retain(|ca| files.iter().all(|content| content.contains(ca)));
+        authority.bundle(&common)
     }
 
     async fn check_listeners(

@@ -2,7 +2,7 @@
 
 use super::Observed;
 use super::needs::Needs;
-use crate::observe::tls_files::Side;
+use crate::observe::tls_files::{Side, TlsFile};
 use crate::pki::Certificate;
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::rules::PlanRule;
@@ -40,7 +40,7 @@ pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings
             );
         }
     }
-    let ca = &observed.authority.certificate;
+    let ca = &observed.authority(Side::Peer).certificate;
     let is_foreign = |chain: &[Certificate]| chain.first().is_some_and(|own| !own.is_signed_by(ca));
     if needs.own_files().any(|file| file.side == Side::Peer && is_foreign(&file.content))
         && needs.ca_files().all(|file| file.side != Side::Peer)
@@ -56,26 +56,30 @@ pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings
 
 /// Checks the CAs that would be removed from the members' files.
 pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings) {
-    let bundle = &observed.authority.bundle;
-    let mut removed: Vec<(&Certificate, &str)> = Vec::new();
+    let mut removed: Vec<(&Certificate, &TlsFile)> = Vec::new();
     for file in all.iter().flat_map(Needs::ca_files) {
+        let bundle = observed.bundle(file);
         for ca in file.content.iter().filter(|ca| !bundle.contains(ca) && ca.is_valid_at(observed.now)) {
-            if removed.iter().all(|(other, _)| *other != ca) {
-                removed.push((ca, &file.path));
+            if removed.iter().all(|(other, from)| *other != ca || from.side != file.side) {
+                removed.push((ca, file));
             }
         }
     }
-    for (ca, path) in removed {
+    for (ca, from) in removed {
+        let bundle = observed.bundle(from);
         let depends = |chain: &[Certificate]| ca.anchors(chain) && !bundle.iter().any(|kept| kept.anchors(chain));
         let is_used = all
             .iter()
             .flat_map(Needs::own_files)
+            .filter(|file| file.side == from.side)
             .any(|file| depends(&file.content) || file.handshake.as_ref().is_some_and(|it| depends(&it.presented)));
         let (user, fix) = if is_used {
-            (
-                "the members' certificates",
-                format!("add it to `trust` in the `certificates` block; the hosts have it in {path}"),
-            )
+            let is_in_peer_block = from.side == Side::Peer && observed.policy.peer.is_some();
+            let block = if is_in_peer_block { "peer" } else { "certificates" };
+            let fix = format!("add it to `trust` in the `{block}` block; the hosts have it in {}", from.path);
+            ("the members' certificates", fix)
+        } else if from.side == Side::Peer {
+            continue;
         } else if depends(&observed.client) {
             ("`cert` of the client block", "issue a new one with `quorate cert client NAME`".to_owned())
         } else {
@@ -95,8 +99,8 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findi
 /// Refuses to exchange a CA for one with the same subject in a single pass. A handshake lists only subjects, so after
 /// an interruption it could not show which members still need their restart.
 pub fn distinguishable(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings) {
-    let bundle = &observed.authority.bundle;
     for file in needs.ca_files() {
+        let bundle = &observed.bundle(file);
         let looks_loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(bundle)) == Some(true);
         if let Some(new) = bundle.iter().find(|ca| looks_loaded && !file.content.contains(ca)) {
             let text = RefusalText {

@@ -7,13 +7,16 @@
 mod checks;
 mod needs;
 mod repair;
+mod separation;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
 use time::OffsetDateTime;
 
-use crate::observe::tls_files::TlsFile;
-use crate::pki::{Authority, Certificate};
+use crate::observe::tls_files::{Side, TlsFile};
+use crate::pki::{Authorities, Authority, Certificate};
 use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::health;
 use crate::plan::maintenance::{self, Job};
@@ -33,11 +36,22 @@ pub(crate) use needs::tls_hosts;
 /// The planner's inputs besides the inventory.
 pub(crate) struct Observed<'a> {
     pub policy: &'a Certificates,
-    pub authority: &'a Authority,
+    pub authorities: &'a Authorities,
     pub files: BTreeMap<MemberName, Vec<TlsFile>>,
     /// The certificate chain of the `client` block, if it has one.
     pub client: Vec<Certificate>,
     pub now: OffsetDateTime,
+}
+
+impl Observed<'_> {
+    fn authority(&self, side: Side) -> &Authority {
+        side.authority(self.authorities)
+    }
+
+    /// Returns what a CA file should contain.
+    fn bundle(&self, file: &TlsFile) -> Vec<Certificate> {
+        self.authority(file.side).bundle(&file.content)
+    }
 }
 
 /// What the existing members need, as far as the order of plans depends on it.
@@ -50,6 +64,13 @@ pub(crate) struct Pending {
 
 fn all_needs<'a>(input: &Input<'_>, observed: &'a Observed<'_>, survey: &Survey<'a>) -> Vec<Needs<'a>> {
     survey.members.iter().filter_map(|member| Needs::find(input, observed, *member)).collect()
+}
+
+/// Checks that the block suits the members. A mismatch refuses every plan, because new members also get its CAs.
+pub(crate) fn check_block(input: &Input<'_>, observed: &Observed<'_>) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    separation::check(input.cluster, observed, &mut findings);
+    if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
 }
 
 pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
@@ -66,8 +87,8 @@ pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
 }
 
 fn distrusts_ca(needs: &Needs<'_>, observed: &Observed<'_>) -> bool {
-    let ca = &observed.authority.certificate;
     needs.ca_files().any(|file| {
+        let ca = &observed.authority(file.side).certificate;
         let mut valid = file.content.iter().filter(|it| it.is_valid_at(observed.now));
         let anchor = valid.find(|it| it.anchors(std::slice::from_ref(ca)));
         // Another CA with the same subject may be the one that is listed.
@@ -157,9 +178,12 @@ fn passes(
             (false, true) => ". To pause before that, set hold_before = \"reissue\" in the `certificates` block",
             (false, false) => ", which they do from this run on",
         };
-        let ca = observed.authority.certificate.label();
-        let text = format!("clients must trust the new CA ({ca}) before the members present its certificates{advice}");
-        findings.warn(PlanRule::CaRotation, None, text, None);
+        if all.iter().any(|needs| needs.changes_client_ca) {
+            let ca = observed.authorities.client.certificate.label();
+            let text =
+                format!("clients must trust the new CA ({ca}) before the members present its certificates{advice}");
+            findings.warn(PlanRule::CaRotation, None, text, None);
+        }
     }
     let loaded = all.iter().filter(|needs| for_trust(needs)).flat_map(|needs| needs.to_check(needs.ca_files()));
     let check_trust = step(observed, CertificateChange::CheckTrust, loaded.collect());
@@ -211,7 +235,7 @@ fn step(observed: &Observed<'_>, change: CertificateChange, files: Vec<Certifica
     };
     let action = Action::Certificates(CertificateAction {
         change,
-        authority: observed.authority.digest(),
+        authority: observed.authorities.digest(),
         files,
         pauses: false,
     });

@@ -21,6 +21,8 @@ pub struct Needs<'a> {
     pub renewals: Vec<CertificateFile>,
     /// A certificate is from another CA than the declared one.
     pub changes_ca: bool,
+    /// The same for a certificate that clients see.
+    pub changes_client_ca: bool,
     /// The process has loaded other CAs than the declared ones, or will have once the files are written.
     pub has_stale_trust: bool,
     /// The process does not show which CAs it has loaded.
@@ -33,7 +35,7 @@ pub struct Needs<'a> {
 
 impl<'a> Needs<'a> {
     pub fn find(input: &Input<'_>, observed: &'a Observed<'_>, member: SurveyedMember<'a>) -> Option<Self> {
-        let (facts, name, authority) = (member.facts()?, &member.view.name, observed.authority);
+        let (facts, name) = (member.facts()?, &member.view.name);
         let files = observed.files.get(name)?.as_slice();
         let is_running = matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. });
         let version = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
@@ -45,6 +47,7 @@ impl<'a> Needs<'a> {
             trust: Vec::new(),
             renewals: Vec::new(),
             changes_ca: false,
+            changes_client_ca: false,
             has_stale_trust: false,
             has_unknown_trust: false,
             needs_restart_to_serve: false,
@@ -52,8 +55,9 @@ impl<'a> Needs<'a> {
         };
         for file in files {
             if file.purpose == Purpose::Trust {
-                let changes = trust_changes(&file.content, &authority.bundle);
-                let loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(&authority.bundle));
+                let bundle = observed.bundle(file);
+                let changes = trust_changes(&file.content, &bundle);
+                let loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(&bundle));
                 needs.has_stale_trust |= is_running && (!changes.is_empty() || loaded == Some(false));
                 needs.has_unknown_trust |= is_running && loaded.is_none();
                 if !changes.is_empty() {
@@ -65,12 +69,14 @@ impl<'a> Needs<'a> {
             let presented = file.handshake.as_ref().and_then(|it| it.presented.first());
             let mut missing = required_names(input, observed, (name, facts), file);
             missing.retain(|host| !certificate.covers(host));
-            let why = renewal_reason(observed, certificate, &missing);
+            let why = renewal_reason(observed, (file.side, certificate), &missing);
             // A container keeps seeing the old file if the file itself is mounted.
             let is_pinned = facts.container.iter().flat_map(|it| &it.mounts).any(|mount| mount.host == file.path);
             let is_stale = presented.is_some_and(|presented| presented != certificate);
             needs.needs_restart_to_serve |= is_running && (is_stale || why.is_some() && (!reloads || is_pinned));
-            needs.changes_ca |= !certificate.is_signed_by(&authority.certificate);
+            let is_foreign = !certificate.is_signed_by(&observed.authority(file.side).certificate);
+            needs.changes_ca |= is_foreign;
+            needs.changes_client_ca |= is_foreign && file.side == Side::Client;
             needs.is_expired |= [certificate].into_iter().chain(presented).any(|it| it.not_after < observed.now)
                 || needs.has_only_expired_anchors(file, observed);
             if let Some(why) = why {
@@ -123,8 +129,12 @@ fn trust_changes(present: &[Certificate], declared: &[Certificate]) -> Vec<Strin
     added.chain(present.iter().filter(|ca| !declared.contains(ca)).map(|ca| format!("remove {}", ca.label()))).collect()
 }
 
-fn renewal_reason(observed: &Observed<'_>, certificate: &Certificate, missing: &[String]) -> Option<String> {
-    let (ca, expiry) = (&observed.authority.certificate, certificate.not_after);
+fn renewal_reason(
+    observed: &Observed<'_>,
+    (side, certificate): (Side, &Certificate),
+    missing: &[String],
+) -> Option<String> {
+    let (ca, expiry) = (&observed.authority(side).certificate, certificate.not_after);
     if expiry < observed.now {
         Some(format!("expired on {}", expiry.date()))
     } else if !certificate.is_signed_by(ca) {

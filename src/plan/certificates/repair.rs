@@ -53,8 +53,8 @@ pub fn steps(
     let expired = names_with_verb(&names(&|needs| needs.is_expired), "has", "have");
     let text = format!("{expired} expired certificates. This run only repairs them; apply again for any other change");
     findings.warn(PlanRule::CertificatesExpired, None, text, None);
-    if all.iter().any(|needs| needs.changes_ca && is_repaired(needs)) {
-        let text = format!("clients must trust the new CA ({})", observed.authority.certificate.label());
+    if all.iter().any(|needs| needs.changes_client_ca && is_repaired(needs)) {
+        let text = format!("clients must trust the new CA ({})", observed.authorities.client.certificate.label());
         findings.warn(PlanRule::CaRotation, None, text, None);
     }
 

@@ -17,6 +17,13 @@ pub(super) const CA_ROTATION: Rule = check(
     "Keep the old CA in `trust` until members and clients have certificates from the new one.",
 );
 
+pub(super) const CA_SEPARATION: Rule = check(
+    "ca-separation",
+    "Separate peer and client CAs stay separate, each in its own file, unless the spec sets allow_ca_merge.",
+    "If the peer port accepts the clients' CA, any client can pose as a member and bypass authentication.",
+    "Declare the peers' CA in a `peer` block inside `certificates`.",
+);
+
 pub(super) const CERTIFICATES_EXPIRED: Rule = check(
     "certificates-expired",
     "Expired certificates are replaced before any other change.",

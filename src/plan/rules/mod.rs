@@ -70,6 +70,7 @@ plan_rules! {
     BinaryOfTheData => hosts::BINARY_OF_THE_DATA,
     BinaryOnDisk => hosts::BINARY_ON_DISK,
     CaRotation => certificates::CA_ROTATION,
+    CaSeparation => certificates::CA_SEPARATION,
     CaUsable => certificates::CA_USABLE,
     CertificateReadable => settings::CERTIFICATE_READABLE,
     CertificateValid => settings::CERTIFICATE_VALID,

@@ -1,9 +1,10 @@
-# Prints the PEM blocks of one kind in each file, under the keys file0, file1, ... Arguments: KIND PATH...
+# Prints the PEM blocks of one kind in each file, under the keys file0, file1, ..., and its path with links resolved under
+# real0, real1, ... Arguments: KIND PATH...
 main() {
     kind=$1 index=0
     shift
     for path in "$@"; do
-        echo
+        emit "real$index" "$(readlink -f -- "$path" 2>/dev/null)"
         case $path in
             /*) [ ! -f "$path" ] || head -c 1048576 -- "$path" 2>/dev/null |
                 sed -n "/-----BEGIN .*$kind-----/,/-----END .*$kind-----/s/^/$nonce file$index /p" ;;

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use hcl_edit::structure::Block;
 
 use super::super::eval::Cx;
-use super::super::model::{Certificates, Pem, Runtime};
+use super::super::model::{Certificates, DeclaredCa, Pem, Runtime};
 use super::super::rule::SpecRule;
 use super::super::section::{Placed, Schema, Section, wrong_type};
 use super::super::source::FileId;
@@ -16,22 +16,22 @@ use super::client;
 use crate::units::Age;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["ca_cert", "ca_key", "validity", "renew_before", "trust", "names", "hold_before"],
-    blocks: &[],
+    attributes: &["ca_cert", "ca_key", "validity", "renew_before", "trust", "names", "hold_before", "allow_ca_merge"],
+    blocks: &["peer"],
 };
+
+const PEER: Schema = Schema { attributes: &["ca_cert", "ca_key", "trust"], blocks: &[] };
 
 const VALIDITY: Age = Age::from_days(365);
 const RENEW_BEFORE: Age = Age::from_days(30);
 
 pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
     let section = Section::from_block(file, block, "certificates block", cx).checked_against(&SCHEMA, cx);
-    section.require("ca_cert", "ca_cert = file(\"ca.pem\")", cx);
-    section.require("ca_key", "ca_key = file(\"ca-key.pem\")", cx);
-    let ca_key = client::pem(&section, "ca_key", "PRIVATE KEY", cx);
-    if let Some(Pem::Inline(key)) = &ca_key {
-        cx.secrets.push(key.clone());
-    }
-    let ca_cert = client::pem(&section, "ca_cert", "CERTIFICATE", cx);
+    let ca = declared_ca(&section, "ca", cx);
+    let peer = section.block("peer", cx).map(|block| {
+        let section = Section::from_block(file, block, "peer block", cx).checked_against(&PEER, cx);
+        declared_ca(&section, "peer-ca", cx)
+    });
     let mut age = |name| section.parsed::<Age>(name, SpecRule::Value, "Invalid duration", cx).map(|age| age.value);
     let (validity, renew_before) = (age("validity").unwrap_or(VALIDITY), age("renew_before").unwrap_or(RENEW_BEFORE));
     if renew_before >= validity {
@@ -41,19 +41,35 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
         );
         cx.reports.error(SpecRule::Value, section.site_of_attribute("renew_before"), "Invalid duration", detail);
     }
-    let trust = strings(&section, "trust", cx);
-    let trust = trust.into_iter().filter_map(|item| client::pem_from(item, "trust", "CERTIFICATE", cx)).collect();
     let names = strings(&section, "names", cx).into_iter().filter_map(|name| host_name(name, cx)).collect();
     let holds_before_reissue = section.choice("hold_before", &[("reissue", true)], cx).unwrap_or_default();
+    let allow_ca_merge = section.flag("allow_ca_merge", cx).is_some_and(|flag| flag.value);
+    let DeclaredCa { ca_cert, ca_key, trust } = ca?;
     Some(Certificates {
-        ca_cert: ca_cert?,
-        ca_key: ca_key?,
+        ca_cert,
+        ca_key,
         validity,
         renew_before,
         trust,
         names,
         holds_before_reissue,
+        peer: peer.flatten(),
+        allow_ca_merge,
     })
+}
+
+/// `example` is the file name for the hint about a missing attribute.
+fn declared_ca(section: &Section, example: &str, cx: &mut Cx) -> Option<DeclaredCa> {
+    section.require("ca_cert", &format!("ca_cert = file(\"{example}.pem\")"), cx);
+    section.require("ca_key", &format!("ca_key = file(\"{example}-key.pem\")"), cx);
+    let ca_key = client::pem(section, "ca_key", "PRIVATE KEY", cx);
+    if let Some(Pem::Inline(key)) = &ca_key {
+        cx.secrets.push(key.clone());
+    }
+    let ca_cert = client::pem(section, "ca_cert", "CERTIFICATE", cx);
+    let trust = strings(section, "trust", cx);
+    let trust = trust.into_iter().filter_map(|item| client::pem_from(item, "trust", "CERTIFICATE", cx)).collect();
+    Some(DeclaredCa { ca_cert: ca_cert?, ca_key: ca_key?, trust })
 }
 
 fn strings(section: &Section, name: &str, cx: &mut Cx) -> Vec<Placed<String>> {
@@ -86,17 +102,18 @@ fn host_name(Placed { value, site }: Placed<String>, cx: &mut Cx) -> Option<Stri
 }
 
 /// Adds the options for mutual TLS, unless `settings` names the certificate files itself.
-pub fn add_settings(settings: &mut BTreeMap<String, String>, runtime: &Runtime) {
+pub fn add_settings(settings: &mut BTreeMap<String, String>, runtime: &Runtime, has_peer_ca: bool) {
     if settings.contains_key("cert-file") || settings.contains_key("peer-cert-file") {
         return;
     }
     // Members that share a host each run in their own directory.
     let dir = if runtime.has_dedicated_hosts() { "/etc/etcd/pki" } else { "pki" };
-    for (prefix, name) in [("", "server"), ("peer-", "peer")] {
+    let peer_ca = if has_peer_ca { "peer-ca" } else { "ca" };
+    for (prefix, name, ca) in [("", "server", "ca"), ("peer-", "peer", peer_ca)] {
         for (option, value) in [
             ("cert-file", format!("{dir}/{name}.crt")),
             ("key-file", format!("{dir}/{name}.key")),
-            ("trusted-ca-file", format!("{dir}/ca.crt")),
+            ("trusted-ca-file", format!("{dir}/{ca}.crt")),
             ("client-cert-auth", "true".to_owned()),
         ] {
             settings.entry(format!("{prefix}{option}")).or_insert(value);

@@ -86,8 +86,8 @@ fn read_body(
     let certificates = section.block("certificates", cx).map(|block| certificates::read(file, block, cx));
     if runtime.is_managed() {
         let settings_unknown = section.has("settings") && settings.is_empty();
-        if certificates.is_some() {
-            certificates::add_settings(&mut settings, &runtime);
+        if let Some(policy) = &certificates {
+            certificates::add_settings(&mut settings, &runtime, policy.as_ref().is_some_and(|it| it.peer.is_some()));
         }
         check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }

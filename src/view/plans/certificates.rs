@@ -39,9 +39,12 @@ pub(super) fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
     for step in plan.steps() {
         let Action::Certificates(action) = &step.action else { continue };
         for file in action.files.iter().filter(|_| writes(action)) {
+            let name = file.path.rsplit('/').next().unwrap_or_default();
+            let has_peer_ca = plan.declared.certificates.as_ref().is_some_and(|policy| policy.peer.is_some());
             let change = match action.change {
+                CertificateChange::Trust if has_peer_ca => ("trust", format!("{name}: {}", file.why)),
                 CertificateChange::Trust => ("trust", file.why.clone()),
-                _ => ("renew", format!("{} {}", file.path.rsplit('/').next().unwrap_or_default(), file.why)),
+                _ => ("renew", format!("{name} {}", file.why)),
             };
             match lines.iter_mut().find(|(other, _)| *other == change) {
                 Some((_, members)) if members.contains(&file.member) => {}
