@@ -61,6 +61,7 @@ pub enum Check {
     DataAtNextStart,
     StartPermitted,
     MemberRestartable,
+    KubeadmCaKey,
 }
 
 /// How urgently a finding needs attention.
@@ -98,7 +99,7 @@ use Nature::{Undeclared, Unwell};
 use Severity::{Critical, Warning};
 
 impl Check {
-    pub const ALL: [Self; 51] = [
+    pub const ALL: [Self; 52] = [
         ClusterCreated,
         OneCluster,
         OneLeader,
@@ -138,6 +139,7 @@ impl Check {
         MemberInFolder,
         UnitUnchanged,
         ManifestUnchanged,
+        KubeadmCaKey,
         SettingsAsDeclared,
         OptionsUnchanged,
         DataDirAsDeclared,
@@ -193,6 +195,7 @@ impl Check {
             MemberInFolder => ("member-in-folder", Warning, Undeclared),
             UnitUnchanged => ("unit-unchanged", Warning, Undeclared),
             ManifestUnchanged => ("manifest-unchanged", Warning, Undeclared),
+            KubeadmCaKey => ("kubeadm-ca-key", Warning, Undeclared),
             OptionsUnchanged => ("options-unchanged", Warning, Undeclared),
             SettingsAsDeclared => ("settings-as-declared", Warning, Undeclared),
             DataDirAsDeclared => ("data-dir-as-declared", Warning, Undeclared),

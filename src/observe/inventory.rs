@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-pub use container::{ContainerFacts, Engine, Mount, PodFacts};
+pub use container::{CaKeyState, ContainerFacts, Engine, Mount, PodFacts};
 pub(crate) use data_dir::Damage;
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 pub(crate) use failure::Unobserved;

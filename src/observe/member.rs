@@ -9,6 +9,7 @@ use crate::knowledge::Knowledge;
 use crate::observe::config_file;
 use crate::observe::container::ContainerSetup;
 use crate::observe::inventory::{OptionFact, OptionSource};
+use crate::observe::kubeadm::KubeadmPaths;
 use crate::observe::options::Sources;
 use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::observer;
@@ -251,6 +252,10 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
                 if let Some(path) = resolved.value(option) {
                     need(Kind::Cert, setup.host_path(path));
                 }
+            }
+            let ca_file = resolved.value("trusted-ca-file").filter(|_| output.pod.is_by_kubeadm());
+            if let Some(kubeadm) = ca_file.and_then(|path| KubeadmPaths::around(&setup.host_path(path))) {
+                need(Kind::Key, kubeadm.ca_key);
             }
         }
         Err(_) => {

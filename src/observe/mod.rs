@@ -21,6 +21,7 @@ mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 pub mod inventory;
+pub(crate) mod kubeadm;
 mod launch;
 pub(crate) mod manifest;
 mod member;

@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 use x509_parser::extensions::{GeneralName, ParsedExtension};
 use x509_parser::public_key::PublicKey;
 
-use super::certificate::ip_address;
+use super::certificate::{ip_address, pem_block};
 use super::{Certificate, PkiError, der, to_pem};
 use crate::units::Sha256;
 
@@ -100,6 +100,22 @@ impl Authority {
     /// Returns whether the bundle depends on what a file has now.
     pub fn has_issuers(&self) -> bool {
         self.declared.iter().any(|ca| !self.anchors.contains(ca))
+    }
+
+    /// Returns whether a PEM text has this CA's key, in any format.
+    pub fn has_key(&self, pem: &str) -> bool {
+        parse_key(pem).is_some_and(|key| key.public_key_raw() == self.key.public_key_raw())
+    }
+
+    /// Returns the CA's key. rcgen keeps the encoding that it was given, but would label each as PKCS#8.
+    pub fn key_pem(&self) -> Result<String, PkiError> {
+        let der = self.key.serialized_der();
+        let label = match PrivateKeyDer::try_from(der).map_err(|_| PkiError::BadKey)? {
+            PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
+            PrivateKeyDer::Sec1(_) => "EC PRIVATE KEY",
+            _ => "PRIVATE KEY",
+        };
+        Ok(pem_block(label, der))
     }
 
     /// Issues a certificate for a new ECDSA P-256 key. It has the subject of `like`, or else only the common name.
@@ -199,6 +215,10 @@ fn chain(given: &[Certificate]) -> Vec<Certificate> {
     chain
 }
 
+fn parse_key(pem: &str) -> Option<KeyPair> {
+    KeyPair::try_from(&PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?).ok()
+}
+
 fn checked_key(ca: &Certificate, pem: &str, now: OffsetDateTime) -> Result<KeyPair, PkiError> {
     let (parsed, subject) = (ca.parsed(), ca.subject.clone());
     let may_sign = parsed.key_usage().ok().flatten().is_none_or(|usage| usage.value.key_cert_sign());
@@ -208,8 +228,7 @@ fn checked_key(ca: &Certificate, pem: &str, now: OffsetDateTime) -> Result<KeyPa
     if !ca.is_valid_at(now) {
         return Err(PkiError::NotValid { subject, from: ca.not_before.date(), until: ca.not_after.date() });
     }
-    let der = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|_| PkiError::BadKey)?;
-    let key = KeyPair::try_from(&der).map_err(|_| PkiError::BadKey)?;
+    let key = parse_key(pem).ok_or(PkiError::BadKey)?;
     if key.public_key_raw() != &*parsed.public_key().subject_public_key.data {
         return Err(PkiError::KeyMismatch(subject));
     }

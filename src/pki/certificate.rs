@@ -57,6 +57,10 @@ impl Certificate {
         self.not_before <= now && now <= self.not_after
     }
 
+    pub fn has_same_key(&self, other: &Self) -> bool {
+        self.parsed().public_key().raw == other.parsed().public_key().raw
+    }
+
     pub fn is_signed_by(&self, issuer: &Self) -> bool {
         let (own, issuer) = (self.parsed(), issuer.parsed());
         if own.issuer().as_raw() != issuer.subject().as_raw() {
@@ -98,15 +102,15 @@ pub(super) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
 }
 
 pub(crate) fn to_pem(certificates: &[Certificate]) -> String {
+    certificates.iter().map(|certificate| pem_block("CERTIFICATE", &certificate.der)).collect()
+}
+
+pub(super) fn pem_block(label: &str, der: &[u8]) -> String {
     const BYTES_PER_LINE: usize = 48;
-    let mut pem = String::new();
-    for certificate in certificates {
-        pem.push_str("-----BEGIN CERTIFICATE-----\n");
-        for line in certificate.der.chunks(BYTES_PER_LINE) {
-            pem.push_str(&base64::engine::general_purpose::STANDARD.encode(line));
-            pem.push('\n');
-        }
-        pem.push_str("-----END CERTIFICATE-----\n");
+    let mut pem = format!("-----BEGIN {label}-----\n");
+    for line in der.chunks(BYTES_PER_LINE) {
+        pem.push_str(&base64::engine::general_purpose::STANDARD.encode(line));
+        pem.push('\n');
     }
-    pem
+    pem + &format!("-----END {label}-----\n")
 }

@@ -8,9 +8,10 @@ use time::OffsetDateTime;
 use crate::etcd::{TlsAccess, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::world::{World, facts_of};
+use crate::observe::kubeadm::KubeadmPaths;
 use crate::observe::tls_files::{Side, TlsFile, tls_files};
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, to_pem};
-use crate::plan::certificates::{self, Observed, refusal};
+use crate::plan::certificates::{self, KubeadmFiles, Observed, refusal};
 use crate::plan::model::{Action, Foreseen, Kind, Note, Plan};
 use crate::plan::rules::PlanRule;
 use crate::plan::{Input, maintenance};
@@ -149,10 +150,16 @@ impl Session {
         for (name, observed) in join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name).await))).await {
             files.extend(observed?.map(|observed| (name.clone(), observed)));
         }
+        let mut kubeadm = BTreeMap::new();
+        let declared_key = Some(&authorities.client).filter(|_| policy.update_kubeadm);
+        let observe = async |name| (name, observe_kubeadm(live, name, declared_key).await);
+        for (name, observed) in join_all(files.keys().map(observe)).await {
+            kubeadm.extend(observed?.map(|observed| (name.clone(), observed)));
+        }
         let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
         let declared = identities.next().filter(|_| self.cluster.client.cert.is_some());
         let client = declared.map(Certificate::all_in).unwrap_or_default();
-        Ok(Observed { policy, authorities, files, client, now: OffsetDateTime::now_utc() })
+        Ok(Observed { policy, authorities, files, kubeadm, client, now: OffsetDateTime::now_utc() })
     }
 
     async fn authorities(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authorities, SessionError> {
@@ -292,6 +299,25 @@ async fn observe_files(live: &Live, name: &MemberName) -> Result<Option<Vec<TlsF
         file.handshake = handshakes.get(listener).cloned().flatten();
     }
     Ok(Some(files))
+}
+
+/// Returns `None` unless kubeadm has set up the member. Its `ca.key` is read only to compare it with `declared`.
+async fn observe_kubeadm(
+    live: &Live,
+    name: &MemberName,
+    declared: Option<&Authority>,
+) -> Result<Option<KubeadmFiles>, ExecuteError> {
+    let paths = live.observation.inventory.member(name).and_then(|view| KubeadmPaths::of(view.host.known()?));
+    let (Some(paths), Some(Ok(host))) = (paths, live.hosts.get(name)) else { return Ok(None) };
+    let read = read_certificate_files(host, &paths.clients.each_ref().map(String::as_str)).await?;
+    let clients = paths.clients.iter().zip(read).map(|(path, file)| (path.clone(), Certificate::all_in(&file.text)));
+    let clients = clients.filter(|(_, chain)| !chain.is_empty()).collect();
+    let mut has_other_key = false;
+    if let Some(authority) = declared {
+        let key = read_key(host, &paths.ca_key).await?;
+        has_other_key = !key.is_empty() && !authority.has_key(&key);
+    }
+    Ok(Some(KubeadmFiles { paths, has_other_key, clients }))
 }
 
 fn creates_members(plan: &Plan) -> bool {

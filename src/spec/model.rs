@@ -468,6 +468,9 @@ pub struct Certificates {
     /// Whether one port may come to accept a CA of the other, although the members keep them apart.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_ca_merge: bool,
+    /// Whether to keep kubeadm's `ca.key` and its etcd client certificates in step with the CA.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub update_kubeadm: bool,
 }
 
 impl Certificates {

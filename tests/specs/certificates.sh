@@ -12,10 +12,11 @@ use_tls_spec() {
 }
 
 # declare_ca NAME [LINE...]: replaces the certificates block. A NAME that starts with / is a path on the hosts, without
-# .crt and .key.
+# .crt and .key. With $UPDATE_KUBEADM, the block sets that attribute.
 declare_ca() {
   local file lines=("ca_cert = file(\"$1.pem\")" "ca_key = file(\"$1-key.pem\")")
   [[ $1 != /* ]] || lines=("ca_cert = \"$1.crt\"" "ca_key = \"$1.key\"")
+  [[ -z ${UPDATE_KUBEADM-} ]] || lines+=('update_kubeadm = true')
   file=$(grep -l '^cluster ' "$SPEC"/*.hcl)
   sed -i '/^  certificates {$/,/^  }$/d' "$file"
   { sed '$d' "$file" && printf '%s\n' '  certificates {' "${lines[@]}" "${@:2}" '  }' '}'; } >"$WORK/spec.part"
@@ -107,7 +108,7 @@ rotate_on_lab_hosts() {
   assert_one_at_a_time second
   assert_clients new-app old-app
   assert_no_key_in "$SPEC/.quorate/runs"
-  ! on_host h1 "cat $PKI/*" | grep -F "$(sed -n 2p "$SPEC/new-key.pem")" || fail "the CA key is on a host"
+  [[ -n ${UPDATE_KUBEADM-} ]] || ! on_host h1 "cat $PKI/*" | grep -F "$(sed -n 2p "$SPEC/new-key.pem")" || fail "the CA key is on a host"
 }
 
 # identity HOST: prints what a renewal must not change.

@@ -1,13 +1,33 @@
-//! Drift checks of a static pod's manifest.
+//! Drift checks of a static pod's manifest, and of kubeadm's CA.
 
 use crate::drift::host::{host, require_usable_baseline};
 use crate::drift::judge::{FindingText, Judged, one};
 use crate::drift::{Check, Input, baseline};
+use crate::observe::inventory::CaKeyState;
+use crate::observe::kubeadm::KubeadmPaths;
 use crate::plan::survey::SurveyedMember;
 use crate::units::whole_second;
 
 pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
-    vec![(Check::ManifestUnchanged, require_usable_baseline(input).and_then(|()| manifest_unchanged(input, member)))]
+    vec![
+        (Check::ManifestUnchanged, require_usable_baseline(input).and_then(|()| manifest_unchanged(input, member))),
+        (Check::KubeadmCaKey, kubeadm_ca_key(member)),
+    ]
+}
+
+fn kubeadm_ca_key(member: &SurveyedMember<'_>) -> Judged {
+    let host = host(member)?;
+    let Some((KubeadmPaths { ca_cert, ca_key, .. }, pod)) = KubeadmPaths::of(host).zip(host.pod.as_ref()) else {
+        return one(None);
+    };
+    match pod.ca_key {
+        CaKeyState::Absent | CaKeyState::Matches => one(None),
+        CaKeyState::Unknown => Err(format!("the host has no openssl, or that cannot read {ca_key}")),
+        CaKeyState::Differs => one(Some(FindingText::new(
+            "kubeadm can renew etcd's certificates",
+            format!("{ca_key} is not the key of the first CA in {ca_cert}, so `kubeadm upgrade` fails"),
+        ))),
+    }
 }
 
 fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {

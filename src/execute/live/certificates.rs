@@ -31,7 +31,10 @@ impl Certificates for World {
         for file in &action.files {
             let host = &self.member(&file.member)?.host;
             let target = PemTarget { path: &file.path, run, account: None };
-            let authority = self.side_of(file)?.authority(authorities);
+            let authority = match action.change {
+                CertificateChange::InstallKey | CertificateChange::RenewClients => &authorities.client,
+                _ => self.side_of(file)?.authority(authorities),
+            };
             match action.change {
                 CertificateChange::Trust => {
                     write_certificates(host, target, &to_pem(&self.bundle(authority, file).await?)).await?;
@@ -41,7 +44,11 @@ impl Certificates for World {
                     let has_loaded = |it: &Handshake| it.has_loaded(&bundle) != Some(false);
                     self.check_listeners(file, &has_loaded).await?;
                 }
-                CertificateChange::Renew => {
+                CertificateChange::InstallKey => {
+                    let key = authority.key_pem().map_err(|error| failure(&file.member, &file.path, error))?;
+                    write_key(host, target, &key).await?;
+                }
+                CertificateChange::Renew | CertificateChange::RenewClients => {
                     let old = self.read_certificate(&file.member, &file.path).await?;
                     let old = old.ok_or_else(|| failure(&file.member, &file.path, "it contains no certificate"))?;
                     let new = authority.renew(&old, &file.names, OffsetDateTime::now_utc());

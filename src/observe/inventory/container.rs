@@ -72,4 +72,18 @@ pub struct PodFacts {
     pub strays: Vec<String>,
     pub kubelet_runs: bool,
     pub by_kubeadm: bool,
+    #[serde(default)]
+    pub ca_key: CaKeyState,
+}
+
+/// Whether kubeadm's `etcd/ca.key` is the key of the first certificate in `etcd/ca.crt`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CaKeyState {
+    #[default]
+    Absent,
+    Matches,
+    Differs,
+    /// The host has no openssl, or that cannot read one of the files.
+    Unknown,
 }

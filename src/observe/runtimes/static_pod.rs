@@ -3,6 +3,7 @@
 use super::{ProbeTarget, RuntimeObserver, ServiceFacts, text_file};
 use crate::observe::container::{self, Definition};
 use crate::observe::inventory::{ContainerFacts, Engine, HostFacts, PodFacts};
+use crate::observe::kubeadm::KubeadmPaths;
 use crate::observe::manifest::Manifest;
 use crate::observe::member::Setup;
 use crate::observe::options::Sources;
@@ -39,6 +40,10 @@ impl PodRecords {
         }
     }
 
+    pub fn is_by_kubeadm(&self) -> bool {
+        self.manifest().is_ok_and(|manifest| manifest.is_by_kubeadm())
+    }
+
     /// The error completes a sentence that starts with the manifest's path.
     fn manifest(&self) -> Result<Manifest<'_>, String> {
         let missing =
@@ -65,8 +70,11 @@ impl RuntimeObserver for StaticPod {
     }
 
     fn record_service(&self, answer: &ProbeOutput, _setup: &Setup, host: &mut HostFacts) {
-        let by_kubeadm = answer.pod.manifest().is_ok_and(|manifest| manifest.is_by_kubeadm());
+        let by_kubeadm = answer.pod.is_by_kubeadm();
         host.pod = Some(PodFacts { by_kubeadm, ..answer.pod.facts.clone() });
+        if let (Some(paths), Some(pod)) = (KubeadmPaths::of(host), &mut host.pod) {
+            pod.ca_key = paths.key_state(answer);
+        }
     }
 }
 

@@ -65,6 +65,7 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findi
             }
         }
     }
+    let kubeadm_clients = || observed.kubeadm.values().flat_map(|files| &files.clients);
     for (ca, from) in removed {
         let bundle = observed.bundle(from);
         let depends = |chain: &[Certificate]| ca.anchors(chain) && !bundle.iter().any(|kept| kept.anchors(chain));
@@ -80,6 +81,9 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findi
             ("the members' certificates", fix)
         } else if from.side == Side::Peer {
             continue;
+        } else if !observed.policy.update_kubeadm && kubeadm_clients().any(|(_, chain)| depends(chain)) {
+            let fix = "set update_kubeadm = true in the `certificates` block, so that they are renewed first";
+            ("kubeadm's etcd client certificates", fix.to_owned())
         } else if depends(&observed.client) {
             ("`cert` of the client block", "issue a new one with `quorate cert client NAME`".to_owned())
         } else {

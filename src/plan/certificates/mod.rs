@@ -5,6 +5,7 @@
 //! then are certificates from another CA replaced.
 
 mod checks;
+mod kubeadm;
 mod needs;
 mod repair;
 mod separation;
@@ -30,6 +31,7 @@ use crate::plan::{Input, create};
 use crate::spec::model::Certificates;
 use crate::units::MemberName;
 
+pub(crate) use kubeadm::KubeadmFiles;
 use needs::Needs;
 pub(crate) use needs::tls_hosts;
 
@@ -38,6 +40,8 @@ pub(crate) struct Observed<'a> {
     pub policy: &'a Certificates,
     pub authorities: &'a Authorities,
     pub files: BTreeMap<MemberName, Vec<TlsFile>>,
+    /// Only for the members that kubeadm has set up.
+    pub kubeadm: BTreeMap<MemberName, KubeadmFiles>,
     /// The certificate chain of the `client` block, if it has one.
     pub client: Vec<Certificate>,
     pub now: OffsetDateTime,
@@ -70,6 +74,7 @@ fn all_needs<'a>(input: &Input<'_>, observed: &'a Observed<'_>, survey: &Survey<
 pub(crate) fn check_block(input: &Input<'_>, observed: &Observed<'_>) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
     separation::check(input.cluster, observed, &mut findings);
+    kubeadm::check_applies(observed, &mut findings);
     if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
 }
 
@@ -77,7 +82,8 @@ pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
     let all = all_needs(input, observed, &Survey::from_inventory(input.inventory));
     let has_work = |it: &Needs<'_>| {
         let is_plaintext = it.own_files().next().is_none();
-        is_plaintext || it.has_stale_trust || it.needs_restart_to_serve || it.trust.len() + it.renewals.len() > 0
+        let writes = it.trust.len() + it.renewals.len() > 0 || it.kubeadm.any();
+        is_plaintext || it.has_stale_trust || it.needs_restart_to_serve || writes
     };
     Pending {
         any: all.iter().any(has_work),
@@ -122,6 +128,7 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed<'_>) -> Result<Plan, V
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
+    kubeadm::warn(&all, observed, &mut findings);
     Ok(assemble(input, &survey, findings, rungs))
 }
 
@@ -190,14 +197,20 @@ fn passes(
     let check_served = check_served(observed, all.iter().filter(|needs| to_serve(needs)));
 
     let mut first = Vec::from_iter(write_trust(observed, all));
+    // kubeadm and the API server move to the CA as soon as all members accept it, and so before any pause.
+    let mut for_kubeadm = Vec::from_iter(kubeadm::install_key(observed, all.iter()));
+    for_kubeadm.extend(kubeadm::renew_clients(observed, all));
+    if !all.iter().any(|needs| distrusts_ca(needs, observed)) {
+        first.append(&mut for_kubeadm);
+    }
     if !trusts_first {
         first.extend(renewals);
         first.extend(restarting(&|needs| for_trust(needs) || to_serve(needs)));
-        first.extend(check_trust.into_iter().chain(check_served));
+        first.extend(check_trust.into_iter().chain(for_kubeadm).chain(check_served));
         return vec![first];
     }
     first.extend(restarting(&for_trust));
-    first.extend(check_trust.into_iter().chain(renewals));
+    first.extend(check_trust.into_iter().chain(for_kubeadm).chain(renewals));
     let mut second = restarting(&to_serve);
     second.retain(|step| matches!(&step.action, Action::Member(action) if !action.only_starts()));
     second.extend(check_served);
@@ -228,7 +241,10 @@ fn step(observed: &Observed<'_>, change: CertificateChange, files: Vec<Certifica
     }
     let why = match change {
         CertificateChange::Trust => "etcd loads its CAs only at startup, so the files change before any restart",
-        CertificateChange::Renew => "the key is kept, so a single rename replaces each certificate",
+        CertificateChange::Renew | CertificateChange::RenewClients => {
+            "the key is kept, so a single rename replaces each certificate"
+        }
+        CertificateChange::InstallKey => "`kubeadm upgrade` renews etcd's certificates with this key",
         CertificateChange::CheckTrust | CertificateChange::CheckServed => {
             "only a handshake shows what a process has loaded"
         }

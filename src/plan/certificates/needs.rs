@@ -1,6 +1,7 @@
 //! Compares a member's files, and what its process has loaded, with the declared CAs.
 
 use super::Observed;
+use super::kubeadm::{self, KubeadmNeeds};
 use crate::knowledge::Feature;
 use crate::observe::inventory::MemberFacts;
 use crate::observe::tls_files::{Purpose, Side, TlsFile};
@@ -19,6 +20,7 @@ pub struct Needs<'a> {
     pub trust: Vec<CertificateFile>,
     /// The certificates to renew.
     pub renewals: Vec<CertificateFile>,
+    pub kubeadm: KubeadmNeeds,
     /// A certificate is from another CA than the declared one.
     pub changes_ca: bool,
     /// The same for a certificate that clients see.
@@ -46,6 +48,7 @@ impl<'a> Needs<'a> {
             is_running,
             trust: Vec::new(),
             renewals: Vec::new(),
+            kubeadm: KubeadmNeeds::find(observed, name),
             changes_ca: false,
             changes_client_ca: false,
             has_stale_trust: false,
@@ -62,6 +65,10 @@ impl<'a> Needs<'a> {
                 needs.has_unknown_trust |= is_running && loaded.is_none();
                 if !changes.is_empty() {
                     add(&mut needs.trust, name, file, changes.join("; "), Vec::new());
+                } else if kubeadm::managed(observed, name).is_some_and(|it| it.paths.ca_cert == file.path)
+                    && let Some(ca) = bundle.first().filter(|ca| file.content.first() != Some(ca))
+                {
+                    add(&mut needs.trust, name, file, format!("put {} first, for kubeadm", ca.label()), Vec::new());
                 }
                 continue;
             }
@@ -129,7 +136,7 @@ fn trust_changes(present: &[Certificate], declared: &[Certificate]) -> Vec<Strin
     added.chain(present.iter().filter(|ca| !declared.contains(ca)).map(|ca| format!("remove {}", ca.label()))).collect()
 }
 
-fn renewal_reason(
+pub fn renewal_reason(
     observed: &Observed<'_>,
     (side, certificate): (Side, &Certificate),
     missing: &[String],

@@ -1,7 +1,7 @@
 //! Replaces expired certificates. The members may not respond, so no gate comes before the files are written.
 
 use super::needs::Needs;
-use super::{Observed, check_served, checks, distrusts_ca, renew, write_trust};
+use super::{Observed, check_served, checks, distrusts_ca, kubeadm, renew, write_trust};
 use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
 use crate::plan::checks::{health, safe_start};
 use crate::plan::model::{Action, Gate, Step, Undo};
@@ -67,6 +67,8 @@ pub fn steps(
     steps.extend(all.iter().filter(|needs| is_repaired(needs)).filter_map(|needs| renew(observed, needs, false)));
     // Until its certificates are renewed, an expired CA must stay in a member's file as the sign of a pending repair.
     steps.extend(write_trust(observed, all).filter(|_| changes_trust));
+    steps.extend(kubeadm::install_key(observed, all.iter().filter(|needs| changes_trust || needs.trust.is_empty())));
+    steps.extend(kubeadm::renew_clients(observed, all));
     if !started.is_empty() {
         let (start, why) = (Action::StartTogether { members: started }, "the members may need each other for quorum");
         steps.push(create::step(start, why.to_owned(), Vec::new(), Undo::StopAgain, estimate::START));

@@ -80,12 +80,14 @@ fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> 
         holds_before_reissue: false,
         peer: None,
         allow_ca_merge,
+        update_kubeadm: false,
     };
     policy.peer = peer.map(|_| policy.client_ca());
     let observed = Observed {
         policy: &policy,
         authorities: &Authorities { client: authority(client), peer: peer.map(authority) },
         files: (1..).map(|number| format!("m{number}").parse().unwrap()).zip(members).collect(),
+        kubeadm: BTreeMap::new(),
         client: Vec::new(),
         now: NOW,
     };

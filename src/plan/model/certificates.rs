@@ -37,6 +37,10 @@ pub enum CertificateChange {
     Renew,
     /// Check that the listeners present the certificates in the files.
     CheckServed,
+    /// Replace kubeadm's copy of the CA's key.
+    InstallKey,
+    /// Renew the certificates with which kubeadm and the API server connect.
+    RenewClients,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -31,6 +31,13 @@ pub(super) const CERTIFICATES_EXPIRED: Rule = check(
     "If the members also need a restart, set allow_downtime = true in the `rollout` block.",
 );
 
+pub(super) const KUBEADM_CA_KEY: Rule = check(
+    "kubeadm-ca-key",
+    "Under kubeadm, etcd/ca.key is the key of the first CA in etcd/ca.crt.",
+    "`kubeadm upgrade` renews etcd's certificates with these two files, and fails if they do not match.",
+    "Set update_kubeadm = true in the `certificates` block, and run `quorate apply`.",
+);
+
 pub(super) const CERTIFICATES_MANAGED: Rule = check(
     "certificates-managed",
     "The `certificates` block issues certificates for new members, and renews the files that existing members use.",

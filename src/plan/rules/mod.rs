@@ -183,6 +183,7 @@ plan_rules! {
     WritesLost => recovery::WRITES_LOST,
     ContainerMembership => pods::CONTAINER_MEMBERSHIP,
     ContainerReplaceable => pods::CONTAINER_REPLACEABLE,
+    KubeadmCaKey => certificates::KUBEADM_CA_KEY,
     KubeadmConfig => pods::KUBEADM_CONFIG,
     KubeletRunning => pods::KUBELET_RUNNING,
     OneManifest => pods::ONE_MANIFEST,

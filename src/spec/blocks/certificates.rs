@@ -16,7 +16,17 @@ use super::client;
 use crate::units::Age;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["ca_cert", "ca_key", "validity", "renew_before", "trust", "names", "hold_before", "allow_ca_merge"],
+    attributes: &[
+        "ca_cert",
+        "ca_key",
+        "validity",
+        "renew_before",
+        "trust",
+        "names",
+        "hold_before",
+        "allow_ca_merge",
+        "update_kubeadm",
+    ],
     blocks: &["peer"],
 };
 
@@ -44,6 +54,12 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
     let names = strings(&section, "names", cx).into_iter().filter_map(|name| host_name(name, cx)).collect();
     let holds_before_reissue = section.choice("hold_before", &[("reissue", true)], cx).unwrap_or_default();
     let allow_ca_merge = section.flag("allow_ca_merge", cx).is_some_and(|flag| flag.value);
+    let update_kubeadm = section.flag("update_kubeadm", cx).filter(|flag| flag.value);
+    if let Some(flag) = update_kubeadm.as_ref().filter(|_| peer.is_some()) {
+        let detail = "kubeadm signs peer and server certificates with the same CA, so `kubeadm upgrade` would undo the \
+                      `peer` block. Remove one of the two.";
+        cx.reports.error(SpecRule::Value, flag.site, "Conflicting settings", detail.to_owned());
+    }
     let DeclaredCa { ca_cert, ca_key, trust } = ca?;
     Some(Certificates {
         ca_cert,
@@ -55,6 +71,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
         holds_before_reissue,
         peer: peer.flatten(),
         allow_ca_merge,
+        update_kubeadm: update_kubeadm.is_some(),
     })
 }
 

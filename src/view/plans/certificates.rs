@@ -6,13 +6,14 @@ use crate::view::plans::step::member_list;
 use crate::view::terminal::words::names;
 
 pub(super) fn writes(action: &CertificateAction) -> bool {
-    matches!(action.change, CertificateChange::Trust | CertificateChange::Renew)
+    !matches!(action.change, CertificateChange::CheckTrust | CertificateChange::CheckServed)
 }
 
 pub(super) fn verb(action: &CertificateAction) -> &'static str {
     match action.change {
         CertificateChange::Trust => "trust",
-        CertificateChange::Renew => "renew",
+        CertificateChange::Renew | CertificateChange::RenewClients => "renew",
+        CertificateChange::InstallKey => "install",
         CertificateChange::CheckTrust | CertificateChange::CheckServed => "check",
     }
 }
@@ -23,6 +24,8 @@ pub(super) fn describe(plan: &Plan, action: &CertificateAction) -> String {
         CertificateChange::Trust => format!("write the trusted CAs on {members}"),
         CertificateChange::CheckTrust => format!("check the CAs loaded by {members}"),
         CertificateChange::Renew => format!("renew the certificates of {members}"),
+        CertificateChange::InstallKey => format!("install the CA's private key for kubeadm on {members}"),
+        CertificateChange::RenewClients => format!("renew kubeadm's etcd client certificates on {members}"),
         CertificateChange::CheckServed => format!("check the certificates served by {members}"),
     }
 }
@@ -44,6 +47,7 @@ pub(super) fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
             let change = match action.change {
                 CertificateChange::Trust if has_peer_ca => ("trust", format!("{name}: {}", file.why)),
                 CertificateChange::Trust => ("trust", file.why.clone()),
+                CertificateChange::InstallKey => ("key", format!("{} {}", file.path, file.why)),
                 _ => ("renew", format!("{name} {}", file.why)),
             };
             match lines.iter_mut().find(|(other, _)| *other == change) {

@@ -74,6 +74,11 @@ mv "$SPEC/members/m2/pki/peer-ca.crt" "$WORK/"
 ln -s ca.crt "$SPEC/members/m2/pki/peer-ca.crt"
 refused_for ca-separation "name the same file"
 mv "$WORK/peer-ca.crt" "$SPEC/members/m2/pki/"
+declare_ca clients 'update_kubeadm = true' "$(peer_block peers)"
+run_expect 1 quorate validate
+assert_contains "$ERR" "would undo the \`peer\` block"
+declare_ca clients 'update_kubeadm = true'
+refused_for certificates-managed "kubeadm has set up none of the members"
 
 log "the peers' CA is rotated alone, through a crash"
 write_as rotation app

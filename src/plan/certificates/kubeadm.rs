@@ -1,0 +1,105 @@
+//! Keeps kubeadm's CA key and etcd client certificates in step with the declared CA, or warns that they are not.
+
+use super::needs::{Needs, renewal_reason};
+use super::{Observed, step};
+use crate::observe::inventory::CaKeyState;
+use crate::observe::kubeadm::KubeadmPaths;
+use crate::observe::tls_files::Side;
+use crate::pki::Certificate;
+use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::model::{CertificateChange, CertificateFile, Step};
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+
+/// kubeadm's files on one member's host.
+pub(crate) struct KubeadmFiles {
+    pub paths: KubeadmPaths,
+    /// `ca.key` has another key than the declared one. It is only read if the spec sets `update_kubeadm`. A missing
+    /// key stays missing, because that is how kubeadm is set up for an external CA.
+    pub has_other_key: bool,
+    /// The client certificates that exist, with their chains.
+    pub clients: Vec<(String, Vec<Certificate>)>,
+}
+
+/// The files of kubeadm to write for one member.
+#[derive(Default)]
+pub struct KubeadmNeeds {
+    pub key: Option<CertificateFile>,
+    pub clients: Vec<CertificateFile>,
+}
+
+/// Returns the member's files if the spec asks to update them.
+pub fn managed<'a>(observed: &'a Observed<'_>, member: &MemberName) -> Option<&'a KubeadmFiles> {
+    observed.kubeadm.get(member).filter(|_| observed.policy.update_kubeadm)
+}
+
+impl KubeadmNeeds {
+    pub fn find(observed: &Observed<'_>, member: &MemberName) -> Self {
+        let Some(files) = managed(observed, member) else { return Self::default() };
+        let file = |path: &str, why: String| CertificateFile {
+            member: member.clone(),
+            path: path.to_owned(),
+            why,
+            names: Vec::new(),
+            listeners: Vec::new(),
+        };
+        let renewal = |(path, chain): &(String, Vec<Certificate>)| {
+            Some(file(path, renewal_reason(observed, (Side::Client, chain.first()?), &[])?))
+        };
+        Self {
+            key: files.has_other_key.then(|| file(&files.paths.ca_key, "is replaced with ca_key".to_owned())),
+            clients: files.clients.iter().filter_map(renewal).collect(),
+        }
+    }
+
+    pub fn any(&self) -> bool {
+        self.key.is_some() || !self.clients.is_empty()
+    }
+}
+
+pub fn install_key<'a>(observed: &Observed<'_>, members: impl Iterator<Item = &'a Needs<'a>>) -> Option<Step> {
+    step(observed, CertificateChange::InstallKey, members.filter_map(|needs| needs.kubeadm.key.clone()).collect())
+}
+
+pub fn renew_clients(observed: &Observed<'_>, all: &[Needs<'_>]) -> Option<Step> {
+    let files = all.iter().flat_map(|needs| needs.kubeadm.clients.clone());
+    step(observed, CertificateChange::RenewClients, files.collect())
+}
+
+/// Refuses `update_kubeadm` where it could do nothing.
+pub fn check_applies(observed: &Observed<'_>, findings: &mut Findings) {
+    if observed.policy.update_kubeadm && observed.kubeadm.is_empty() && !observed.files.is_empty() {
+        let text = RefusalText {
+            seen: "update_kubeadm is set, but kubeadm has set up none of the members".to_owned(),
+            must: "it applies to static pods from kubeadm whose trusted-ca-file is etcd/ca.crt".to_owned(),
+            fix: "remove update_kubeadm from the `certificates` block".to_owned(),
+        };
+        findings.refuse(PlanRule::CertificatesManaged, None, text, None);
+    }
+}
+
+/// Warns of what a change of the CA leaves for the user to do.
+pub fn warn(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings) {
+    let ca = &observed.authorities.client.certificate;
+    let members = || all.iter().filter_map(|needs| Some((needs, observed.kubeadm.get(needs.name())?)));
+    if members().any(|(needs, _)| needs.changes_client_ca) {
+        let text =
+            "kube-apiserver loads etcd's CAs only at startup: restart it on each node once ca.crt has the new CA";
+        findings.warn(PlanRule::CaRotation, None, text, None);
+    }
+    let breaks_key = |(needs, files): &(&Needs<'_>, &KubeadmFiles)| {
+        let state = needs.member.host().and_then(|host| host.pod.as_ref()).map(|pod| pod.ca_key).unwrap_or_default();
+        let is_rewritten = needs.trust.iter().any(|file| file.path == files.paths.ca_cert);
+        let first = needs.ca_files().find(|file| file.path == files.paths.ca_cert).and_then(|it| it.content.first());
+        let gets_other_key = is_rewritten && first.is_some_and(|first| !first.has_same_key(ca));
+        if gets_other_key { state != CaKeyState::Absent } else { state == CaKeyState::Differs }
+    };
+    if let Some((_, files)) = members().find(breaks_key).filter(|_| !observed.policy.update_kubeadm) {
+        let text = format!(
+            "`kubeadm upgrade` fails unless {} is the key of ca_cert. To install it, and renew kubeadm's etcd client \
+             certificates, set update_kubeadm = true in the `certificates` block",
+            files.paths.ca_key
+        );
+        findings.warn(PlanRule::KubeadmCaKey, None, text, None);
+    }
+}
