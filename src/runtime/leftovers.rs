@@ -50,7 +50,7 @@ pub enum LeftoverKind {
     Part,
     /// A name with quorate's prefix that matches no known pattern.
     Unknown,
-    /// `DATA.quorate-trial`: the scratch directory of an interrupted trial start.
+    /// `DATA.quorate-trial-ID`: the scratch directory of an interrupted trial start.
     Trial,
 }
 
@@ -127,7 +127,7 @@ fn classify_sibling(path: &str) -> LeftoverKind {
     let owned = |run: &str| run.to_owned();
     if suffix == "replacing" {
         LeftoverKind::Note
-    } else if suffix == "trial" {
+    } else if suffix.starts_with("trial-") {
         LeftoverKind::Trial
     } else if let Some(run) = suffix.strip_prefix("replaced-") {
         // A run that moves a directory aside more than once numbers the later ones.
@@ -159,7 +159,7 @@ mod tests {
             ("quorate-replaced-20261121T095732Z-fc0332c1", LeftoverKind::Replaced { run: run() }),
             ("quorate-in-20261121T095732Z-fc0332c1", LeftoverKind::Incoming { run: run() }),
             ("quorate-replaced-20261121T095732Z-fc0332c1.2", LeftoverKind::Replaced { run: run() }),
-            ("quorate-trial", LeftoverKind::Trial),
+            ("quorate-trial-5f2a", LeftoverKind::Trial),
             ("quorate-replacing", LeftoverKind::Note),
             ("quorate-of-tomorrow", LeftoverKind::Unknown),
         ] {

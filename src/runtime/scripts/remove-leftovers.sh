@@ -22,7 +22,7 @@ remove() {
             fi
             ;;
         beside)
-            if [ -e "$data.quorate-replacing" ] && [ "$1" != "$unit.quorate-trial" ]; then
+            if [ -e "$data.quorate-replacing" ] && [ "${1#"$unit".quorate-trial-}" = "$1" ]; then
                 emit kept "$1 (the data is being replaced)"
                 return
             fi

@@ -153,13 +153,13 @@ async fn leftovers_inside_the_data_directory_are_found_and_removed() {
     let (site, store) = odd_site(&fixture);
     let run = || "r2".to_owned();
     let expected = [
-        ("my data.quorate-trial", LeftoverKind::Trial),
+        ("my data.quorate-trial-5f2a", LeftoverKind::Trial),
         ("my data/member.part.quorate-in-r2", LeftoverKind::Part),
         ("my data/member.quorate-in-r2", LeftoverKind::Incoming { run: run() }),
         ("my data/member.quorate-replaced-r2", LeftoverKind::Replaced { run: run() }),
         ("my data/member.quorate-replaced-r2.2", LeftoverKind::Replaced { run: run() }),
         ("my data/member.quorate-restoring-r2", LeftoverKind::Incoming { run: run() }),
-        ("my data/member.quorate-trial", LeftoverKind::Trial),
+        ("my data/member.quorate-trial-5f2a", LeftoverKind::Trial),
     ];
     let paths: Vec<String> = expected.iter().map(|(name, _)| make_dir(&fixture, name)).collect();
     let others = ["my data/member", "my data/member.bak", "my data/member/snap.quorate-in-r2"];
@@ -169,7 +169,10 @@ async fn leftovers_inside_the_data_directory_are_found_and_removed() {
     // An unfinished replacement needs everything but the trials.
     fs::write(fixture.path("my data.quorate-replacing"), "{}").unwrap();
     let removed = remove_leftovers(&fixture.host, &site, &store, &paths).await.unwrap();
-    assert_eq!(removed.gone, ["my data.quorate-trial", "my data/member.quorate-trial"].map(|name| fixture.text(name)));
+    assert_eq!(
+        removed.gone,
+        ["my data.quorate-trial-5f2a", "my data/member.quorate-trial-5f2a"].map(|name| fixture.text(name))
+    );
     fs::remove_file(fixture.path("my data.quorate-replacing")).unwrap();
 
     let all = [paths.as_slice(), &others].concat();

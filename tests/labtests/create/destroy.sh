@@ -38,7 +38,7 @@ assert_key value
 run_expect 0 quorate plan -detailed-exitcode
 
 log "clean also finds the data inside the mount point"
-on_host h3 mkdir /var/lib/etcd/member.quorate-trial
+on_host h3 mkdir /var/lib/etcd/member.quorate-trial-5f2a
 run_expect 0 quorate clean -all -auto-approve
 assert_contains "$OUT" "/var/lib/etcd/member.quorate-replaced-$backup"
 assert_contains "$OUT" "temporary file"
