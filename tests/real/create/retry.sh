@@ -13,7 +13,7 @@ log "an address that this machine does not have"
 sed -i 's|http://127.0.0.1:|http://192.0.2.7:|' "$SPEC"/*.hcl
 assert_contains "$(cat "$SPEC"/*.hcl)" 192.0.2.7
 run_expect 1 quorate apply -auto-approve -var release=3.5.33
-assert_contains "$OUT" "exited right after it started: exit status 1"
+assert_contains "$OUT" "exits at startup"
 
 log "the correct address"
 sed -i 's|http://192.0.2.7:|http://127.0.0.1:|' "$SPEC"/*.hcl
