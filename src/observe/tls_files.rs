@@ -1,9 +1,11 @@
 //! The certificate and CA files of a member, and the ports on which they are in use.
 
-use crate::etcd::Handshake;
+use time::OffsetDateTime;
+
+use crate::etcd::{Handshake, TlsAccess};
 use crate::observe::access;
 use crate::observe::inventory::MemberFacts;
-use crate::pki::{Authorities, Authority, Certificate};
+use crate::pki::{Authorities, Authority, Certificate, Usage};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {
@@ -21,6 +23,17 @@ impl Side {
 
     pub fn authority(self, all: &Authorities) -> &Authority {
         all.peer.as_ref().filter(|_| self == Self::Peer).unwrap_or(&all.client)
+    }
+
+    /// Returns the identity for a handshake with this port. etcd would log a rejection if a peer port with its own CA
+    /// were shown the client's.
+    pub fn identity(self, all: &Authorities, client: Option<&TlsAccess>, now: OffsetDateTime) -> Option<TlsAccess> {
+        let mut identity = client?.clone();
+        if let Some(peer) = all.peer.as_ref().filter(|_| self == Self::Peer) {
+            let issued = peer.issue(("quorate", None), Usage::Client, &[], now).ok()?;
+            (identity.cert_pem, identity.key_pem) = (Some(issued.certificate), Some(issued.key));
+        }
+        Some(identity)
     }
 
     pub fn advertise_option(self) -> &'static str {

@@ -147,7 +147,9 @@ impl Session {
     ) -> Result<Observed<'a>, SessionError> {
         let kept = self.cluster.members.iter().filter(|member| !replace.contains(&member.name));
         let mut files = BTreeMap::new();
-        for (name, observed) in join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name).await))).await {
+        for (name, observed) in
+            join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name, authorities).await))).await
+        {
             files.extend(observed?.map(|observed| (name.clone(), observed)));
         }
         let mut kubeadm = BTreeMap::new();
@@ -217,6 +219,11 @@ impl Session {
             return Ok(());
         }
         let authorities = self.authorities(policy, &live.hosts).await?;
+        // These are planned without the block, but the members that they create get its CAs.
+        if matches!(plan.kind, Kind::Recover | Kind::Restore) && creates_members(plan) {
+            let observed = self.observe_certificates(policy, &authorities, live, &[]).await?;
+            certificates::check_block(&self.input(live, self.creation()), &observed).map_err(SessionError::Refused)?;
+        }
         let (authority, now) = (&authorities.client, OffsetDateTime::now_utc());
         // A new member is reached under an existing member's name, which may be an etcd user.
         let fallback = match accesses().find_map(|access| access.cert_pem.clone().zip(access.key_pem.clone())) {
@@ -280,7 +287,11 @@ enum PemKind {
 }
 
 /// Returns `None` if the member is not on its host, or the host cannot be observed.
-async fn observe_files(live: &Live, name: &MemberName) -> Result<Option<Vec<TlsFile>>, SessionError> {
+async fn observe_files(
+    live: &Live,
+    name: &MemberName,
+    authorities: &Authorities,
+) -> Result<Option<Vec<TlsFile>>, SessionError> {
     let inventory = &live.observation.inventory;
     let (Some(facts), Some(Ok(host))) = (facts_of(inventory, name), live.hosts.get(name)) else { return Ok(None) };
     let mut files = tls_files(facts);
@@ -288,13 +299,14 @@ async fn observe_files(live: &Live, name: &MemberName) -> Result<Option<Vec<TlsF
     let read = read_certificate_files(host, &paths).await.map_err(ExecuteError::from)?;
     let on_host = inventory.member(name).and_then(|view| view.host.known());
     let is_running = on_host.is_some_and(|it| it.processes.iter().any(|process| process.is_declared_member));
-    let identity = live.observation.clients.get(name).and_then(|client| client.tls());
+    let client = live.observation.clients.get(name).and_then(|client| client.tls());
     let mut handshakes = BTreeMap::new();
     for (file, read) in files.iter_mut().zip(read) {
         (file.content, file.real_path) = (Certificate::all_in(&read.text), read.real_path);
         let Some(listener) = file.listener.as_ref().filter(|_| is_running) else { continue };
         if !handshakes.contains_key(listener) {
-            handshakes.insert(listener.clone(), handshake(host, listener, identity).await);
+            let identity = file.side.identity(authorities, client, OffsetDateTime::now_utc());
+            handshakes.insert(listener.clone(), handshake(host, listener, identity.as_ref()).await);
         }
         file.handshake = handshakes.get(listener).cloned().flatten();
     }

@@ -5,10 +5,10 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use tonic::async_trait;
 
-use crate::etcd::{Handshake, handshake};
+use crate::etcd::{Handshake, TlsAccess, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::environment::Certificates;
-use crate::execute::world::World;
+use crate::execute::world::{MemberWorld, World};
 use crate::observe::tls_files::{Purpose, Side, TLS_OPTIONS, tls_files};
 use crate::pki::{Authority, Certificate, PkiError, Usage, to_pem};
 use crate::plan::certificates::tls_hosts;
@@ -29,12 +29,14 @@ impl Certificates for World {
         let authorities = self.authority.as_ref().filter(|it| it.digest() == action.authority);
         let authorities = authorities.ok_or(ExecuteError::CaChanged)?;
         for file in &action.files {
-            let host = &self.member(&file.member)?.host;
+            let MemberWorld { host, client, .. } = self.member(&file.member)?;
             let target = PemTarget { path: &file.path, run, account: None };
-            let authority = match action.change {
-                CertificateChange::InstallKey | CertificateChange::RenewClients => &authorities.client,
-                _ => self.side_of(file)?.authority(authorities),
+            let side = match action.change {
+                CertificateChange::InstallKey | CertificateChange::RenewClients => Side::Client,
+                _ => self.side_of(file)?,
             };
+            let authority = side.authority(authorities);
+            let identity = side.identity(authorities, client.tls(), OffsetDateTime::now_utc());
             match action.change {
                 CertificateChange::Trust => {
                     write_certificates(host, target, &to_pem(&self.bundle(authority, file).await?)).await?;
@@ -42,7 +44,7 @@ impl Certificates for World {
                 CertificateChange::CheckTrust => {
                     let bundle = self.bundle(authority, file).await?;
                     let has_loaded = |it: &Handshake| it.has_loaded(&bundle) != Some(false);
-                    self.check_listeners(file, &has_loaded).await?;
+                    self.check_listeners(file, identity.as_ref(), &has_loaded).await?;
                 }
                 CertificateChange::InstallKey => {
                     let key = authority.key_pem().map_err(|error| failure(&file.member, &file.path, error))?;
@@ -55,11 +57,11 @@ impl Certificates for World {
                     let new = new.map_err(|error| failure(&file.member, &file.path, error))?;
                     write_certificates(host, target, &new).await?;
                     let new = Certificate::all_in(&new);
-                    self.check_listeners(file, &|it| it.presented.first() == new.first()).await?;
+                    self.check_listeners(file, identity.as_ref(), &|it| it.presented.first() == new.first()).await?;
                 }
                 CertificateChange::CheckServed => {
                     let own = self.read_certificate(&file.member, &file.path).await?;
-                    self.check_listeners(file, &|it| it.presented.first() == own.as_ref()).await?;
+                    self.check_listeners(file, identity.as_ref(), &|it| it.presented.first() == own.as_ref()).await?;
                 }
             }
         }
@@ -140,13 +142,14 @@ impl World {
     async fn check_listeners(
         &self,
         file: &CertificateFile,
+        identity: Option<&TlsAccess>,
         has_loaded: &(dyn Fn(&Handshake) -> bool + Sync),
     ) -> Result<(), ExecuteError> {
         let member = self.member(&file.member)?;
         for listener in &file.listeners {
             let mut observed = None;
             for _ in 0..MAX_HANDSHAKES {
-                observed = handshake(&member.host, listener, member.client.tls()).await;
+                observed = handshake(&member.host, listener, identity).await;
                 if observed.is_some() {
                     break;
                 }

@@ -168,6 +168,10 @@ fn refuse_merge(observed: &Observed<'_>, merge: &Merge<'_>, findings: &mut Findi
     if let Some(file) = merge.member.ca_files(Side::Peer).next().filter(|_| observed.policy.peer.is_none()) {
         let ca_cert = format!("  ca_cert = {:?}", file.path);
         let lines = ["peer {", &ca_cert, "  ca_key  = file(\"peer-ca-key.pem\")", "}"];
-        findings.propose(index, ", with the key of that CA:", lines.into_iter().map(|line| format!("+ {line}")));
+        findings.propose(
+            index,
+            ". Add this, with the key of the peers' CA:",
+            lines.into_iter().map(|line| format!("+ {line}")),
+        );
     }
 }

@@ -42,6 +42,7 @@ log "the suggested block works when it is pasted"
 before=$(each_lab_host ca_files_and_process)
 declare_ca ca "$(sed -n 's/^ *+ //p' <<<"$OUT$ERR")"
 converge
+assert_not_contains "$APPLIED" "rejected connection"
 assert_eq "$(each_lab_host ca_files_and_process)" "$before" "CA files and processes"
 PORTS=$(echo 10.77.0.1{1,2,3}:2379) assert_served_by ca
 PORTS=$(echo 10.77.0.1{1,2,3}:2380) assert_served_by peer-ca

@@ -95,6 +95,16 @@ run_expect 0 quorate apply -auto-approve -replace=m2
 assert_apart new-peers
 stop_writer rotation
 
+log "recover does not merge them either"
+for member in m2 m3; do stop_manually "$member" KILL; done
+declare_ca clients
+run_expect 1 quorate recover -auto-approve -from=m1
+assert_contains "$OUT$ERR" "(ca-separation)"
+declare_ca clients "$(peer_block new-peers)"
+run_expect 0 quorate recover -auto-approve -from=m1
+converge
+assert_apart new-peers
+
 log "a merge that the spec asks for"
 declare_ca clients 'allow_ca_merge = true' "$(peer_block new-peers 'trust = [file("root.pem")]')"
 converge
