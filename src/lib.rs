@@ -1,6 +1,10 @@
 //! Quorate moves an etcd cluster from its current version and membership to the declared ones, one member at a time,
 //! without losing quorum.
 //!
+//! The supported interface is the `quorate` command line and its JSON output. The Rust items of this crate exist for the
+//! binary and its tests. Released paths and signatures stay, but structs may gain fields, enums may gain variants, and
+//! new features add no public items.
+//!
 //! Data flow:
 //!
 //! ```text

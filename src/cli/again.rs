@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
-use super::context::{Context, Given, VariableInput};
+use super::args::VariableInput;
+use super::context::{Context, Given};
 use super::failure::Failure;
-use super::session;
+use super::specs;
 use crate::drift::Finding;
 use crate::plan::model::{Kind, Plan};
+use crate::session::Records;
 use crate::view::Again;
 
 /// Returns the command that finishes this plan if its run is interrupted. `sensitive` lists the variables whose values
@@ -108,7 +110,7 @@ pub fn in_failure(context: &Context, failure: Failure) -> Failure {
     let sensitive = match failure {
         Failure::Spec(_) | Failure::Usage(_) => None,
         _ if context.inputs.is_empty() => Some(Vec::new()),
-        _ => session::sensitive(context),
+        _ => sensitive(context),
     };
     match sensitive {
         Some(sensitive) => failure.with_options(&command(context, &["plan"], &sensitive)),
@@ -116,18 +118,24 @@ pub fn in_failure(context: &Context, failure: Failure) -> Failure {
     }
 }
 
+/// Returns the sensitive variables, if the spec can be read. Prints no diagnostics.
+pub fn sensitive(context: &Context) -> Option<Vec<String>> {
+    Some(Records::open(&context.dir, &specs::inputs(context).ok()?, context.cluster.as_deref()).ok()?.sensitive)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args;
-    use crate::cli::context::Screen;
+    use crate::cli::args::SpecOptions;
+    use crate::cli::definition::parse;
+    use crate::cli::screen::Screen;
 
     fn context(line: &str) -> Context {
         let argv = line.split(' ').map(std::ffi::OsString::from).collect();
-        let parsed = args::parse(&crate::cli::argv::with_double_dashes(argv)).ok().unwrap();
+        let (_, parsed) = parse(&crate::cli::argv::with_double_dashes(argv)).ok().unwrap();
         let screen = Screen::of_process(&parsed);
-        let args::Command::Plan(plan) = &parsed.command else { panic!("{line}") };
-        Context::new(&plan.declared, &parsed, screen).ok().unwrap()
+        let cluster = line.split(' ').find_map(|word| word.strip_prefix("-cluster=")).map(str::to_owned);
+        Context::new(&SpecOptions { var: Vec::new(), var_file: Vec::new(), cluster }, &parsed, screen).ok().unwrap()
     }
 
     #[test]

@@ -8,11 +8,14 @@ use rustix::io::Errno;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
-use super::again;
-use super::context::{Context, Format, Screen};
+use super::args::RunOptions;
+use super::context::Context;
 use super::failure::Failure;
+use super::screen::{Format, Screen};
+use super::signals::exit_interrupted;
+use super::{again, session};
 use crate::plan::model::{Kind, Plan};
-use crate::session::{CommandRule, Live, Session};
+use crate::session::CommandRule;
 use crate::view::{Output, TerminalKind};
 
 /// How long to wait for an answer. The cluster stays locked in the meantime.
@@ -25,15 +28,21 @@ const QUESTION: &str = "Do you want to perform these actions?";
 
 /// The command that needs approval. Hints must repeat all of it, or they would suggest a different operation.
 pub struct Request {
-    /// `apply`, `rollback` or `restore`.
+    /// The command's name.
     pub command: &'static str,
     /// The command that saves its plan, if there is one.
     pub planned_by: Option<&'static [&'static str]>,
     /// Its options, except the variable and cluster options.
     pub options: Vec<String>,
+    pub auto_approve: bool,
 }
 
 impl Request {
+    /// For a command whose plan cannot be saved.
+    pub(super) fn new(command: &'static str, options: impl IntoIterator<Item = String>, run: &RunOptions) -> Self {
+        Self { command, planned_by: None, options: options.into_iter().collect(), auto_approve: run.auto_approve }
+    }
+
     /// Returns hints for running the command without a prompt.
     pub(super) fn non_interactive_hints(&self, context: &Context, sensitive: &[String]) -> Vec<String> {
         let line = |words: &[&str], last: &str| {
@@ -50,13 +59,13 @@ impl Request {
     }
 }
 
-/// Fails if the user cannot be prompted. `apply` calls this before it contacts any host.
+/// Fails if approval is needed and the user cannot be prompted. `apply` calls this before it contacts any host.
 pub fn can_ask(context: &Context, request: &Request) -> Result<(), Failure> {
-    if why_cannot_prompt(&context.screen).is_none() {
+    if request.auto_approve || why_cannot_prompt(&context.screen).is_none() {
         return Ok(());
     }
     // The spec defines which variables are sensitive.
-    let todo = request.non_interactive_hints(context, &super::session::open(context)?.sensitive);
+    let todo = request.non_interactive_hints(context, &session::open(context)?.sensitive);
     can_ask_for(&format!("{} requires approval of the plan", request.command), &todo, &context.screen)
 }
 
@@ -94,40 +103,28 @@ pub fn prompt_output(screen: &Screen) -> Option<&Output> {
     }
 }
 
-/// Asks the user to approve a plan, then checks that nothing has changed since it was made.
-pub async fn ask(
+/// Asks the user to approve a plan. Ctrl-C ends the process with a message until the returned guard is dropped.
+pub(super) fn ask(
     context: &Context,
-    session: &Session,
-    (plan, live): (&Plan, &Live),
+    plan: &Plan,
     request: &Request,
-) -> Result<(), Failure> {
-    let command = request.command;
-    let _interrupt_guard = exit_on_interrupt(command, &context.screen);
-    let (cluster, screen) = (plan.cluster.to_string(), &context.screen);
+    sensitive: &[String],
+) -> Result<Option<InterruptGuard>, Failure> {
+    can_ask(context, request)?;
+    let (command, cluster, screen) = (request.command, plan.cluster.as_str(), &context.screen);
+    let guard = exit_on_interrupt(command, screen);
     let asked = if plan.kind == Kind::Destroy {
         let what = "Quorate will stop all of its members for good, and move their data aside.";
-        confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, &cluster, command, screen)
+        confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, cluster, command, screen)
     } else {
         let what = format!("Quorate will perform the actions described above on cluster \"{cluster}\".");
         confirm(QUESTION, &what, command, screen)
     };
-    asked.map_err(|failure| match failure {
-        Failure::Ruled { rule, message, todo } if todo.is_empty() => {
-            Failure::Ruled { rule, message, todo: request.non_interactive_hints(context, &session.sensitive) }
+    asked.map(|()| guard).map_err(|mut failure| {
+        if let Failure::Ruled { todo, .. } = &mut failure {
+            *todo = request.non_interactive_hints(context, sensitive);
         }
-        failure => failure,
-    })?;
-    let differences = session.changed_since(plan, live).await;
-    if differences.is_empty() {
-        return Ok(());
-    }
-    Err(Failure::Ruled {
-        rule: CommandRule::Approved,
-        message: format!(
-            "these facts changed after the plan was shown: {}\nthe approved plan is stale, so nothing was changed",
-            differences.join("; ")
-        ),
-        todo: vec!["run the same command again to create a new plan".to_owned()],
+        failure
     })
 }
 
@@ -145,14 +142,14 @@ fn exit_on_interrupt(command: &str, screen: &Screen) -> Option<InterruptGuard> {
     let watch = async move {
         if interrupts.recv().await.is_some() {
             screen.err.write("\n");
-            Failure::Ruled { rule: CommandRule::Approved, message, todo: Vec::new() }.show(&screen);
-            std::process::exit(128 + SignalKind::interrupt().as_raw_value());
+            Failure::ruled(CommandRule::Approved, message).show(&screen);
+            exit_interrupted();
         }
     };
     Some(InterruptGuard(tokio::spawn(watch)))
 }
 
-struct InterruptGuard(JoinHandle<()>);
+pub(super) struct InterruptGuard(JoinHandle<()>);
 
 impl Drop for InterruptGuard {
     fn drop(&mut self) {
@@ -170,14 +167,13 @@ fn confirm_with(question: &str, what: &str, expected: &str, command: &str, scree
     out.write(&crate::view::question_text_for(question, what, expected, screen.style()));
     if !is_answered_in_time() {
         out.write("\n");
-        return Err(Failure::Ruled {
-            rule: CommandRule::Approved,
-            message: format!(
+        return Err(Failure::ruled(
+            CommandRule::Approved,
+            format!(
                 "no answer within {} minutes: nothing was changed, and the cluster is unlocked again",
                 ANSWER_TIMEOUT.as_secs() / 60
             ),
-            todo: Vec::new(),
-        });
+        ));
     }
     let mut answer = String::new();
     // Input that is not valid UTF-8 is not 'yes'.
@@ -186,11 +182,7 @@ fn confirm_with(question: &str, what: &str, expected: &str, command: &str, scree
     if read.is_ok() && is_exactly(&answer, expected) {
         return Ok(());
     }
-    Err(Failure::Ruled {
-        rule: CommandRule::Approved,
-        message: format!("{command} was not approved: nothing was changed"),
-        todo: Vec::new(),
-    })
+    Err(Failure::ruled(CommandRule::Approved, format!("{command} was not approved: nothing was changed")))
 }
 
 /// Waits until the terminal has a complete line or is closed. If polling fails, returns true so that the caller reads

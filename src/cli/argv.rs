@@ -24,7 +24,7 @@ pub fn with_double_dashes(argv: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// Parses a boolean flag with a value, as Go's flag package does: `-json=true`, `-auto-approve=0`.
-pub fn parse_bool_flag(arg: &[u8]) -> Option<(&str, bool)> {
+fn parse_bool_flag(arg: &[u8]) -> Option<(&str, bool)> {
     let (name, value) = std::str::from_utf8(arg).ok()?.strip_prefix("--")?.split_once('=')?;
     match value {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Some((name, true)),
@@ -36,6 +36,32 @@ pub fn parse_bool_flag(arg: &[u8]) -> Option<(&str, bool)> {
 fn is_long_with_one_dash(arg: &[u8]) -> bool {
     let [b'-', first, rest @ ..] = arg else { return false };
     first.is_ascii_alphabetic() && !rest.is_empty() && rest[0] != b'='
+}
+
+/// Boolean flags that default to true.
+const ON_BY_DEFAULT: [&str; 3] = ["input", "write", "list"];
+
+/// Normalizes Terraform-style boolean flags: `-auto-approve=true` becomes the plain flag, and `-auto-approve=false` is
+/// dropped.
+pub(super) fn normalize_bool_flags(argv: &[OsString], command: &clap::Command) -> Vec<OsString> {
+    let rest = argv.iter().position(|arg| arg == "--").unwrap_or(argv.len());
+    let plain = argv[..rest].iter().filter_map(|arg| {
+        let Some((name, is_on)) = parse_bool_flag(arg.as_bytes()) else { return Some(arg.clone()) };
+        match action_of(name, command) {
+            Some(clap::ArgAction::SetTrue) => is_on.then(|| format!("--{name}").into()),
+            Some(clap::ArgAction::Set) if ON_BY_DEFAULT.contains(&name) => Some(format!("--{name}={is_on}").into()),
+            _ => Some(arg.clone()),
+        }
+    });
+    plain.chain(argv[rest..].iter().cloned()).collect()
+}
+
+/// Finds the action of the named option in a command or its subcommands.
+fn action_of<'c>(name: &str, command: &'c clap::Command) -> Option<&'c clap::ArgAction> {
+    let is_named =
+        |arg: &&clap::Arg| arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name));
+    let own = command.get_arguments().find(is_named).map(clap::Arg::get_action);
+    own.or_else(|| command.get_subcommands().find_map(|inner| action_of(name, inner)))
 }
 
 #[cfg(test)]

@@ -1,10 +1,14 @@
 //! Command failures, and how they are printed.
 
-use super::context::{Format, Screen};
+use std::path::Path;
+
 use super::exit::Exit;
+use super::screen::{Format, Screen};
 use crate::plan::file::PlanFileError;
 use crate::plan::model::Refusal;
-use crate::session::CommandRule;
+use crate::session::frontend::ApplyError;
+use crate::session::{CommandRule, Session, SessionError};
+use crate::spec::Diagnostic;
 use crate::state::StateError;
 use crate::units::Advised;
 use crate::view::{
@@ -35,11 +39,12 @@ impl Failure {
         Self::Ruled { rule, message: message.into(), todo: Vec::new() }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "use `advised`"]
-    pub fn of_text(rule: CommandRule, text: &str) -> Self {
-        let mut parts = text.split(crate::legacy::HINT_SEPARATOR).map(str::to_owned);
-        Self::Ruled { rule, message: parts.next().unwrap_or_default(), todo: parts.collect() }
+    pub(super) fn hinted(rule: CommandRule, message: impl Into<String>, hint: &str) -> Self {
+        Self::Ruled { rule, message: message.into(), todo: vec![hint.to_owned()] }
+    }
+
+    pub(super) fn of_spec(found: Vec<Diagnostic>) -> Self {
+        Self::Spec(reports(found))
     }
 
     pub fn advised(rule: CommandRule, Advised { seen, advice }: Advised) -> Self {
@@ -58,12 +63,6 @@ impl Failure {
             Self::Spec(_) | Self::Usage(_) => {}
         }
         self
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `with_options`"]
-    pub fn told_with(self, again: &Again) -> Self {
-        self.with_options(again)
     }
 
     /// Summarizes the failure for the drift service, which keeps running. For an invalid spec, only the first error is
@@ -86,12 +85,6 @@ impl Failure {
             Self::Ruled { rule, message, todo } => (*rule, message.clone(), advice(*rule, todo)),
         };
         Trouble { rule: rule.name().to_owned(), seen, todo }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `summarize`"]
-    pub fn in_brief(&self) -> Trouble {
-        self.summarize()
     }
 
     /// Prints the failure: as JSON on standard output if `-json` is set, and otherwise as text on standard error.
@@ -158,13 +151,76 @@ impl From<PlanFileError> for Failure {
             | PlanFileError::Damaged { .. }
             | PlanFileError::Edited { .. } => CommandRule::SavedPlanWhole,
         };
-        Self::Ruled { rule, message: error.to_string(), todo: vec![error.fix().to_owned()] }
+        Self::hinted(rule, error.to_string(), error.fix())
     }
 }
 
 /// For commands that use the state directory without opening a session.
 impl From<StateError> for Failure {
     fn from(error: StateError) -> Self {
-        super::session::failure_of(error.into())
+        failure_of(error.into())
     }
+}
+
+impl From<ApplyError> for Failure {
+    fn from(error: ApplyError) -> Self {
+        match error {
+            ApplyError::NoRung { until, rungs } => {
+                let rungs = rungs.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+                Self::Usage(format!("-until {until}: this plan has no rung to {until}, only to {rungs}"))
+            }
+            ApplyError::Changed(differences) => {
+                let message = format!(
+                    "these facts changed after the plan was shown: {}\nthe approved plan is stale, so nothing was changed",
+                    differences.join("; ")
+                );
+                Self::hinted(CommandRule::Approved, message, "run the same command again to create a new plan")
+            }
+            ApplyError::UnapprovedRung { approved, planned } => Self::hinted(
+                CommandRule::Approved,
+                format!("the next rung was approved for {approved}, but now leads to {planned}, which is not approved"),
+                "run `quorate plan` to see the remaining work, then `quorate apply` to continue",
+            ),
+        }
+    }
+}
+
+pub(super) fn session_failure(error: SessionError, session: &Session) -> Failure {
+    match error {
+        SessionError::Refused(refusals) => Failure::Refused { cluster: session.cluster.name.to_string(), refusals },
+        error => failure_of(error),
+    }
+}
+
+pub fn failure_of(error: SessionError) -> Failure {
+    match error {
+        SessionError::Spec(diagnostics) => Failure::of_spec(diagnostics.0),
+        SessionError::Stale(differences) => Failure::Stale { differences, anew: "`quorate plan -out=FILE`".to_owned() },
+        SessionError::Refused(refusals) => Failure::Refused { cluster: String::new(), refusals },
+        error => {
+            let explained = error.explain();
+            // Errors that carry their own rule were handled above.
+            let rule = error.rule().unwrap_or(CommandRule::StepDone);
+            Failure::Ruled { rule, message: explained.seen, todo: explained.todo }
+        }
+    }
+}
+
+/// Converts diagnostics for the view, with paths relative to the current directory.
+pub fn reports(mut found: Vec<Diagnostic>) -> Vec<miette::Report> {
+    // Only used in messages: on failure, paths stay absolute.
+    let here = std::env::current_dir().unwrap_or_default();
+    for place in found.iter_mut().filter_map(|one| one.place.as_mut()) {
+        if let Ok(short) = Path::new(&place.file).strip_prefix(&here) {
+            place.file = short.display().to_string();
+        }
+    }
+    found.into_iter().map(miette::Report::new).collect()
+}
+
+pub(super) fn report_output_error(screen: &Screen, why: &str) {
+    let rule = CommandRule::FileUsable;
+    let message = format!("cannot write to standard output: {why}");
+    let text = ruled_error_text(&message, &[rule.advice()], rule.name(), screen.err_terminal.style);
+    screen.err.write(&text);
 }

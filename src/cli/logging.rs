@@ -3,13 +3,12 @@
 use tracing_subscriber::EnvFilter;
 
 use super::failure::Failure;
-
-/// The environment variable that holds a level or `tracing` directives, such as `debug` or `quorate::host=trace`.
-pub const VARIABLE: &str = "QUORATE_LOG";
+use super::screen::LOG_VARIABLE;
 
 pub fn start() -> Result<(), Failure> {
-    let Some(wanted) = std::env::var_os(VARIABLE).filter(|value| !value.is_empty()) else { return Ok(()) };
-    let to_failure = |reason: String| Failure::Usage(format!("{VARIABLE}: {reason}; use a level, such as \"debug\""));
+    let Some(wanted) = std::env::var_os(LOG_VARIABLE).filter(|value| !value.is_empty()) else { return Ok(()) };
+    let to_failure =
+        |reason: String| Failure::Usage(format!("{LOG_VARIABLE}: {reason}; use a level, such as \"debug\""));
     let wanted = wanted.into_string().map_err(|_| to_failure("not valid UTF-8".to_owned()))?;
     let filter = EnvFilter::try_new(directives(&wanted)).map_err(|error| to_failure(error.to_string()))?;
     tracing_subscriber::fmt()

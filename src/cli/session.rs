@@ -1,36 +1,38 @@
 //! Calls the `session` module on behalf of the commands, and converts its errors for display.
 
-use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::watch;
-
-use super::context::{Context, Format, Screen};
-use super::failure::Failure;
-use super::{report, specs};
+use super::context::Context;
+use super::failure::{Failure, diagnostics, reports, session_failure};
+use super::specs;
 use crate::drift::Drift;
 use crate::drift::status::Status;
 use crate::execute::StopSignal;
-use crate::execute::event::Event;
-use crate::journal::Entry;
-use crate::plan::maintenance::Job;
-use crate::plan::model::{Plan, StepId};
-use crate::plan::restore::Begin;
-use crate::plan::rollback::RollbackRequest;
+use crate::plan::model::Plan;
 use crate::session::{CommandRule, Records, Session, SessionError};
 use crate::spec::{Diagnostic, Inputs};
-use crate::state::timestamp;
-use crate::units::ClusterName;
-use crate::view::fleet::cluster_heading;
-use crate::view::{
-    AbortReport, Again, BackupSummary, Output, Reporter, Terminal, TerminalKind, diagnostics_text, stale_lock_text,
-};
+use crate::units::MemberName;
+use crate::view::{BackupSummary, diagnostics_text, stale_lock_text};
 
+pub use super::again::sensitive;
+pub use super::compat::*;
+pub use super::failure::failure_of;
+pub use super::signals::Signals;
+pub use super::wait_notice::with_wait_notice;
 pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
+
+/// Builds the async runtime for commands that contact hosts. With two workers, one can compute digests while the other
+/// keeps connections alive. More would only cost memory.
+pub(super) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
+    /// Limits the threads for file I/O, each of which has its own stack.
+    const MAX_BLOCKING_THREADS: usize = 8;
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .max_blocking_threads(MAX_BLOCKING_THREADS)
+        .enable_all()
+        .build()
+        .map_err(|error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}")))
+}
 
 /// Opens a session for the spec in the context's directory.
 pub fn open(context: &Context) -> Result<Session, Failure> {
@@ -53,11 +55,6 @@ pub fn open_records(context: &Context) -> Result<Records, Failure> {
     records(context, Records::open)
 }
 
-/// Returns the sensitive variables, if the spec can be read. Prints no diagnostics.
-pub fn sensitive(context: &Context) -> Option<Vec<String>> {
-    Some(Records::open(&context.dir, &specs::inputs(context).ok()?, context.cluster.as_deref()).ok()?.sensitive)
-}
-
 /// Opens the spec's recorded runs.
 pub fn open_runs(context: &Context) -> Result<Records, Failure> {
     records(context, Records::of_runs)
@@ -71,6 +68,13 @@ fn records(
     let records = open(&context.dir, &inputs, context.cluster.as_deref()).map_err(|error| failure(error, context))?;
     warn(context, &records.warnings);
     Ok(records)
+}
+
+/// Opens a session, and locks it for a run of `command`.
+pub(super) fn open_locked(context: &Context, command: &str) -> Result<Session, Failure> {
+    let mut session = open(context)?;
+    lock_for_run(context, &mut session, command)?;
+    Ok(session)
 }
 
 /// Takes the lock, and reports if the previous holder never released it.
@@ -87,130 +91,39 @@ pub fn lock_for_task(context: &Context, session: &mut Session, command: &str) ->
 }
 
 fn report_stale_lock(context: &Context, session: &Session) {
-    if let Some(holder) = session.left_by()
-        && context.screen.format == Format::Human
-    {
-        context.screen.err.write(&stale_lock_text(holder, context.screen.err_terminal.style));
+    if let Some(holder) = session.left_by() {
+        context.screen.warn(|style| stale_lock_text(holder, style));
     }
 }
 
 /// Prints the warnings of a valid spec to standard error, apart from the result.
 pub(super) fn warn(context: &Context, warnings: &[Diagnostic]) {
-    if !warnings.is_empty() && context.screen.format == Format::Human {
-        let reports = specs::reports(warnings.to_vec());
-        let style = context.screen.err_terminal.style;
-        context.screen.err.write(&diagnostics_text(super::failure::diagnostics(&reports), style));
+    if !warnings.is_empty() {
+        context.screen.warn(|style| diagnostics_text(diagnostics(&reports(warnings.to_vec())), style));
     }
+}
+
+/// Awaits a task that observes the cluster. Shows its events, and what it is waiting for if it is slow.
+pub(super) async fn observe<T>(context: &Context, session: &Session, task: impl AsyncFnOnce(Events<'_>) -> T) -> T {
+    let reporter = context.screen.reporter(None);
+    let events = |event| reporter.event(&event);
+    let result = with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), task(&events)).await;
+    reporter.close();
+    result
 }
 
 /// Observes the cluster, resolves the releases, and plans.
-pub async fn make_plan(
-    session: &Session,
-    replace: &[crate::units::MemberName],
-    events: Events<'_>,
-) -> Result<Planned, Failure> {
+pub async fn make_plan(session: &Session, replace: &[MemberName], events: Events<'_>) -> Result<Planned, Failure> {
     session.plan_replacing(replace, events).await.map_err(|error| session_failure(error, session))
 }
 
-/// Observes the cluster, and plans a restart or a defragmentation.
-pub(super) async fn make_maintenance(session: &Session, job: Job, events: Events<'_>) -> Result<Planned, Failure> {
-    session.plan_maintenance(job, events).await.map_err(|error| session_failure(error, session))
-}
-
-/// Opens and test-restores the backup, observes the cluster, and plans.
-pub async fn make_restore(
+/// Like [`make_plan`], and reports the progress of downloads.
+pub(super) async fn plan_with_progress(
+    context: &Context,
     session: &Session,
-    backup: &str,
-    begin: Begin,
-    bump_revision: Option<u64>,
-    events: Events<'_>,
+    replace: &[MemberName],
 ) -> Result<Planned, Failure> {
-    session
-        .plan_restore_with_bump(backup, begin, bump_revision, events)
-        .await
-        .map_err(|error| session_failure(error, session))
-}
-
-/// Executes a restore plan.
-pub async fn execute_restore(
-    session: &Session,
-    (plan, again): (&Plan, &Again),
-    live: &Live,
-    events: Events<'_>,
-) -> Result<Ran, Failure> {
-    let signals = Signals::listen()?;
-    let (stop, events) = signals.for_run(session, (plan, again), events);
-    session.execute_restore(plan, live, stop, &events).await.map_err(|error| session_failure(error, session))
-}
-
-/// Observes the cluster, and plans a rollback.
-pub async fn make_rollback(
-    session: &Session,
-    request: &RollbackRequest,
-    events: Events<'_>,
-) -> Result<RollbackPlanned, Failure> {
-    session.plan_rollback(request, events).await.map_err(|error| session_failure(error, session))
-}
-
-/// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
-pub async fn with_wait_notice<T>(
-    screen: &Screen,
-    reporter: &Reporter,
-    timeout_text: String,
-    observation: impl Future<Output = T>,
-) -> T {
-    const LIVE_NOTICE_DELAY: Duration = Duration::from_millis(500);
-    /// The further delay before printing a line to a pipe or a CI log.
-    const LINE_NOTICE_DELAY: Duration = Duration::from_secs(2);
-    let mut observation = std::pin::pin!(observation);
-    tokio::select! {
-        biased;
-        done = &mut observation => return done,
-        () = tokio::time::sleep(LIVE_NOTICE_DELAY) => {}
-    }
-    let what = format!("checking the members; waiting {timeout_text}");
-    if screen.format == Format::Human && screen.terminal.kind == TerminalKind::Live {
-        // Install the handler before drawing a line that Ctrl-C could leave behind.
-        let interrupts = interrupts_before_run();
-        reporter.event(&Event::slow_operation(StepId(0), what, None));
-        tokio::select! {
-            biased;
-            done = &mut observation => return done,
-            () = next_signal(interrupts) => {
-                // Otherwise the shell prompt would appear on the live line.
-                reporter.close();
-                std::process::exit(128 + SignalKind::interrupt().as_raw_value());
-            }
-        }
-    }
-    // Use standard error, because a program may be parsing standard output.
-    tokio::select! {
-        biased;
-        done = &mut observation => done,
-        () = tokio::time::sleep(LINE_NOTICE_DELAY) => {
-            let label = screen.label.as_ref().map(|cluster| format!("{cluster}: ")).unwrap_or_default();
-            screen.err.write(&format!("{} {label}{what}\n", timestamp()));
-            observation.await
-        }
-    }
-}
-
-/// Whether signal handlers are already installed. If so, a run is active or about to start, and handles its own
-/// shutdown.
-static HANDLERS_INSTALLED: AtomicBool = AtomicBool::new(false);
-
-/// Listens for Ctrl-C, unless a run already handles signals.
-fn interrupts_before_run() -> Option<Signal> {
-    if HANDLERS_INSTALLED.load(Ordering::Relaxed) { None } else { signal(SignalKind::interrupt()).ok() }
-}
-
-async fn next_signal(signals: Option<Signal>) {
-    if let Some(mut signals) = signals
-        && signals.recv().await.is_some()
-    {
-        return;
-    }
-    std::future::pending().await
+    observe(context, session, async |events| make_plan(session, replace, events).await).await
 }
 
 /// Observes the status of each member once.
@@ -245,160 +158,9 @@ pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> R
     })
 }
 
-/// Executes a plan.
-pub async fn execute(
-    session: &Session,
-    (plan, again): (&Plan, &Again),
-    live: &Live,
-    signals: &Signals,
-    events: Events<'_>,
-) -> Result<Ran, Failure> {
-    let (stop, events) = signals.for_run(session, (plan, again), events);
-    session.execute(plan, live, stop, &events).await.map_err(|error| session_failure(error, session))
-}
-
-/// Handles signals across all runs of a command. The first signal stops the current step at a safe point. The second
-/// exits immediately, and reports the state of each member.
-pub struct Signals {
-    stop: StopSignal,
-    exit_summary: Arc<Mutex<ActiveRuns>>,
-}
-
-/// The summary of each cluster's active run, printed on a forced exit.
-type ActiveRuns = BTreeMap<ClusterName, AbortReport>;
-
-impl Signals {
-    pub fn listen() -> Result<Self, Failure> {
-        HANDLERS_INSTALLED.store(true, Ordering::Relaxed);
-        let exit_summary = Arc::default();
-        Ok(Self { stop: stop_on_signals(&exit_summary)?, exit_summary })
-    }
-
-    /// Returns a channel that holds the signal's name once a stop is requested.
-    pub fn stop(&self) -> StopSignal {
-        self.stop.clone()
-    }
-
-    /// Returns the signal that requested a stop, if any.
-    pub fn requested(&self) -> Option<String> {
-        self.stop.borrow().clone()
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `requested`"]
-    pub fn asked(&self) -> Option<String> {
-        self.requested()
-    }
-
-    /// Sleeps for the given duration. Returns early with the signal's name if a stop is requested.
-    pub async fn sleep(&self, duration: Duration) -> Option<String> {
-        let mut stop = self.stop.clone();
-        tokio::select! {
-            () = tokio::time::sleep(duration) => self.requested(),
-            signal = stop.wait_for(Option::is_some) => signal.ok().and_then(|signal| signal.clone()),
-        }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `sleep`"]
-    pub async fn rest(&self, duration: Duration) -> Option<String> {
-        self.sleep(duration).await
-    }
-
-    /// Returns a run's stop signal, and an event handler that also records what to report after a second signal.
-    fn for_run<'a>(
-        &'a self,
-        session: &'a Session,
-        (plan, again): (&Plan, &'a Again),
-        events: Events<'a>,
-    ) -> (StopSignal, impl Fn(crate::execute::event::Event) + Send + Sync + 'a) {
-        self.exit_summary().insert(session.cluster.name.clone(), AbortReport::new(plan, again.clone()));
-        let recording = move |event| {
-            if let Event::Journal(line) = &event
-                && let Entry::RunStarted { run, .. } = &line.entry
-            {
-                report::record_command(session.state(), run, again);
-            }
-            if let Some(summary) = self.exit_summary().get_mut(&session.cluster.name) {
-                summary.add(&event);
-            }
-            events(event);
-        };
-        (self.stop.clone(), recording)
-    }
-
-    /// Marks the run as finished, so that a later signal prints nothing about it.
-    pub fn end_run(&self) {
-        self.exit_summary().clear();
-    }
-
-    /// Like [`Self::end_run`], while other clusters may still have runs.
-    pub(super) fn end_run_of(&self, cluster: &ClusterName) {
-        self.exit_summary().remove(cluster);
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `end_run`"]
-    pub fn run_is_over(&self) {
-        self.end_run()
-    }
-
-    fn exit_summary(&self) -> std::sync::MutexGuard<'_, ActiveRuns> {
-        self.exit_summary.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 /// Takes a backup and verifies it.
 pub async fn take_backup(session: &Session, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, Failure> {
     session.backup(stop, events).await.map_err(|error| session_failure(error, session))
-}
-
-/// A repeat of the same signal within this window counts as one request, because `timeout` signals both its command and
-/// the process group.
-const DEBOUNCE: Duration = Duration::from_millis(500);
-
-fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, Failure> {
-    let (sender, receiver) = watch::channel(None);
-    let kinds =
-        [(SignalKind::interrupt(), "SIGINT"), (SignalKind::terminate(), "SIGTERM"), (SignalKind::hangup(), "SIGHUP")];
-    for (kind, name) in kinds {
-        let mut signals = signal(kind).map_err(|error| {
-            Failure::ruled(CommandRule::MachineFit, format!("cannot install a handler for {name}: {error}"))
-        })?;
-        let (sender, exit_summary) = (sender.clone(), exit_summary.clone());
-        tokio::spawn(async move {
-            let mut last_received: Option<Instant> = None;
-            while signals.recv().await.is_some() {
-                if last_received.is_some_and(|last_received| last_received.elapsed() < DEBOUNCE) {
-                    continue;
-                }
-                last_received = Some(Instant::now());
-                let second = sender.borrow().is_some();
-                if second && name != "SIGHUP" {
-                    // Hold the lock until exit, so that the run cannot print anything after this summary.
-                    let exit_summary = exit_summary.lock().unwrap_or_else(PoisonError::into_inner);
-                    for (cluster, run) in exit_summary.iter() {
-                        let terminal = Terminal::of_stderr(None);
-                        let heading = (exit_summary.len() > 1).then(|| cluster_heading(cluster, terminal.style));
-                        let text = heading.unwrap_or_default() + &run.text(name, terminal.style);
-                        Output::stderr().write(&format!("{}\n{text}", terminal.without_live_lines()));
-                    }
-                    std::process::exit(128 + kind.as_raw_value());
-                }
-                sender.send_if_modified(|requested| {
-                    requested.is_none().then(|| *requested = Some(name.to_owned())).is_some()
-                });
-            }
-        });
-    }
-    Ok(receiver)
-}
-
-pub(super) fn session_failure(error: SessionError, session: &Session) -> Failure {
-    match error {
-        SessionError::Refused(refusals) => Failure::Refused { cluster: session.cluster.name.to_string(), refusals },
-        error => failure_of(error),
-    }
 }
 
 fn failure(error: SessionError, context: &Context) -> Failure {
@@ -409,21 +171,3 @@ fn failure(error: SessionError, context: &Context) -> Failure {
         error => failure_of(error),
     }
 }
-
-pub fn failure_of(error: SessionError) -> Failure {
-    match error {
-        SessionError::Spec(diagnostics) => specs::failure(diagnostics.0),
-        SessionError::Stale(differences) => Failure::Stale { differences, anew: "`quorate plan -out=FILE`".to_owned() },
-        SessionError::Refused(refusals) => Failure::Refused { cluster: String::new(), refusals },
-        error => {
-            let explained = error.explain();
-            // Errors that carry their own rule were handled above.
-            let rule = error.rule().unwrap_or(CommandRule::StepDone);
-            Failure::Ruled { rule, message: explained.seen, todo: explained.todo }
-        }
-    }
-}
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::with_wait_notice as patiently;

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use super::context::{Context, VariableInput};
+use super::args::VariableInput;
+use super::context::Context;
 use super::failure::Failure;
 use super::var_flag;
 use crate::drift::Check;
 use crate::knowledge::{Knowledge, option_types};
 use crate::plan::checks::obsolete::is_obsolete;
 use crate::plan::{InvalidSetting, slips_of_settings};
+use crate::session::CommandRule;
 use crate::spec::{self, Diagnostic, Diagnostics, Inputs, Names, OptionName, Takes, UnfitSetting, VarArgument};
 use crate::units::{Minor, Version, has_extension};
 
@@ -18,7 +20,7 @@ use crate::units::{Minor, Version, has_extension};
 pub fn check(context: &Context) -> Result<Vec<Diagnostic>, Failure> {
     let mut inputs = inputs(context)?;
     inputs.names.unfit = Some(invalid_settings);
-    spec::check(&context.dir, &inputs).map_err(|Diagnostics(found)| failure(found))
+    spec::check(&context.dir, &inputs).map_err(|Diagnostics(found)| Failure::of_spec(found))
 }
 
 /// The built-in knowledge of etcd, parsed on first use.
@@ -43,11 +45,6 @@ fn invalid_settings(settings: &BTreeMap<String, String>, version: &Version) -> V
     slips.map(as_unfit).collect()
 }
 
-/// Wraps spec diagnostics in a failure.
-pub fn failure(found: Vec<Diagnostic>) -> Failure {
-    Failure::Spec(reports(found))
-}
-
 /// Expands a leading `~/`, which the shell does not do after an "=".
 pub fn expand_home(path: &Path) -> PathBuf {
     let home = std::env::var_os("HOME").filter(|home| Path::new(home).is_absolute());
@@ -55,6 +52,16 @@ pub fn expand_home(path: &Path) -> PathBuf {
         (Ok(rest), Some(home)) if !path.exists() => Path::new(&home).join(rest),
         _ => path.to_owned(),
     }
+}
+
+/// Returns a path as a spec needs it.
+pub fn absolute(path: &Path) -> Result<String, Failure> {
+    let absolute = std::path::absolute(path)
+        .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("{}: {error}", path.display())))?;
+    let text = absolute.to_str().map(str::to_owned);
+    text.ok_or_else(|| {
+        Failure::ruled(CommandRule::FileUsable, format!("{}: paths in a spec must be valid UTF-8", path.display()))
+    })
 }
 
 /// Formats the text of one file. `name` is used in messages.
@@ -87,19 +94,7 @@ fn failure_in(name: &str, mut diagnostics: Vec<Diagnostic>) -> Failure {
         }
         name.clone_into(&mut place.file);
     }
-    failure(diagnostics)
-}
-
-/// Converts diagnostics for the view, with paths relative to the current directory.
-pub fn reports(mut found: Vec<Diagnostic>) -> Vec<miette::Report> {
-    // Only used in messages: on failure, paths stay absolute.
-    let here = std::env::current_dir().unwrap_or_default();
-    for place in found.iter_mut().filter_map(|one| one.place.as_mut()) {
-        if let Ok(short) = Path::new(&place.file).strip_prefix(&here) {
-            place.file = short.display().to_string();
-        }
-    }
-    found.into_iter().map(miette::Report::new).collect()
+    Failure::of_spec(diagnostics)
 }
 
 /// Returns the variable inputs of the spec.

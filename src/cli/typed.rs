@@ -6,9 +6,9 @@ use std::path::Path;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 
-use super::args;
+use super::definition::definition;
 use super::failure::Failure;
-use super::var_flag;
+use super::{again, var_flag};
 use crate::session::CommandRule;
 use crate::spec::{did_you_mean, listed, quoted};
 
@@ -54,18 +54,7 @@ pub fn failure(error: &clap::Error, argv: &[OsString]) -> Failure {
     let typed = Typed::new(argv);
     let (message, mut todo) = typed.describe(error);
     todo.push(format!("run `{} -help` for usage", typed.name));
-    Failure::Ruled { rule: CommandRule::CommandLine, message, todo }.with_options(&super::again::program(typed.chdir()))
-}
-
-/// The error for an unknown command. `names` are the candidates to suggest.
-pub fn no_command(typed: &str, names: &[&str]) -> Failure {
-    let mut todo = suggestions(typed, names.iter().copied());
-    todo.push("run `quorate help` to list all commands".to_owned());
-    Failure::Ruled { rule: CommandRule::CommandLine, message: format!("unknown command {}", quoted(typed)), todo }
-}
-
-fn suggestions<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
-    did_you_mean(typed, names).map(suggest).into_iter().collect()
+    Failure::Ruled { rule: CommandRule::CommandLine, message, todo }.with_options(&again::program(typed.chdir()))
 }
 
 fn suggest(hints: &str) -> String {
@@ -83,7 +72,7 @@ struct Typed {
 
 impl Typed {
     fn new(argv: &[OsString]) -> Self {
-        let all = args::command();
+        let all = definition();
         let line: Vec<String> = argv.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
         let mut typed = Self { name: "quorate".to_owned(), command: all.clone(), line };
         let mut is_value = false;
@@ -113,7 +102,7 @@ impl Typed {
     /// Returns whether a word is a command or option of quorate or another tool, or a misspelled option.
     fn knows(&self, word: &str) -> bool {
         let option = word.strip_prefix("--").and_then(|option| option.split([' ', '=', '[']).next());
-        let is_global = |option| args::command().get_arguments().any(|known| known.get_long() == Some(option));
+        let is_global = |option| definition().get_arguments().any(|known| known.get_long() == Some(option));
         self.name.split(' ').any(|command| command == word)
             || option.is_some_and(|option| is_global(option) || !self.alternatives(option).is_empty())
     }
@@ -142,7 +131,10 @@ impl Typed {
                 let word = text(ContextKind::InvalidSubcommand);
                 let hints = match FOREIGN_COMMANDS.iter().find(|(name, _)| *name == word && self.name == "quorate") {
                     Some((_, alternatives)) => vec![(*alternatives).to_owned()],
-                    None => suggestions(&word, self.command.get_subcommands().map(Command::get_name)),
+                    None => did_you_mean(&word, self.command.get_subcommands().map(Command::get_name))
+                        .map(suggest)
+                        .into_iter()
+                        .collect(),
                 };
                 (format!("{name} has no command {}", quoted(&word)), hints)
             }
@@ -256,7 +248,7 @@ mod tests {
     #[test]
     fn an_option_before_the_command_gets_a_hint() {
         let argv: Vec<OsString> = ["quorate", "--cluster=x", "status"].map(OsString::from).into();
-        let error = args::command().try_get_matches_from(&argv).unwrap_err();
+        let error = definition().try_get_matches_from(&argv).unwrap_err();
         let (message, todo) = Typed::new(&argv).describe(&error);
         assert_eq!(message, "-cluster must come after the command");
         assert_eq!(todo, ["run `quorate status -cluster=x`"]);
@@ -270,7 +262,7 @@ mod tests {
             ("quorate --chdir=p upgrade", "`quorate -chdir=p apply`"),
         ] {
             let argv: Vec<OsString> = line.split(' ').map(OsString::from).collect();
-            let error = args::command().try_get_matches_from(&argv).unwrap_err();
+            let error = definition().try_get_matches_from(&argv).unwrap_err();
             let Failure::Ruled { todo, .. } = failure(&error, &argv) else { panic!("{line}") };
             assert!(todo[0].ends_with(suggested), "{line}: {todo:?}");
         }

@@ -4,8 +4,9 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 
-use super::context::Screen;
 use super::exit::Exit;
+use super::failure::report_output_error;
+use super::screen::Screen;
 use super::typed::{self, with_one_dash};
 use crate::view::Output;
 
@@ -20,7 +21,7 @@ pub fn show(error: &clap::Error, argv: &[OsString]) -> Exit {
             match out.failure() {
                 None => Exit::Success,
                 Some(why) => {
-                    super::report_output_error(&Screen::of_line(argv), &why);
+                    report_output_error(&Screen::of_line(argv), &why);
                     Exit::Error
                 }
             }

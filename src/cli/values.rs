@@ -3,10 +3,11 @@
 use std::io::{BufRead as _, Read as _};
 
 use super::approve::prompt_output;
-use super::context::{Context, VariableInput};
+use super::args::VariableInput;
+use super::context::Context;
 use super::failure::Failure;
 use super::{approve, specs};
-use crate::spec::{default_state_dir, unset_variables};
+use crate::spec::unset_variables;
 
 /// The maximum length of a typed value, in bytes.
 const MAX_VALUE_BYTES: u64 = 64 * 1024;
@@ -27,15 +28,6 @@ pub fn prompt_for_unset(mut context: Context) -> Result<Context, Failure> {
         context.inputs.push(VariableInput::Value(format!("{}={answer}", variable.name)));
     }
     Ok(context)
-}
-
-/// Skips the prompts if the default state directory exists, because its runs can be shown without the values.
-pub fn prompt_for_unset_unless_state_exists(context: Context) -> Result<Context, Failure> {
-    if crate::state::State::is_local_in(&default_state_dir(&context.dir)) {
-        Ok(context)
-    } else {
-        prompt_for_unset(context)
-    }
 }
 
 fn read_answer() -> Option<String> {

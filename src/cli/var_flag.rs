@@ -48,14 +48,14 @@ fn assignments(line: &[String]) -> impl Iterator<Item = (usize, &str)> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{args, argv::with_double_dashes, typed};
+    use super::super::{argv::with_double_dashes, definition, typed};
     use super::*;
 
     /// The error for a command line whose words are separated by `|`.
     fn error(line: &str) -> String {
         let argv = with_double_dashes(["quorate"].into_iter().chain(line.split('|')).map(OsString::from).collect());
         let failure =
-            check(&argv).err().or_else(|| args::parse(&argv).err().map(|error| typed::failure(&error, &argv)));
+            check(&argv).err().or_else(|| definition::parse(&argv).err().map(|error| typed::failure(&error, &argv)));
         let Some(Failure::Ruled { message, todo, .. }) = failure else { panic!("{line} is accepted") };
         format!("{message}\n{}", todo.join("\n"))
     }

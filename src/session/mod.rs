@@ -4,6 +4,7 @@
 //! Takes the spec's location and inputs, and returns plans, outcomes, backups or a [`SessionError`]. It makes no
 //! decisions of its own, and prints nothing.
 
+mod apply;
 mod backup;
 mod baseline;
 mod certificates;
@@ -14,6 +15,7 @@ mod destroy;
 mod drift;
 mod error;
 pub(crate) mod fleet;
+pub(crate) mod frontend;
 mod history;
 mod images;
 mod import;

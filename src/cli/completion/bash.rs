@@ -1,6 +1,6 @@
 //! Completion for bash 3.2 and later.
 
-use super::{Place, Value, names_of};
+use super::places::{Place, Value, names_of};
 
 pub fn script(places: &[Place]) -> String {
     include_str!("script.bash")

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Place, Value, names_of};
+use super::places::{Place, Value, names_of};
 
 pub fn script(places: &[Place]) -> String {
     let paths = places.iter().filter(|place| !place.path.is_empty()).map(|place| quoted(&place.path));

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Choice, Place, Value};
+use super::places::{Choice, Place, Value};
 
 pub fn script(places: &[Place]) -> String {
     let functions: String = places.iter().map(|place| function(place, places)).collect();

@@ -3,10 +3,10 @@
 use clap::Args;
 
 use crate::cli::context::Context;
-use crate::cli::failure::Failure;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::{session, specs};
 use crate::drift::sweep::Shard;
-use crate::session::fleet::{Selection, is_glob};
-use crate::units::Span;
+use crate::session::fleet::{Fleet, Selection, is_glob};
 
 const MAX_PARALLELISM: i64 = 256;
 
@@ -24,20 +24,6 @@ pub(crate) struct FleetOptions {
     /// Take share I of N of the selected clusters, counting from 0. Not for apply.
     #[arg(long, value_name = "I/N")]
     pub shard: Option<Shard>,
-}
-
-/// The options of a drift sweep that is split into shards.
-#[derive(Debug, Args)]
-pub(crate) struct SweepOptions {
-    /// Check nothing, and merge the results that the shards stored in the state. Exits with 1 if one is missing.
-    #[arg(long, conflicts_with_all = ["shard", "every", "parallelism"])]
-    pub collect: bool,
-    /// A name that the shards of one sweep share, so that -collect never mixes two sweeps.
-    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
-    pub sweep: Option<String>,
-    /// With -collect, treat older results as missing. Defaults to 1h.
-    #[arg(long, value_name = "DURATION", requires = "collect")]
-    pub max_age: Option<Span>,
 }
 
 fn parse_label(text: &str) -> Result<(String, String), String> {
@@ -66,12 +52,16 @@ impl FleetOptions {
         self.all || !self.select.is_empty() || self.shard.is_some()
     }
 
-    pub(super) fn selection(&self, context: &Context) -> Selection {
-        Selection { pattern: context.cluster.clone(), labels: self.select.clone(), shard: self.shard }
+    /// Loads the spec, and selects its clusters.
+    pub(in crate::cli) fn open(&self, context: &Context) -> Result<Fleet, Failure> {
+        let selection = Selection { pattern: context.cluster.clone(), labels: self.select.clone(), shard: self.shard };
+        let fleet = Fleet::open(&context.dir, &specs::inputs(context)?, &selection).map_err(failure_of)?;
+        session::warn(context, &fleet.warnings);
+        Ok(fleet)
     }
 
     /// Returns the options that select the same clusters again, apart from `-cluster` and `-shard`.
-    pub(super) fn words(&self) -> Vec<String> {
+    pub(in crate::cli) fn words(&self) -> Vec<String> {
         let labels = self.select.iter().map(|(key, value)| format!("-select={key}={value}"));
         self.all.then(|| "-all".to_owned()).into_iter().chain(labels).collect()
     }

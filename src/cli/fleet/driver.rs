@@ -7,22 +7,24 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 use super::args::FleetOptions;
-use crate::cli::context::{Context, Format, Screen};
+use crate::cli::context::Context;
 use crate::cli::failure::Failure;
-use crate::cli::session::Signals;
+use crate::cli::screen::{Format, Screen};
+use crate::cli::session::runtime;
+use crate::cli::signals::{Signals, exit_interrupted};
 use crate::session::CommandRule;
-use crate::session::fleet::max_parallelism;
+use crate::session::fleet::{Fleet, max_parallelism};
 use crate::spec::model::Cluster;
 use crate::units::ClusterName;
 use crate::view::fleet::FleetProgress;
 use crate::view::{ProgressFormat, Terminal, TerminalKind};
 
 /// The default parallelism of observations. sshd starts to drop logins at 10, which matters for a shared jump host.
-pub(super) const READS: usize = 10;
+pub(in crate::cli) const READS: usize = 10;
 /// The default parallelism of runs. Each may test-restore a backup on this machine.
-pub(super) const RUNS: usize = 4;
+pub(in crate::cli) const RUNS: usize = 4;
 
-pub(super) struct Driver<'a> {
+pub(in crate::cli) struct Driver<'a> {
     pub context: &'a Context,
     pub runtime: Runtime,
     wanted: Option<usize>,
@@ -32,7 +34,7 @@ pub(super) struct Driver<'a> {
 }
 
 impl<'a> Driver<'a> {
-    pub(super) fn new<'c>(
+    pub(in crate::cli) fn new<'c>(
         context: &'a Context,
         options: &FleetOptions,
         clusters: impl Iterator<Item = &'c Cluster>,
@@ -45,36 +47,44 @@ impl<'a> Driver<'a> {
                 todo: vec![format!("raise the limit with `ulimit -n`, or use -parallelism={allowed}")],
             });
         }
-        let runtime = crate::cli::runtime()?;
+        let runtime = runtime()?;
         let interrupts = erase_on_interrupt(&runtime, &context.screen);
         Ok(Self { context, runtime, wanted, allowed, interrupts })
     }
 
-    pub(super) fn parallelism(&self, default: usize) -> usize {
+    pub(in crate::cli) fn of_fleet(
+        context: &'a Context,
+        options: &FleetOptions,
+        fleet: &Fleet,
+    ) -> Result<Self, Failure> {
+        Self::new(context, options, fleet.clusters.iter().map(|selected| &selected.cluster))
+    }
+
+    pub(in crate::cli) fn parallelism(&self, default: usize) -> usize {
         self.wanted.unwrap_or(default).min(self.allowed)
     }
 
     /// Leaves Ctrl-C to the caller.
-    pub(super) fn release_interrupts(&self) {
+    pub(in crate::cli) fn release_interrupts(&self) {
         self.interrupts.iter().for_each(JoinHandle::abort);
     }
 
     /// From here on, a signal stops the work at a safe point.
-    pub(super) fn listen(&self) -> Result<Signals, Failure> {
+    pub(in crate::cli) fn listen(&self) -> Result<Signals, Failure> {
         let _entered = self.runtime.enter();
         let signals = Signals::listen();
         self.release_interrupts();
         signals
     }
 
-    pub(super) fn progress(&self, total: usize) -> FleetProgress {
+    pub(in crate::cli) fn progress(&self, total: usize) -> FleetProgress {
         let screen = &self.context.screen;
         FleetProgress::new(total, screen.progress_format(), screen.out.clone(), screen.err.clone())
     }
 
     /// Returns the context that the command would have for this cluster alone, so that its hints name the cluster. Its
     /// progress is printed as lines that begin with the name.
-    pub(super) fn context_of(&self, cluster: &ClusterName, progress: &FleetProgress) -> Context {
+    pub(in crate::cli) fn context_of(&self, cluster: &ClusterName, progress: &FleetProgress) -> Context {
         let screen = &self.context.screen;
         let is_live = screen.progress_format() == ProgressFormat::Live;
         let screen = Screen {
@@ -92,7 +102,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Runs one cluster's work on this thread. A panic fails only that cluster, because others may have a member down.
-    pub(super) fn run<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    pub(in crate::cli) fn run<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         catch_unwind(AssertUnwindSafe(|| self.runtime.block_on(work))).unwrap_or_else(|_| {
             Err(Failure::ruled(CommandRule::NoBug, "this is a bug in quorate: see the error above"))
         })
@@ -109,7 +119,7 @@ fn erase_on_interrupt(runtime: &Runtime, screen: &Screen) -> Option<JoinHandle<(
     Some(runtime.spawn(async move {
         if interrupts.recv().await.is_some() {
             screen.out.write(&format!("{}\n", screen.terminal.without_live_lines()));
-            std::process::exit(128 + SignalKind::interrupt().as_raw_value());
+            exit_interrupted();
         }
     }))
 }

@@ -1,80 +1,33 @@
-//! `quorate plan` and `show` on many clusters.
+//! Plans many clusters, and shows such a plan.
 
 use super::args::FleetOptions;
 use super::driver::{Driver, READS};
 use super::report::{self, Report};
-use crate::cli::args::PlanArgs;
-use crate::cli::context::{Context, Format, Screen};
-use crate::cli::exit::Exit;
+use crate::cli::context::Context;
 use crate::cli::failure::Failure;
-use crate::cli::{again, plan, session};
-use crate::plan::file;
+use crate::cli::screen::{Format, Screen};
+use crate::cli::{again, session};
 use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
 use crate::session::fleet::{Fleet, pool, waves};
+use crate::session::upgrade_path::stop_at;
 use crate::session::{Planned, Session};
 use crate::units::Minor;
-use crate::view::fleet::{FleetCommand, Outcome, Row, fleet_markdown, next_step_text};
+use crate::view::fleet::{FleetCommand, Row, fleet_markdown};
 use crate::view::plan_markdown;
 
 /// Waves and shared hosts are only known within one process.
-pub(super) const NO_SHARDS: &str = "shards do not wait for each other's waves or shared hosts, so changes cannot be \
+pub(in crate::cli) const NO_SHARDS: &str = "shards do not wait for each other's waves or shared hosts, so changes cannot be \
                                     split with -shard; use -parallelism, or select fewer clusters";
 
-pub(in crate::cli) fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
-    if args.rollback || args.back.points || args.back.cancel || args.back.to.is_some() || !args.replace.is_empty() {
-        return Err(Failure::Usage("-rollback and -replace work on one cluster: use -cluster=NAME".to_owned()));
-    }
-    if let Some(path) = &args.out {
-        if args.fleet.shard.is_some() {
-            return Err(Failure::Usage(NO_SHARDS.to_owned()));
-        }
-        file::check_place(path)?;
-    }
-    let fleet = super::open(&args.fleet, context)?;
-    let driver = Driver::new(context, &args.fleet, fleet.clusters.iter().map(|selected| &selected.cluster))?;
-    let (plan, reports) = make(&driver, &fleet, &args.fleet, args.until);
-    let is_complete = reports.iter().all(|report| report.row.error.is_none());
-    // Save before printing, so that the file exists once the output says so.
-    let saved = args.out.as_deref().filter(|_| is_complete).map(|path| file::save_fleet(&plan, path));
-    let screen = &context.screen;
-    let rows = report::show(screen, FleetCommand::Plan, reports, None);
-    saved.transpose()?;
-    match (&args.out, is_complete) {
-        (Some(path), false) => {
-            let message = format!("{} was not written, because some clusters have no plan", path.display());
-            let todo = vec!["fix those clusters, or leave them out with -cluster or -select".to_owned()];
-            return Err(Failure::Ruled { rule: crate::session::CommandRule::SavedPlanWhole, message, todo });
-        }
-        _ if screen.format == Format::Json => {}
-        (Some(path), true) => {
-            let reads_spec = plan.clusters.iter().any(|cluster| cluster.plan.declared.has_sealed());
-            let unselected = Context { cluster: None, ..context.clone() };
-            let again = again::apply_saved(&unselected, path, reads_spec, &fleet.sensitive());
-            screen.out.write(&next_step_text(Some(path), &again, screen.style()));
-        }
-        (None, _) if plan.clusters.is_empty() || args.fleet.shard.is_some() => {}
-        (None, _) => {
-            let mut again = again::command(context, &["apply"], &fleet.sensitive());
-            again.words.extend(options(&args.fleet, args.until));
-            screen.out.write(&next_step_text(None, &again, screen.style()));
-        }
-    }
-    let has_changes = rows.iter().any(|row| row.outcome == Outcome::Changes);
-    Ok(match report::exit_of(&rows) {
-        Exit::Success if args.detailed_exitcode && has_changes => Exit::Changes,
-        exit => exit,
-    })
-}
-
 /// Returns the options that make the same plan again, apart from the variables and `-cluster`.
-pub(super) fn options(fleet: &FleetOptions, until: Option<Minor>) -> Vec<String> {
+pub(in crate::cli) fn options(fleet: &FleetOptions, until: Option<Minor>) -> Vec<String> {
     fleet.words().into_iter().chain(until.map(|minor| format!("-until={minor}"))).collect()
 }
 
 /// Plans every cluster. Returns the changes that can be made, and a report on every cluster, both in the order of the
 /// waves. No lock or connection is kept: each plan is checked against its cluster again when its turn comes.
-pub(super) fn make(
+pub(in crate::cli) fn make(
     driver: &Driver<'_>,
     fleet: &Fleet,
     selected_by: &FleetOptions,
@@ -121,7 +74,7 @@ async fn make_one(
     let reporter = context.screen.reporter(None);
     let Planned { mut plan, live } = session::make_plan(session, &[], &|event| reporter.event(&event)).await?;
     // A cluster that needs no change may be beyond -until.
-    let stopped = if plan.is_empty() { Ok(()) } else { plan::stop_at(&mut plan, until) };
+    let stopped = if plan.is_empty() { Ok(()) } else { stop_at(&mut plan, until) };
     let hosts = if plan.is_empty() { Default::default() } else { session.host_ids(&live).await };
     live.close().await;
     stopped?;

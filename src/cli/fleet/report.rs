@@ -1,9 +1,10 @@
 //! What is printed about each cluster, and the closing table.
 
 use crate::cli::again;
-use crate::cli::context::{Context, Format, Screen};
+use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::screen::{Format, Screen};
 use crate::drift::sweep::Shards;
 use crate::drift::trouble::Trouble;
 use crate::units::ClusterName;
@@ -13,19 +14,24 @@ use crate::view::fleet::{
 use crate::view::{json_line, ruled_error_text};
 
 /// One cluster's row, and the text that the command would print for that cluster alone, if it is worth reading.
-pub(super) struct Report {
+pub(in crate::cli) struct Report {
     pub row: Row,
     pub out: String,
     pub err: String,
 }
 
 impl Report {
-    pub(super) fn new(row: Row, out: String) -> Self {
+    pub(in crate::cli) fn new(row: Row, out: String) -> Self {
         Self { row, out, err: String::new() }
     }
 
     /// `context` is the cluster's own.
-    pub(super) fn of_failure(cluster: &ClusterName, failure: Failure, context: &Context, sensitive: &[String]) -> Self {
+    pub(in crate::cli) fn of_failure(
+        cluster: &ClusterName,
+        failure: Failure,
+        context: &Context,
+        sensitive: &[String],
+    ) -> Self {
         let failure = failure.with_options(&again::command(context, &["plan"], sensitive));
         let screen = &context.screen;
         let Failure::Refused { refusals, .. } = &failure else {
@@ -44,7 +50,7 @@ impl Report {
     }
 
     /// Reports the row's error in full.
-    pub(super) fn of_error(row: Row, screen: &Screen) -> Self {
+    pub(in crate::cli) fn of_error(row: Row, screen: &Screen) -> Self {
         let style = screen.err_terminal.style;
         let (out, err) = match (&row.error, screen.format) {
             (None, _) => Default::default(),
@@ -57,7 +63,7 @@ impl Report {
     }
 
     /// Marks the cluster as done. JSON is printed now, and text at the end, in the order of the table.
-    pub(super) fn finished(mut self, progress: &FleetProgress, screen: &Screen) -> Self {
+    pub(in crate::cli) fn finished(mut self, progress: &FleetProgress, screen: &Screen) -> Self {
         if screen.format == Format::Json {
             screen.out.write(&std::mem::take(&mut self.out));
         }
@@ -67,16 +73,18 @@ impl Report {
 }
 
 /// Prints what the reports still hold, then the table. Returns its rows.
-pub(super) fn show(screen: &Screen, command: FleetCommand, reports: Vec<Report>, shards: Option<&Shards>) -> Vec<Row> {
+pub(in crate::cli) fn show(
+    screen: &Screen,
+    command: FleetCommand,
+    reports: Vec<Report>,
+    shards: Option<&Shards>,
+) -> Vec<Row> {
     let rows = show_details(screen, reports);
-    screen.out.write(&match screen.format {
-        Format::Json => json_line(&fleet_json(command, &rows, shards)),
-        Format::Human => fleet_text(&rows, shards, screen.style()),
-    });
+    screen.print(|| fleet_json(command, &rows, shards), |style| fleet_text(&rows, shards, style));
     rows
 }
 
-pub(super) fn show_details(screen: &Screen, reports: Vec<Report>) -> Vec<Row> {
+pub(in crate::cli) fn show_details(screen: &Screen, reports: Vec<Report>) -> Vec<Row> {
     let end = if screen.format == Format::Human { "\n" } else { "" };
     let show = |Report { row, out, err }: Report| {
         for (stream, text) in [(&screen.out, out), (&screen.err, err)] {
@@ -90,7 +98,7 @@ pub(super) fn show_details(screen: &Screen, reports: Vec<Report>) -> Vec<Row> {
 }
 
 /// An error takes precedence over findings, because the findings are then incomplete.
-pub(super) fn exit_of(rows: &[Row]) -> Exit {
+pub(in crate::cli) fn exit_of(rows: &[Row]) -> Exit {
     let any = |outcomes: &[Outcome]| rows.iter().any(|row| outcomes.contains(&row.outcome));
     if any(&[Outcome::Failed, Outcome::Refused, Outcome::Missing]) {
         Exit::Error

@@ -1,0 +1,167 @@
+//! `quorate apply`: plans and applies after approval, or applies a saved plan. Many clusters get one plan and one
+//! approval, and are then changed in waves.
+
+use std::path::{Path, PathBuf};
+
+use crate::cli::approve::{self, Request};
+use crate::cli::args::parse_minor;
+use crate::cli::context::Given;
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::{Driver, RUNS};
+use crate::cli::fleet::{self, report};
+use crate::cli::frontend::TerminalFrontend;
+use crate::cli::prelude::*;
+use crate::plan::file::{self, Saved};
+use crate::plan::fleet::FleetPlan;
+use crate::plan::model::Plan;
+use crate::session::{Planned, Session};
+use crate::units::{MemberName, Minor};
+use crate::view::fleet::{FleetCommand, Outcome, approval_scope};
+use crate::view::{applying_text, plan_json};
+
+/// Create or update the cluster, or apply a saved plan.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct ApplyArgs {
+    /// A plan saved by `plan -out`. It is applied without asking for approval.
+    #[arg(value_name = "PLANFILE", conflicts_with_all = ["cluster", "all", "select", "shard"])]
+    plan_file: Option<PathBuf>,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    auto_approve: bool,
+    /// Stop at this minor version, such as 3.4, instead of the declared version.
+    #[arg(long, value_name = "MINOR", value_parser = parse_minor, conflicts_with = "plan_file")]
+    until: Option<Minor>,
+    /// Rebuild this member from the others, in place or at its new address. Can be repeated.
+    #[arg(long, value_name = "NAME", conflicts_with = "plan_file")]
+    replace: Vec<MemberName>,
+    /// Show the plan in full, and report every operation of the run.
+    #[arg(long)]
+    verbose: bool,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+    #[command(flatten)]
+    fleet: FleetOptions,
+}
+
+impl Command for ApplyArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate apply", "Plan and apply after approval, or resume an interrupted run."),
+        example("quorate apply prod.plan", "Apply a saved plan without asking for approval."),
+        example("quorate apply -auto-approve -json", "In a pipeline: skip approval, and print one event per line."),
+        example("quorate apply -until=3.4", "Stop at 3.4."),
+        example("quorate apply -select=env=prod", "Apply the clusters with this label, wave by wave."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        let Some(path) = &self.plan_file else {
+            return invocation.on_spec(&self.declared, |context| run(self, context));
+        };
+        // A saved plan contains its variable values, so there are no prompts.
+        let context = &invocation.context(&self.declared)?;
+        match file::load_any(path)? {
+            Saved::One(plan) => apply_saved(*plan, path, &self.fleet, context),
+            Saved::Fleet(plan) => apply_saved_fleet(&plan, &self.fleet, context),
+        }
+    }
+}
+
+fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return run_fleet(args, context);
+    }
+    let until = args.until.iter().map(|minor| format!("-until={minor}"));
+    let request = request(args, until.chain(args.replace.iter().map(|name| format!("-replace={name}"))).collect());
+    approve::can_ask(context, &request)?;
+    runtime()?.block_on(async {
+        let mut session = session::open_locked(context, "apply")?;
+        session.stop_at_minor(args.until);
+        Ok(Exit::of(&session.apply(&args.replace, &TerminalFrontend::new(context, &session, Some(&request))).await?))
+    })
+}
+
+fn request(args: &ApplyArgs, options: Vec<String>) -> Request {
+    Request { command: "apply", planned_by: Some(&["plan"]), options, auto_approve: args.auto_approve }
+}
+
+/// Applies a saved plan, which needs no further approval.
+fn apply_saved(plan: Plan, path: &Path, options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
+    // Refuses -parallelism.
+    options.is_fleet(context)?;
+    let reads_spec = plan.declared.has_sealed();
+    let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
+    let context = &Context { saved_with, ..for_saved(context, plan.spec_dir.as_deref(), reads_spec)? };
+    let applied = runtime()?.block_on(async {
+        context.screen.print(|| plan_json(&plan), |style| applying_text(&plan, path, style));
+        let mut session = session::open_for_saved(context, &plan)?;
+        session::lock_for_run(context, &mut session, "apply")?;
+        let live =
+            session::observe(context, &session, async |events| session::open_saved(&session, &plan, events).await)
+                .await?;
+        session.apply_approved(Planned { plan, live }, &TerminalFrontend::new(context, &session, None)).await
+    });
+    applied.map(|ending| Exit::of(&ending)).map_err(|failure| again::in_failure(context, failure))
+}
+
+/// Returns the context for a saved plan, which takes variables only if it must read the spec again.
+fn for_saved(context: &Context, spec_dir: Option<&Path>, reads_spec: bool) -> Result<Context, Failure> {
+    if !context.inputs.is_empty() && !reads_spec {
+        let message = "-var and -var-file cannot be used with a saved plan, which already contains its variable values";
+        return Err(Failure::Usage(message.to_owned()));
+    }
+    // Follow-up commands need the plan's spec directory, wherever this command was run.
+    let elsewhere = spec_dir.filter(|dir| *dir != context.dir && !reads_spec).map(Path::to_owned);
+    Ok(Context { chdir: elsewhere.or(context.chdir.clone()), ..context.clone() })
+}
+
+fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.shard.is_some() {
+        return Err(Failure::Usage(fleet::plan::NO_SHARDS.to_owned()));
+    }
+    if !args.replace.is_empty() {
+        return Err(Failure::Usage("-replace works on one cluster: use -cluster=NAME".to_owned()));
+    }
+    let (fleet, screen) = (args.fleet.open(context)?, &context.screen);
+    if !args.auto_approve {
+        let request = request(args, fleet::plan::options(&args.fleet, args.until));
+        let hints = request.non_interactive_hints(context, &fleet.sensitive());
+        approve::can_ask_for("apply requires approval of the plan", &hints, screen)?;
+    }
+    let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
+    let (plan, reports) = fleet::plan::make(&driver, &fleet, &args.fleet, args.until);
+    if plan.clusters.is_empty() {
+        return Ok(report::exit_of(&report::show(screen, FleetCommand::Apply, reports, None)));
+    }
+    let mut rows = report::show(screen, FleetCommand::Plan, reports, None);
+    if !args.auto_approve {
+        let _entered = driver.runtime.enter();
+        driver.release_interrupts();
+        approve::ask_about(&approval_scope(&plan.clusters, driver.parallelism(RUNS)), "apply", screen)?;
+    }
+    rows.retain(|row| row.outcome != Outcome::Changes);
+    let open = |_: &mut Context, plan: &Plan| {
+        let place = fleet.clusters.binary_search_by(|selected| selected.cluster.name.cmp(&plan.cluster));
+        // Every plan was made from one of these clusters.
+        let mut session = fleet.session(&fleet.clusters[place.expect("a planned cluster is selected")]);
+        session.stop_at_minor(args.until);
+        Ok(session)
+    };
+    fleet::waves::apply(&driver, &plan, rows, open)
+}
+
+fn apply_saved_fleet(plan: &FleetPlan, options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
+    let declared = || plan.clusters.iter().map(|cluster| &cluster.plan.declared);
+    let reads_spec = declared().any(|cluster| cluster.has_sealed());
+    let context = &for_saved(context, Some(&plan.spec_dir), reads_spec)?;
+    let driver = Driver::new(context, options, declared())?;
+    fleet::plan::show(plan, false, &context.screen);
+    if plan.clusters.is_empty() {
+        return Ok(Exit::Success);
+    }
+    fleet::waves::apply(&driver, plan, Vec::new(), |context, plan| {
+        context.saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
+        session::open_for_saved(context, plan).map(Session::in_fleet)
+    })
+}

@@ -1,0 +1,103 @@
+//! `quorate clean`: lists leftover files on the hosts and the controller, and removes the unneeded ones after approval.
+
+use crate::cli::approve;
+use crate::cli::prelude::*;
+use crate::plan::leftovers::Extent;
+use crate::session::{Cleaning, Place, Session};
+use crate::units::Bytes;
+use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text, json_line};
+
+/// Remove files that quorate no longer needs from the hosts.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct CleanArgs {
+    /// Also remove the files needed to roll back the last upgrade.
+    #[arg(long)]
+    all: bool,
+    /// Show what would be removed, without removing it.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    auto_approve: bool,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for CleanArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate clean -dry-run", "Preview what would be removed."),
+        example("quorate clean", "Remove unneeded files after approval."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| run(self, context))
+    }
+}
+
+fn run(args: &CleanArgs, context: &Context) -> Result<Exit, Failure> {
+    if !args.auto_approve && !args.dry_run {
+        let todo = [
+            "preview what would be removed: `quorate clean -dry-run`",
+            "or skip approval: `quorate clean -auto-approve`",
+        ];
+        approve::can_ask_for("clean requires approval to remove files", &todo, &context.screen)?;
+    }
+    let mut session = session::open(context)?;
+    session::lock_for_task(context, &mut session, "clean")?;
+    let extent = if args.all { Extent::All } else { Extent::Usual };
+    runtime()?.block_on(async {
+        let cleaning = session.find_leftovers(extent).await.map_err(failure_of)?;
+        let result = clean(args, context, &session, &cleaning).await;
+        cleaning.close().await;
+        result
+    })
+}
+
+async fn clean(args: &CleanArgs, context: &Context, session: &Session, cleaning: &Cleaning) -> Result<Exit, Failure> {
+    let screen = &context.screen;
+    let mut report = report(args, cleaning);
+    screen.print_text(|style| clean_text(&report, style));
+    let nothing_to_do = cleaning.removable().next().is_none();
+    if !args.dry_run && !nothing_to_do {
+        if !args.auto_approve {
+            let what = "Quorate will remove the items marked \"remove\" above.";
+            approve::confirm("Do you want to remove them?", what, "clean", screen)?;
+        }
+        let cleaned = session.clean(cleaning).await.map_err(failure_of)?;
+        report.removed = cleaned.gone.iter().map(|(place, path)| format!("{}: {path}", place_label(place))).collect();
+        report.freed = cleaned.size;
+        report.failed = cleaned.left;
+        screen.print_text(|style| clean_done_text(&report, style));
+    }
+    if screen.format == Format::Json {
+        screen.out.write(&json_line(&clean_json(&report)));
+    }
+    Ok(if report.failed.is_empty() && report.unseen.is_empty() { Exit::Success } else { Exit::Error })
+}
+
+fn report(args: &CleanArgs, cleaning: &Cleaning) -> CleanReport {
+    let left = cleaning.found.iter().map(|found| Left {
+        place: place_label(&found.place),
+        path: found.path.clone(),
+        size: found.size,
+        kind: found.kind.to_owned(),
+        kept: found.kept.clone(),
+    });
+    CleanReport {
+        dry_run: args.dry_run,
+        found: left.collect(),
+        unseen: cleaning.unseen.clone(),
+        removed: Vec::new(),
+        freed: Bytes(0),
+        failed: Vec::new(),
+    }
+}
+
+fn place_label(place: &Place) -> String {
+    match place {
+        Place::Controller => "this machine".to_owned(),
+        Place::Host { member, host } => format!("{member} on {host}"),
+    }
+}

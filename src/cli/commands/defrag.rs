@@ -1,0 +1,32 @@
+//! `quorate defrag`: defragments all members in a rolling pass, after approval.
+
+use crate::cli::approve::Request;
+use crate::cli::frontend::plan_and_run;
+use crate::cli::prelude::*;
+use crate::plan::maintenance::Job;
+
+/// Defragment all members, one at a time, and disarm NOSPACE once there is room.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct DefragArgs {
+    /// First discard all history before the current revision.
+    #[arg(long)]
+    compact: bool,
+    #[command(flatten)]
+    run: RunOptions,
+}
+
+impl Command for DefragArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate defrag", "Return each member's free database space to its disk."),
+        example("quorate defrag -compact", "Discard old revisions first, such as after a NOSPACE alarm."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        let job = Job::Defrag { compact: self.compact };
+        let request = Request::new("defrag", self.compact.then(|| "-compact".to_owned()), &self.run);
+        invocation.on_spec(&self.run.declared, |context| {
+            plan_and_run(context, &request, async |session, events| session.plan_maintenance(job, events).await)
+        })
+    }
+}

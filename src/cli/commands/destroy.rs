@@ -1,0 +1,40 @@
+//! `quorate destroy`: removes a cluster that quorate created, after the user has typed its name.
+
+use crate::cli::approve::Request;
+use crate::cli::frontend::TerminalFrontend;
+use crate::cli::prelude::*;
+use crate::session::frontend::Frontend as _;
+
+/// Back up a cluster that quorate created, stop it, and move its members aside.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct DestroyArgs {
+    /// Take no final backup, such as for a cluster that cannot form a quorum.
+    #[arg(long)]
+    skip_backup: bool,
+    #[command(flatten)]
+    run: RunOptions,
+}
+
+impl Command for DestroyArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate destroy", "Show the plan, and ask for the cluster's name."),
+        example("quorate destroy -cluster=staging -auto-approve", "Do not ask, but only destroy the cluster staging."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.run.declared, |context| runtime()?.block_on(run(self, context)))
+    }
+}
+
+async fn run(args: &DestroyArgs, context: &Context) -> Result<Exit, Failure> {
+    let request = Request::new("destroy", args.skip_backup.then(|| "-skip-backup".to_owned()), &args.run);
+    let session = session::open_locked(context, request.command)?;
+    let terminal = TerminalFrontend::new(context, &session, Some(&request));
+    let planned = terminal.show_planning(async |events| session.plan_destroy(args.skip_backup, events).await).await?;
+    let exit = Exit::of(&session.apply_once(planned, &terminal).await?);
+    if exit == Exit::Success {
+        session.forget_destroyed().map_err(|error| session_failure(error, &session))?;
+    }
+    Ok(exit)
+}

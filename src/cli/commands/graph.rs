@@ -1,0 +1,56 @@
+//! `quorate graph`: draws a saved plan or a new one.
+
+use std::path::PathBuf;
+
+use crate::cli::prelude::*;
+use crate::plan::file;
+use crate::plan::model::Plan;
+use crate::session::Planned;
+use crate::view::{GraphKind, plan_graph};
+
+/// Generate a graph of a plan's steps, rollbacks and point of no return.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct GraphArgs {
+    /// A plan saved by `plan -out`. By default, a new plan is created.
+    #[arg(value_name = "FILE", conflicts_with_all = ["cluster", "var", "var_file"])]
+    file: Option<PathBuf>,
+    /// Produce Graphviz DOT instead of Mermaid.
+    #[arg(long)]
+    dot: bool,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for GraphArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate graph prod.plan", "Generate a Mermaid diagram of a saved plan."),
+        example("quorate graph -dot prod.plan | dot -Tsvg -o plan.svg", "Render an image with Graphviz."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        match self.file {
+            Some(_) => run(self, &invocation.context(&self.declared)?),
+            None => invocation.on_spec(&self.declared, |context| run(self, context)),
+        }
+    }
+}
+
+fn run(args: &GraphArgs, context: &Context) -> Result<Exit, Failure> {
+    let plan = match &args.file {
+        Some(path) => file::load(path)?,
+        None => planned(context)?,
+    };
+    let kind = if args.dot { GraphKind::Dot } else { GraphKind::Mermaid };
+    context.screen.out.write(&plan_graph(&plan, kind));
+    Ok(Exit::Success)
+}
+
+/// Creates a plan without reporting downloads, so that the output is only the graph.
+fn planned(context: &Context) -> Result<Plan, Failure> {
+    let session = session::open(context)?;
+    runtime()?.block_on(async {
+        let Planned { plan, live } = session::make_plan(&session, &[], &|_| {}).await?;
+        live.close().await;
+        Ok(plan)
+    })
+}

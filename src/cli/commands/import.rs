@@ -1,0 +1,260 @@
+//! `quorate import`: generates a spec from an existing cluster.
+
+use std::fs::OpenOptions;
+use std::io::{ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
+
+use crate::cli::context::environment;
+use crate::cli::inventory::{self, SshOptions};
+use crate::cli::prelude::*;
+use crate::cli::specs::absolute;
+use crate::import::{BecomeSudo, ImportRequest, PASSWORD, Reach, RunBy, Target};
+use crate::session::{CommandRule, import};
+use crate::spec::{Inputs, Severity, cluster_names, default_state_dir};
+use crate::state::State;
+use crate::units::ClusterName;
+use crate::view::{import_json, import_text};
+
+/// Generate a spec from an existing cluster, without changing it.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct ImportArgs {
+    /// SSH destinations as NAME=USER@ADDRESS:PORT (only ADDRESS is required), or endpoints as http://ADDRESS:2379. One
+    /// host is enough if the others are reachable at the addresses in their peer URLs.
+    #[arg(value_name = "HOST")]
+    hosts: Vec<Target>,
+    /// Take the hosts and their SSH settings from an Ansible inventory, in INI or YAML.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["hosts", "local"])]
+    inventory: Option<PathBuf>,
+    /// The inventory's group that contains the members.
+    #[arg(long, value_name = "NAME", default_value = "etcd", requires = "inventory", conflicts_with_all = ["hosts", "local"])]
+    group: String,
+    /// The file to write, or `-` for standard output. Creates missing directories, and never overwrites a file.
+    #[arg(long, value_name = "FILE", default_value = "cluster.hcl")]
+    out: PathBuf,
+    /// The name of the cluster in the generated spec.
+    #[arg(long, value_name = "NAME", default_value = "etcd")]
+    name: ClusterName,
+    /// The systemd unit of the members. If it does not exist, the unit that runs etcd is detected.
+    #[arg(long, value_name = "UNIT", default_value = "etcd.service")]
+    unit: String,
+    #[command(flatten)]
+    ssh: SshOptions,
+    /// Import from this machine, without SSH.
+    #[arg(long, conflicts_with = "hosts")]
+    local: bool,
+    /// The directory in which quorate runs the members as plain processes. Refers to this machine if no host is given.
+    /// On remote hosts it is detected automatically.
+    #[arg(long, value_name = "DIR", conflicts_with = "unit")]
+    process: Option<PathBuf>,
+    /// An etcd user with the root role, if authentication is enabled. The password is read from
+    /// QUORATE_VAR_etcd_password.
+    #[arg(long, value_name = "NAME")]
+    etcd_user: Option<String>,
+    /// The path of a client certificate on the hosts, if the members' own certificates cannot be used as one.
+    #[arg(long, value_name = "PATH", requires = "client_key")]
+    client_cert: Option<String>,
+    /// The path of the client certificate's key on the hosts.
+    #[arg(long, value_name = "PATH", requires = "client_cert")]
+    client_key: Option<String>,
+    /// The CA that signed the members' certificates, if it differs from their `trusted-ca-file`.
+    #[arg(long, value_name = "PATH")]
+    client_ca: Option<String>,
+    /// The release URL to write into the spec, with ${version} and ${arch} placeholders.
+    #[arg(long, value_name = "URL")]
+    release: Option<String>,
+    #[command(flatten)]
+    json: Json,
+}
+
+impl Command for ImportArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate import -user=deploy -sudo 10.0.0.11", "Import through one host, and discover its peers."),
+        example("quorate import m1=10.0.0.11 m2=10.0.0.12 m3=admin@10.0.0.13:2222", "List each host explicitly."),
+        example("quorate import -inventory=hosts.ini -group=etcd", "Take the hosts from an Ansible inventory."),
+        example("quorate import -local -name=prod -out=prod.hcl", "Import the member on this machine."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        run(self, invocation.parsed.global.chdir.as_deref(), &invocation.screen, &environment())
+    }
+}
+
+fn run(
+    args: &ImportArgs,
+    chdir: Option<&Path>,
+    screen: &Screen,
+    environment: &[(String, String)],
+) -> Result<Exit, Failure> {
+    let asked = request(args, screen)?;
+    require_password(args, environment)?;
+    // Check this before contacting any host, which takes time.
+    let to_stdout = args.out.as_os_str() == "-";
+    if !to_stdout && args.out.symlink_metadata().is_ok() {
+        return Err(already_exists(&args.out));
+    }
+    let inputs = Inputs { env: environment.to_vec(), ..Inputs::default() };
+    let imported = runtime()?.block_on(import(&asked, &inputs)).map_err(failure_of)?;
+    if to_stdout {
+        screen.out.write(&imported.text);
+        return Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found });
+    }
+    if cluster_names(parent_dir(&args.out)).iter().any(|name| name == asked.cluster.as_str()) {
+        return Err(already_declared(&args.out, &asked));
+    }
+    let was_valid = crate::spec::check(parent_dir(&args.out), &inputs).is_ok();
+    write_new(&args.out, &imported.text)?;
+    if let Some(why) = first_spec_error(parent_dir(&args.out), &inputs).filter(|_| was_valid) {
+        // Safe to remove: this command just created it.
+        let _ = std::fs::remove_file(&args.out);
+        return Err(conflicts_with_spec(&args.out, &why));
+    }
+    if let Some(Ok(as_left)) = imported.as_left.as_ref().map(serde_json::to_vec) {
+        State::at(&default_state_dir(parent_dir(&args.out))).save_baseline(&asked.cluster, &as_left);
+    }
+    screen.print(
+        || import_json(&args.out, asked.cluster.as_str(), &imported),
+        |style| import_text(&args.out, asked.cluster.as_str(), &imported, &plan_command(args, chdir, &asked), style),
+    );
+    Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found })
+}
+
+fn parent_dir(file: &Path) -> &Path {
+    file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// All files in a directory form one spec, and two clusters with the same name would make it invalid.
+fn already_declared(out: &Path, request: &ImportRequest) -> Failure {
+    Failure::hinted(
+        CommandRule::FileUsable,
+        format!("{}: the spec in this directory already declares a cluster \"{}\"", out.display(), request.cluster),
+        "if this is a different cluster, choose another name with -name=NAME, or another directory with \
+             -out=DIR/FILE",
+    )
+}
+
+/// Returns the first error in the directory's spec, now that it includes the new file.
+fn first_spec_error(dir: &Path, inputs: &Inputs) -> Option<String> {
+    let errors = crate::spec::check(dir, inputs).err()?;
+    let first = errors.0.into_iter().find(|one| one.severity == Severity::Error)?;
+    Some(format!("{}: {}", first.summary, first.detail))
+}
+
+fn conflicts_with_spec(out: &Path, why: &str) -> Failure {
+    Failure::hinted(
+        CommandRule::FileUsable,
+        format!("{} was not written, because it would make the spec in this directory invalid: {why}", out.display()),
+        "if the cluster is already declared here, keep that spec; otherwise choose another directory with \
+             -out=DIR/FILE",
+    )
+}
+
+/// Returns the command that plans the imported cluster. It names the cluster if the directory has other spec files.
+fn plan_command(args: &ImportArgs, chdir: Option<&Path>, request: &ImportRequest) -> String {
+    let spec_dir = parent_dir(&args.out);
+    let is_spec_file = |entry: &std::fs::DirEntry| crate::units::has_extension(&entry.path(), "hcl");
+    let files = std::fs::read_dir(spec_dir).map_or(0, |entries| entries.flatten().filter(is_spec_file).count());
+    let from_here: PathBuf = chdir.into_iter().chain(args.out.parent()).collect();
+    let mut plan = again::program(Some(from_here.components().as_path()).filter(|dir| !dir.as_os_str().is_empty()));
+    plan.words.push("plan".to_owned());
+    plan.words.extend((files > 1).then(|| format!("-cluster={}", request.cluster)));
+    plan.command()
+}
+
+/// Checks that the password is set in the variable that the generated spec will also read.
+fn require_password(args: &ImportArgs, environment: &[(String, String)]) -> Result<(), Failure> {
+    let variable = format!("QUORATE_VAR_{PASSWORD}");
+    if args.etcd_user.is_none() || environment.iter().any(|(name, _)| *name == variable) {
+        return Ok(());
+    }
+    Err(Failure::Usage(format!("-etcd-user requires the user's password in the environment variable {variable}")))
+}
+
+fn request(args: &ImportArgs, screen: &Screen) -> Result<ImportRequest, Failure> {
+    let has_ssh_options = args.ssh.user.is_some()
+        || args.ssh.sudo
+        || args.ssh.ssh_config.is_some()
+        || args.ssh.identity.is_some()
+        || args.inventory.is_some();
+    // A local endpoint identifies the etcd to import, and needs no SSH.
+    let is_local_endpoint = |target: &Target| target.is_local() && target.client_port.is_some();
+    let is_local = args.local
+        || !has_ssh_options
+            && (args.process.is_some() && args.hosts.is_empty()
+                || !args.hosts.is_empty() && args.hosts.iter().all(is_local_endpoint));
+    let run_by = match &args.process {
+        Some(dir) if is_local || dir.is_absolute() => RunBy::Folder(absolute(dir)?),
+        Some(dir) => {
+            let message = format!("-process={}: a directory on a remote host must be an absolute path", dir.display());
+            return Err(Failure::Usage(message));
+        }
+        None => RunBy::Unit(args.unit.clone()),
+    };
+    let mut hosts = args.hosts.clone();
+    let reach = if let Some(file) = &args.inventory {
+        let reach;
+        (reach, hosts) = inventory::read(file, &args.group, &args.ssh, screen)?;
+        reach
+    } else if is_local {
+        Reach::Local
+    } else {
+        Reach::Ssh {
+            user: args.ssh.user.clone(),
+            become_sudo: if args.ssh.sudo { BecomeSudo::Yes } else { BecomeSudo::No },
+            config_file: args.ssh.ssh_config.as_deref().map(absolute).transpose()?,
+            identity_file: args.ssh.identity.as_deref().map(absolute).transpose()?,
+        }
+    };
+    let targets = match (&reach, run_by.members_dir(), hosts.as_slice()) {
+        (Reach::Local, None, []) => vec![Target::unnamed_here()],
+        (Reach::Ssh { .. }, _, []) => {
+            return Err(Failure::Usage("no host given: use quorate import m1=10.0.0.11 …, or -local".to_owned()));
+        }
+        (Reach::Ssh { .. }, _, hosts) if !has_ssh_options && hosts.iter().any(Target::is_local) => {
+            let message = "this machine does not need SSH: use quorate import -local, or -process=DIR if quorate runs the \
+                 members as plain processes (to use SSH anyway, pass -user)";
+            return Err(Failure::Usage(message.to_owned()));
+        }
+        (Reach::Local, _, hosts) => {
+            hosts.iter().map(|target| Target { destination: String::new(), ..target.clone() }).collect()
+        }
+        (Reach::Ssh { .. }, _, hosts) => hosts.to_vec(),
+    };
+    Ok(ImportRequest {
+        cluster: args.name.clone(),
+        reach,
+        run_by,
+        targets,
+        release_url: args.release.clone(),
+        etcd_user: args.etcd_user.clone(),
+        certificates: [("ca", &args.client_ca), ("cert", &args.client_cert), ("key", &args.client_key)]
+            .into_iter()
+            .filter_map(|(name, path)| Some((name, path.clone()?)))
+            .collect(),
+    })
+}
+
+fn already_exists(path: &Path) -> Failure {
+    Failure::hinted(
+        CommandRule::FileUsable,
+        format!("{} already exists, and import never overwrites a file", path.display()),
+        "choose another file with -out=FILE",
+    )
+}
+
+/// Creates the file, and its directory if needed, since each spec has its own directory.
+fn write_new(path: &PathBuf, text: &str) -> Result<(), Failure> {
+    let opened = std::fs::create_dir_all(parent_dir(path))
+        .and_then(|()| OpenOptions::new().write(true).create_new(true).open(path));
+    let written = opened.and_then(|mut file| {
+        file.write_all(text.as_bytes())?;
+        file.sync_all()
+    });
+    written.map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists => already_exists(path),
+        _ => Failure::hinted(
+            CommandRule::FileUsable,
+            format!("cannot write {}: {error}", path.display()),
+            "choose a file in a writable directory with -out=FILE",
+        ),
+    })
+}

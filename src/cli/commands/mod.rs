@@ -1,0 +1,65 @@
+//! The commands. Each has one file, with its arguments, help, examples, completion and body.
+
+mod apply;
+mod backup;
+mod cert;
+mod clean;
+mod completion;
+mod defrag;
+mod destroy;
+mod drift;
+mod explain;
+mod fmt;
+mod graph;
+mod import;
+mod man;
+mod output;
+mod plan;
+mod recover;
+mod rehearse;
+mod report;
+mod restart;
+mod restore;
+mod rollback;
+mod runs;
+mod show;
+mod state;
+mod status;
+mod unlock;
+mod validate;
+mod version;
+
+use super::prelude::*;
+
+subcommands! {
+    pub(super) enum AnyCommand {
+        Plan(plan::PlanArgs),
+        Apply(apply::ApplyArgs),
+        Rehearse(rehearse::RehearseArgs),
+        Status(status::StatusArgs),
+        Drift(drift::DriftArgs),
+        Import(import::ImportArgs),
+        Rollback(rollback::RollbackArgs),
+        Recover(recover::RecoverArgs),
+        Restart(restart::RestartArgs),
+        Defrag(defrag::DefragArgs),
+        Destroy(destroy::DestroyArgs),
+        Cert(cert::CertArgs),
+        Show(show::ShowArgs),
+        Graph(graph::GraphArgs),
+        Validate(validate::ValidateArgs),
+        Output(output::OutputArgs),
+        Fmt(fmt::FmtArgs),
+        Backup(backup::BackupArgs),
+        Restore(restore::RestoreArgs),
+        Runs(runs::RunsArgs),
+        Report(report::ReportArgs),
+        Clean(clean::CleanArgs),
+        State(state::StateArgs),
+        Unlock(unlock::UnlockArgs),
+        Explain(explain::ExplainArgs),
+        Completion(completion::CompletionArgs),
+        Man(man::ManArgs),
+        Version(version::VersionArgs),
+    }
+}

@@ -1,0 +1,68 @@
+//! `quorate output`: prints the values of the spec's `output` blocks, without contacting any host.
+
+use crate::cli::prelude::*;
+use crate::cli::values;
+use crate::spec::{self, did_you_mean, listed, quoted};
+use crate::view::{TerminalKind, escape_json, escape_lines, json_line, outputs};
+
+/// Show the values of the spec's outputs, without contacting any host.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct OutputArgs {
+    /// The output to print, even if it is sensitive. Without a name, all are printed, with sensitive values hidden.
+    #[arg(value_name = "NAME")]
+    name: Option<String>,
+    /// Print a string, number or bool without quotes or a newline, for use in scripts.
+    #[arg(long, requires = "name", conflicts_with = "json")]
+    raw: bool,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for OutputArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate output", "Show all outputs."),
+        example("quorate output -raw endpoints", "Print one string, for a script."),
+        example("quorate output -json endpoints", "Print one value as JSON."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        run(self, &values::prompt_for_unset(invocation.context(&self.declared)?)?)
+    }
+}
+
+fn run(args: &OutputArgs, context: &Context) -> Result<Exit, Failure> {
+    let all = spec::outputs(&context.dir, &specs::inputs(context)?).map_err(|found| Failure::of_spec(found.0))?;
+    session::check_name(context)?;
+    let screen = &context.screen;
+    let Some(name) = &args.name else {
+        match screen.format {
+            Format::Json => screen.out.write(&json_line(&outputs::all_json(&all))),
+            Format::Human if all.is_empty() => screen.err.write(outputs::NONE),
+            Format::Human => screen.out.write(&outputs::all_text(&all)),
+        }
+        return Ok(Exit::Success);
+    };
+    let Some(output) = all.get(name) else {
+        let names = || all.keys().map(String::as_str);
+        let hint = match did_you_mean(name, names()) {
+            Some(near) => format!("did you mean {near}?"),
+            None if all.is_empty() => "it has no output blocks".to_owned(),
+            None => format!("it has {}", listed(names())),
+        };
+        return Err(Failure::Usage(format!("the spec has no output {}; {hint}", quoted(name))));
+    };
+    screen.out.write(&match (&output.text, screen.format) {
+        (_, Format::Json) => escape_json(&output.json) + "\n",
+        _ if !args.raw => outputs::value_text(output) + "\n",
+        (Some(text), _) if matches!(screen.terminal.kind, TerminalKind::Live) => escape_lines(text),
+        // A file or a script needs the exact bytes.
+        (Some(text), _) => text.clone(),
+        (None, _) => {
+            let message = format!("-raw prints only a string, number or bool; use -json for the output {name}");
+            return Err(Failure::Usage(message));
+        }
+    });
+    Ok(Exit::Success)
+}

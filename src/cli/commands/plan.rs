@@ -1,0 +1,173 @@
+//! `quorate plan`: shows the planned changes, and optionally saves them.
+
+use std::path::PathBuf;
+
+use super::rollback::{self, RollbackOptions, RollbackPlanning};
+use crate::cli::args::parse_minor;
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::Driver;
+use crate::cli::fleet::plan::NO_SHARDS;
+use crate::cli::fleet::{self, report};
+use crate::cli::prelude::*;
+use crate::plan::file;
+use crate::plan::model::Plan;
+use crate::session::upgrade_path::stop_at;
+use crate::session::{CommandRule, Planned, run_under_way};
+use crate::units::{MemberName, Minor};
+use crate::view::fleet::{FleetCommand, Outcome, next_step_text};
+use crate::view::{active_run_text, json_line, rehearsal, rehearsed_plan_json, saved_text};
+
+/// Show the changes required by the current spec.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct PlanArgs {
+    /// Save the plan to a file, for use with `quorate apply FILE`.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Return a detailed exit code: 0 for no changes, 2 for changes.
+    #[arg(long)]
+    detailed_exitcode: bool,
+    /// Stop at this minor version, such as 3.4, instead of the declared version.
+    #[arg(long, value_name = "MINOR", value_parser = parse_minor)]
+    until: Option<Minor>,
+    /// Rebuild this member from the others, in place or at its new address. Can be repeated.
+    #[arg(long, value_name = "NAME", conflicts_with = "rollback")]
+    replace: Vec<MemberName>,
+    /// Plan a rollback, as `rollback` would perform it.
+    #[arg(long)]
+    rollback: bool,
+    #[command(flatten)]
+    method: RollbackOptions,
+    /// Also show gates, timeouts, digests, sources and passed checks.
+    #[arg(long)]
+    verbose: bool,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+    #[command(flatten)]
+    fleet: FleetOptions,
+}
+
+impl Command for PlanArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate plan", "Preview the changes."),
+        example("quorate plan -out=prod.plan", "Save the plan to apply it later."),
+        example("quorate plan -var etcd_version=3.5.33 -until=3.4", "Override the version, and stop at 3.4."),
+        example("quorate plan -detailed-exitcode -json", "In CI: exit with 2 if there are changes."),
+        example("quorate plan -rollback", "Preview a rollback."),
+        example("quorate plan -all -out=fleet.plan", "Plan every cluster of the spec, and save the plan."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| run(self, context))
+    }
+}
+
+fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return run_fleet(args, context);
+    }
+    if !args.rollback && (args.method.points || args.method.to.is_some()) {
+        return Err(Failure::Usage("-points and -to require -rollback".to_owned()));
+    }
+    if args.rollback && args.until.is_some() {
+        return Err(Failure::Usage("-until cannot be used with -rollback".to_owned()));
+    }
+    if let Some(path) = &args.out {
+        file::check_place(path)?;
+    }
+    let mut session = session::open(context)?;
+    session.stop_at_minor(args.until);
+    let again = |plan: &Plan| match &args.out {
+        Some(path) => again::apply_saved(context, path, plan.declared.has_sealed(), &session.sensitive),
+        None => again::perform(context, plan, &session.sensitive),
+    };
+    let screen = &context.screen;
+    // Print this first, because the active run may cause a refusal.
+    if let (Format::Human, Ok(Some(run))) = (screen.format, run_under_way(session.state())) {
+        screen.err.write(&active_run_text(&run, screen.err_terminal.style));
+    }
+    let made = runtime()?.block_on(async {
+        let Planned { plan, live } = if args.rollback {
+            match rollback::make(&args.method, context, &session).await? {
+                RollbackPlanning::Plan(planned) => *planned,
+                RollbackPlanning::Reported(exit) => return Ok(Err(exit)),
+            }
+        } else {
+            let mut planned = session::plan_with_progress(context, &session, &args.replace).await?;
+            stop_at(&mut planned.plan, args.until)?;
+            planned
+        };
+        tracing::info!(round_trips = ?live.round_trips(), "observed the hosts");
+        live.close().await;
+        Ok::<_, Failure>(Ok(plan))
+    })?;
+    let mut plan = match made {
+        Ok(plan) => plan,
+        Err(exit) => return Ok(exit),
+    };
+    // Save before printing, so that the file exists once the output says so.
+    if let Some(path) = &args.out {
+        let spec_options = again::given(context, &session.sensitive);
+        (plan.given, plan.untold) = (spec_options.words, spec_options.untold);
+        plan.spec_dir = Some(context.dir.clone());
+        file::save(&plan, path)?;
+    }
+    match (screen.format, session.rehearsal_of(&plan)) {
+        (_, None) => screen.show_plan(&plan),
+        (Format::Json, Some(latest)) => screen.out.write(&json_line(&rehearsed_plan_json(&plan, Some(&latest)))),
+        (Format::Human, Some(latest)) => {
+            screen.show_plan(&plan);
+            screen.out.write(&rehearsal::mention_text(&latest, screen.style()));
+        }
+    }
+    screen.print_text(|style| saved_text(&plan, args.out.as_deref(), &again(&plan), style));
+    Ok(if args.detailed_exitcode && !plan.is_empty() { Exit::Changes } else { Exit::Success })
+}
+
+fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.rollback || args.method.points || args.method.cancel || args.method.to.is_some() || !args.replace.is_empty()
+    {
+        return Err(Failure::Usage("-rollback and -replace work on one cluster: use -cluster=NAME".to_owned()));
+    }
+    if let Some(path) = &args.out {
+        if args.fleet.shard.is_some() {
+            return Err(Failure::Usage(NO_SHARDS.to_owned()));
+        }
+        file::check_place(path)?;
+    }
+    let fleet = args.fleet.open(context)?;
+    let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
+    let (plan, reports) = fleet::plan::make(&driver, &fleet, &args.fleet, args.until);
+    let is_complete = reports.iter().all(|report| report.row.error.is_none());
+    // Save before printing, so that the file exists once the output says so.
+    let saved = args.out.as_deref().filter(|_| is_complete).map(|path| file::save_fleet(&plan, path));
+    let screen = &context.screen;
+    let rows = report::show(screen, FleetCommand::Plan, reports, None);
+    saved.transpose()?;
+    match (&args.out, is_complete) {
+        (Some(path), false) => {
+            let message = format!("{} was not written, because some clusters have no plan", path.display());
+            let hint = "fix those clusters, or leave them out with -cluster or -select";
+            return Err(Failure::hinted(CommandRule::SavedPlanWhole, message, hint));
+        }
+        _ if screen.format == Format::Json => {}
+        (Some(path), true) => {
+            let reads_spec = plan.clusters.iter().any(|cluster| cluster.plan.declared.has_sealed());
+            let unselected = Context { cluster: None, ..context.clone() };
+            let again = again::apply_saved(&unselected, path, reads_spec, &fleet.sensitive());
+            screen.out.write(&next_step_text(Some(path), &again, screen.style()));
+        }
+        (None, _) if plan.clusters.is_empty() || args.fleet.shard.is_some() => {}
+        (None, _) => {
+            let mut again = again::command(context, &["apply"], &fleet.sensitive());
+            again.words.extend(fleet::plan::options(&args.fleet, args.until));
+            screen.out.write(&next_step_text(None, &again, screen.style()));
+        }
+    }
+    let has_changes = rows.iter().any(|row| row.outcome == Outcome::Changes);
+    Ok(match report::exit_of(&rows) {
+        Exit::Success if args.detailed_exitcode && has_changes => Exit::Changes,
+        exit => exit,
+    })
+}

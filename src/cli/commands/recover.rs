@@ -1,0 +1,38 @@
+//! `quorate recover`: rebuilds a cluster that has lost its quorum from one survivor, after approval.
+
+use crate::cli::approve::Request;
+use crate::cli::frontend::plan_and_run;
+use crate::cli::prelude::*;
+use crate::units::MemberName;
+
+/// Rebuild a cluster that has lost its quorum from the member with the newest log.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct RecoverArgs {
+    /// Recover from this member, instead of the one with the newest log.
+    #[arg(long, value_name = "NAME")]
+    from: Option<MemberName>,
+    /// Confirm that this member is not serving, although its host cannot be checked. Can be repeated.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    lost: Vec<MemberName>,
+    #[command(flatten)]
+    run: RunOptions,
+}
+
+impl Command for RecoverArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate recover", "Rebuild the cluster from the member with the newest log."),
+        example("quorate recover -lost=m2 -lost=m3", "Recover although these members' hosts cannot be reached."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        let from = self.from.iter().map(|name| format!("-from={name}"));
+        let lost = self.lost.iter().map(|name| format!("-lost={name}"));
+        let request = Request::new("recover", from.chain(lost), &self.run);
+        invocation.on_spec(&self.run.declared, |context| {
+            plan_and_run(context, &request, async |session, events| {
+                session.plan_recovery(self.from.clone(), self.lost.clone(), events).await
+            })
+        })
+    }
+}

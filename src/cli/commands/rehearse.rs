@@ -1,0 +1,114 @@
+//! `quorate rehearse`: applies the declared change to a throwaway clone of the cluster.
+
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+
+use crate::cli::prelude::*;
+use crate::cli::signals::Signals;
+use crate::journal::Ending;
+use crate::session::rehearse::{Check, Message, RehearseError, Request};
+use crate::session::{CommandRule, Planned};
+use crate::units::{Span, SpanError};
+use crate::view::{Again, rehearsal as view};
+
+/// Try the declared change on a throwaway clone of the cluster.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct RehearseArgs {
+    /// Restore the clone from this backup instead of a fresh one: an ID, a backup directory or a snapshot file.
+    #[arg(long, value_name = "BACKUP")]
+    backup: Option<String>,
+    /// A file with an age identity that decrypts the backup. Can be repeated.
+    #[arg(long, value_name = "FILE", requires = "backup")]
+    identity: Vec<PathBuf>,
+    /// Run this shell command before the change, while versions are mixed, and after it. It finds the clone in
+    /// ETCDCTL_ENDPOINTS.
+    #[arg(long, value_name = "COMMAND", value_parser = parse_command)]
+    check: Option<String>,
+    /// Fail if one run of the check takes longer.
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = parse_timeout)]
+    check_timeout: Span,
+    /// Also rehearse the rollback.
+    #[arg(long)]
+    rollback: bool,
+    /// Leave the clone running.
+    #[arg(long)]
+    keep: bool,
+    /// Also show the plans, and each gate and effect on the clone.
+    #[arg(long)]
+    verbose: bool,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for RehearseArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate rehearse", "Apply the declared change to a clone made from a fresh backup."),
+        example("quorate rehearse -check=./smoke-test -rollback", "Also run your own test, and the rollback."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| run(self, context))
+    }
+}
+
+fn parse_timeout(text: &str) -> Result<Span, String> {
+    text.parse().map_err(|error: SpanError| error.to_string())
+}
+
+/// An empty command, such as from an unset variable, would always pass.
+fn parse_command(text: &str) -> Result<String, &'static str> {
+    if text.trim().is_empty() { Err("the command is empty") } else { Ok(text.to_owned()) }
+}
+
+fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
+    let check = args.check.clone().map(|command| Check { command, timeout: args.check_timeout });
+    let request = Request { backup: args.backup.clone(), check, rollback: args.rollback, keep: args.keep };
+    let mut session = session::open(context)?;
+    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    let screen = &context.screen;
+    let (is_human, style) = (screen.format == Format::Human, screen.style());
+    let (plan, result) = runtime()?.block_on(async {
+        let Planned { plan, live } = session::plan_with_progress(context, &session, &[]).await?;
+        if screen.verbose {
+            screen.show_plan(&plan);
+        }
+        screen.print_text(|style| view::start_text(&plan, style));
+        let signals = Signals::listen()?;
+        let reporter = Mutex::new(screen.reporter(None));
+        let watcher = |message: Message| {
+            let mut reporter = reporter.lock().unwrap_or_else(PoisonError::into_inner);
+            if let Message::Event(event) = &message {
+                return reporter.event(event);
+            }
+            reporter.close();
+            match &message {
+                Message::Started(kind) if is_human => screen.out.write(&view::phase_start_text(*kind, style)),
+                Message::Finished(phase) if is_human => screen.out.write(&view::phase_end_text(phase, style)),
+                Message::Running(plan) => *reporter = screen.reporter(Some((plan.as_ref(), Again::default()))),
+                _ => {}
+            }
+        };
+        let result = session.rehearse((&plan, live), &request, signals.stop(), &watcher).await;
+        reporter.lock().unwrap_or_else(PoisonError::into_inner).close();
+        Ok::<_, Failure>((plan, result))
+    })?;
+    let rehearsal = match result {
+        Ok(rehearsal) => rehearsal,
+        Err(RehearseError::Session(error)) => return Err(session_failure(error, &session)),
+        Err(error) => {
+            let (rule, hint) = error.explain();
+            let failure = Failure::hinted(rule, error.to_string(), hint);
+            let RehearseError::Interrupted { signal } = error else { return Err(failure) };
+            again::in_failure(context, failure).show(screen);
+            return Ok(Exit::of(&Ending::Interrupted { signal }));
+        }
+    };
+    let html = view::html(&rehearsal).map_err(|why| Failure::ruled(CommandRule::NoBug, why));
+    let saved = html.and_then(|html| session.save_rehearsal(&plan, &rehearsal, &html).map_err(failure_of));
+    // Print the result in any case, because it says how to remove a kept clone.
+    screen.print(|| view::json(&rehearsal), |style| view::text(&rehearsal, style));
+    saved?;
+    Ok(if rehearsal.passed { Exit::Success } else { Exit::Found })
+}

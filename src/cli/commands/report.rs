@@ -1,0 +1,65 @@
+//! `quorate report`: writes the report of a recorded run. Every run also writes one when it ends.
+
+use std::path::{Path, PathBuf};
+
+use crate::cli::prelude::*;
+use crate::cli::records::{find_run, html, resume_command, save_report};
+use crate::plan::file;
+use crate::session::{CommandRule, Recorded};
+use crate::view::{report_json, report_text};
+
+/// Write a self-contained HTML report of a recorded run.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct ReportArgs {
+    /// The run ID. Defaults to the latest run.
+    #[arg(value_name = "ID")]
+    id: Option<String>,
+    /// The file to write, or `-` for standard output. Defaults to report.html in the run's directory.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for ReportArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate report", "Write a report of the latest run."),
+        example(
+            "quorate report 20260131T101500Z-1f0a -out=upgrade.html",
+            "Write a report of a specific run to a file.",
+        ),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_runs(&self.declared, |context| run(self, context))
+    }
+
+    fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
+        Some(line.stored_ids(&self.declared)?.run_ids())
+    }
+}
+
+fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
+    let records = session::open_runs(context)?;
+    let recorded = find_run(&records, args.id.as_deref())?;
+    let recorded = Recorded { run: Ok(recorded.run?), ..recorded };
+    let id = recorded.id.clone();
+    let unusable = |error| Failure::advised(CommandRule::StateUsable, error);
+    let again = resume_command(context, &records, &id);
+    let html = html(&records.state, recorded, Some(again)).map_err(unusable)?;
+    if args.out.as_deref() == Some(Path::new("-")) {
+        context.screen.out.write(&html);
+        return Ok(Exit::Success);
+    }
+    let path = match &args.out {
+        Some(path) => {
+            file::write(html.as_bytes(), path)?;
+            path.clone()
+        }
+        None => save_report(&records.state, &id, &html).map_err(unusable)?,
+    };
+    context.screen.print(|| report_json(&id, &path, html.len()), |style| report_text(&path, style));
+    Ok(Exit::Success)
+}

@@ -1,0 +1,96 @@
+//! `quorate rollback`: rolls back to the previous version after approval, or lists the options and their costs.
+
+use crate::cli::approve::Request;
+use crate::cli::frontend::TerminalFrontend;
+use crate::cli::prelude::*;
+use crate::plan::rollback::{RollbackMethod, RollbackRequest};
+use crate::session::{Planned, RollbackPlanned, Session};
+use crate::units::Version;
+use crate::view::{choices_json, choices_text, nothing_json, nothing_text};
+
+/// Roll back to the previous version.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct RollbackArgs {
+    #[command(flatten)]
+    options: RollbackOptions,
+    #[command(flatten)]
+    run: RunOptions,
+}
+
+/// Options that select the kind of rollback.
+#[derive(Debug, Args)]
+pub(super) struct RollbackOptions {
+    /// The version to roll back to, if it cannot be determined automatically.
+    #[arg(long, value_name = "VERSION")]
+    pub to: Option<Version>,
+    /// Restore the rollback points of all members. Writes made since they were taken are lost.
+    #[arg(long)]
+    pub points: bool,
+    /// Cancel a -points rollback or a restore that was interrupted before any data was replaced.
+    #[arg(long, conflicts_with_all = ["points", "to"])]
+    pub cancel: bool,
+}
+
+impl Command for RollbackArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate rollback", "Roll back to the previous version."),
+        example("quorate rollback -points", "Restore all rollback points. Later writes are lost."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.run.declared, |context| run(self, context))
+    }
+}
+
+fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
+    let RollbackOptions { to, points, cancel } = &args.options;
+    let options = [points.then(|| "-points".to_owned()), cancel.then(|| "-cancel".to_owned())].into_iter().flatten();
+    let options = options.chain(to.as_ref().map(|to| format!("-to={to}")));
+    let request = Request { planned_by: Some(&["plan", "-rollback"]), ..Request::new("rollback", options, &args.run) };
+    runtime()?.block_on(async {
+        let session = session::open_locked(context, "rollback")?;
+        let planned = match make(&args.options, context, &session).await? {
+            RollbackPlanning::Plan(planned) => *planned,
+            RollbackPlanning::Reported(exit) => return Ok(exit),
+        };
+        Ok(Exit::of(&session.apply_once(planned, &TerminalFrontend::new(context, &session, Some(&request))).await?))
+    })
+}
+
+/// The result of planning a rollback.
+pub(super) enum RollbackPlanning {
+    Plan(Box<Planned>),
+    /// There is no plan, and the reason has been printed.
+    Reported(Exit),
+}
+
+/// Plans a rollback. If the user must choose between options first, prints them and changes nothing.
+pub(super) async fn make(
+    options: &RollbackOptions,
+    context: &Context,
+    session: &Session,
+) -> Result<RollbackPlanning, Failure> {
+    let by = match options {
+        RollbackOptions { cancel: true, .. } => RollbackMethod::Cancel,
+        RollbackOptions { points: true, .. } => RollbackMethod::Points,
+        RollbackOptions { .. } => RollbackMethod::Swap,
+    };
+    let request = RollbackRequest { to: options.to.clone(), by };
+    let screen = &context.screen;
+    let planned =
+        session::observe(context, session, async |events| session.plan_rollback(&request, events).await).await;
+    match planned.map_err(|error| session_failure(error, session))? {
+        RollbackPlanned::Plan(planned) => Ok(RollbackPlanning::Plan(planned)),
+        RollbackPlanned::Nothing { why } => {
+            let cluster = session.cluster.name.as_str();
+            screen.print(|| nothing_json(cluster, &why), |style| nothing_text(cluster, &why, style));
+            Ok(RollbackPlanning::Reported(Exit::Success))
+        }
+        RollbackPlanned::Choices(choices) => {
+            let again = |words: &[&str]| again::command(context, words, &session.sensitive);
+            screen.print(|| choices_json(&choices), |style| choices_text(&choices, &again, style));
+            Ok(RollbackPlanning::Reported(Exit::Error))
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! `quorate runs`: lists recorded runs with their time, user and outcome.
+
+use crate::cli::prelude::*;
+use crate::cli::records::{find_run, record, resume_command};
+use crate::session::Recorded;
+use crate::view::{RunRecord, history_json, history_text, runs_json, runs_text};
+
+/// List recorded runs, or show the steps of one run.
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(in crate::cli) struct RunsArgs {
+    #[command(subcommand)]
+    subcommand: Option<RunsCommand>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+subcommands! {
+    enum RunsCommand {
+        Show(ShowArgs),
+    }
+}
+
+impl Command for RunsArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate runs", "List what was run, when, and by whom."),
+        example("quorate runs show 20260131T101500Z-1f0a", "Show the steps of one run."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        match &self.subcommand {
+            Some(subcommand) => subcommand.run(invocation),
+            None => invocation.on_runs(&self.declared, list),
+        }
+    }
+
+    fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
+        self.subcommand.as_ref()?.candidates(line)
+    }
+
+    fn subcommand_examples(path: &str) -> &'static [Example] {
+        RunsCommand::examples(path)
+    }
+}
+
+/// Show the steps of one run.
+#[derive(Debug, Args)]
+struct ShowArgs {
+    /// The run ID. Defaults to the latest run.
+    #[arg(value_name = "ID")]
+    id: Option<String>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for ShowArgs {
+    const EXAMPLES: &[Example] =
+        &[example("quorate runs show 20260131T101500Z-1f0a", "Show a run by its ID from `runs`.")];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_runs(&self.declared, |context| show(self, context))
+    }
+
+    fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
+        Some(line.stored_ids(&self.declared)?.run_ids())
+    }
+}
+
+fn list(context: &Context) -> Result<Exit, Failure> {
+    let records = session::open_runs(context)?;
+    let recorded = records.runs().map_err(failure_of)?;
+    let to_record =
+        |run: &Recorded| RunRecord { again: Some(resume_command(context, &records, &run.id)), ..record(run) };
+    let runs: Vec<RunRecord> = recorded.iter().map(to_record).collect();
+    context.screen.print(|| runs_json(&runs), |style| runs_text(&runs, style));
+    Ok(Exit::Success)
+}
+
+fn show(args: &ShowArgs, context: &Context) -> Result<Exit, Failure> {
+    let records = session::open_runs(context)?;
+    let recorded = find_run(&records, args.id.as_deref())?;
+    let record = RunRecord { again: Some(resume_command(context, &records, &recorded.id)), ..record(&recorded) };
+    let run = recorded.run?;
+    let unexpected = records.unexpected_lines(&run.id);
+    let (plan, journal) = (run.plan.as_ref().ok(), &run.journal);
+    context.screen.print(
+        || history_json(&record, plan, (&journal.lines, journal.torn), unexpected.as_deref()),
+        |style| history_text(&record, plan, (&journal.lines, journal.torn), unexpected.as_deref(), style),
+    );
+    Ok(Exit::Success)
+}

@@ -1,0 +1,85 @@
+//! `quorate status`: shows the current state of the cluster.
+
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::{Driver, READS};
+use crate::cli::fleet::report::{self, Report};
+use crate::cli::prelude::*;
+use crate::drift::status::Status;
+use crate::session::Session;
+use crate::session::fleet::pool;
+use crate::view::fleet::{FleetCommand, Row};
+use crate::view::{active_run_text, json_line, status_json, status_text, verbose_status_text};
+
+/// Show the current status of the cluster and its members.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct StatusArgs {
+    /// Also show each member's host, raft state, disk and process.
+    #[arg(long)]
+    verbose: bool,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+    #[command(flatten)]
+    fleet: FleetOptions,
+}
+
+impl Command for StatusArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate status", "Show the current status. Exits with 2 if the cluster is unhealthy."),
+        example("quorate status -json", "Show the status as JSON."),
+        example("quorate status -all", "Show a row for each cluster of the spec."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| run(self, context))
+    }
+}
+
+fn run(args: &StatusArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return run_fleet(&args.fleet, context);
+    }
+    let session = session::open(context)?.with_short_timeout();
+    let status = runtime()?.block_on(session::observe(context, &session, async |_| check(context, &session).await))?;
+    let screen = &context.screen;
+    if let Some(run) = &status.under_way {
+        screen.warn(|style| active_run_text(run, style));
+    }
+    screen.out.write(&render(&status, screen));
+    Ok(if status.is_healthy() { Exit::Success } else { Exit::Found })
+}
+
+fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
+    let fleet = options.open(context)?;
+    let driver = Driver::of_fleet(context, options, &fleet)?;
+    let (screen, progress) = (&context.screen, driver.progress(fleet.clusters.len()));
+    let reports = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
+        let name = &selected.cluster.name;
+        progress.start(name);
+        let (session, context) = (fleet.session(selected).with_short_timeout(), driver.context_of(name, &progress));
+        let report = match driver.run(check(&context, &session)) {
+            Ok(status) => {
+                let is_routine = status.is_healthy() && screen.format == Format::Human && !screen.verbose;
+                Report::new(Row::of_status(&status), if is_routine { String::new() } else { render(&status, screen) })
+            }
+            Err(failure) => Report::of_failure(name, failure, &context, &session.sensitive),
+        };
+        report.finished(&progress, screen)
+    });
+    Ok(report::exit_of(&report::show(screen, FleetCommand::Status, reports, None)))
+}
+
+async fn check(context: &Context, session: &Session) -> Result<Status, Failure> {
+    let mut status = session::status(session).await?;
+    again::in_findings(context, &mut status.wrong, &session.sensitive);
+    Ok(status)
+}
+
+fn render(status: &Status, screen: &Screen) -> String {
+    match screen.format {
+        Format::Json => json_line(&status_json(status)),
+        Format::Human if screen.verbose => verbose_status_text(status, screen.style()),
+        Format::Human => status_text(status, screen.style()),
+    }
+}

@@ -1,0 +1,112 @@
+//! Applies an approved plan of many clusters, wave by wave.
+
+use std::time::Instant;
+
+use super::driver::{Driver, RUNS};
+use super::report::{self, Report};
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::frontend::TerminalFrontend;
+use crate::cli::screen::Format;
+use crate::cli::signals::Signals;
+use crate::cli::{again, session};
+use crate::drift::status::Role;
+use crate::journal::Ending;
+use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
+use crate::plan::model::{Kind, Plan};
+use crate::session::fleet::waves::{self, Verdict};
+use crate::session::{CommandRule, Planned, Session};
+use crate::view::fleet::{FleetCommand, Outcome, Row, resume_text};
+
+/// Runs the waves, and prints the table with `others`, the clusters that the plan does not change.
+pub(in crate::cli) fn apply(
+    driver: &Driver<'_>,
+    plan: &FleetPlan,
+    others: Vec<Row>,
+    open: impl Fn(&mut Context, &Plan) -> Result<Session, Failure> + Sync,
+) -> Result<Exit, Failure> {
+    let signals = driver.listen()?;
+    let screen = &driver.context.screen;
+    let blank_line = || screen.out.write(if screen.format == Format::Human { "\n" } else { "" });
+    blank_line();
+    let progress = driver.progress(plan.clusters.len());
+    let run = |cluster: &ClusterPlan| {
+        let name = &cluster.plan.cluster;
+        progress.start(name);
+        let mut context = driver.context_of(name, &progress);
+        let (verdict, mut report) = match open(&mut context, &cluster.plan) {
+            Ok(session) => run_one(driver, &context, session, &cluster.plan, &signals),
+            Err(failure) => {
+                // The spec could not be read, so any value may be a secret.
+                let context = Context { inputs: Vec::new(), ..context };
+                (Verdict::Unfinished, Report::of_failure(name, failure, &context, &[]))
+            }
+        };
+        (report.row.wave, report.row.version) = (cluster.wave.0, Row::of_plan(&cluster.plan).version);
+        (verdict, report.finished(&progress, screen))
+    };
+    let skip = |cluster: &ClusterPlan, why| {
+        Report::new(Row::of_skipped_plan(cluster, &why), String::new()).finished(&progress, screen)
+    };
+    let mut reports = waves::apply(&plan.clusters, driver.parallelism(RUNS), || signals.requested(), run, skip);
+    reports.extend(others.into_iter().map(|row| Report::new(row, String::new())));
+    reports.sort_by_cached_key(|report| (Wave(report.row.wave), report.row.cluster.clone()));
+    blank_line();
+    let rows = report::show(screen, FleetCommand::Apply, reports, None);
+    let is_done = rows.iter().all(|row| matches!(row.outcome, Outcome::Applied | Outcome::NoChanges));
+    if !is_done && screen.format == Format::Human {
+        let mut again = again::program(driver.context.chdir.as_deref());
+        again.words.extend(["apply".to_owned()].into_iter().chain(plan.given.iter().cloned()));
+        again.untold.clone_from(&plan.untold);
+        screen.out.write(&resume_text(&again, screen.style()));
+    }
+    let signal = signals.requested().filter(|_| !is_done);
+    Ok(signal.map_or_else(|| report::exit_of(&rows), |signal| Exit::of(&Ending::Interrupted { signal })))
+}
+
+fn run_one(
+    driver: &Driver<'_>,
+    context: &Context,
+    mut session: Session,
+    plan: &Plan,
+    signals: &Signals,
+) -> (Verdict, Report) {
+    let (started, mut has_begun) = (Instant::now(), false);
+    let ending = driver.run(async {
+        session::lock_for_run(context, &mut session, "apply")?;
+        let reporter = context.screen.reporter(None);
+        let live = session::open_saved(&session, plan, &|event| reporter.event(&event)).await.map_err(as_unapproved)?;
+        has_begun = true;
+        let terminal = TerminalFrontend::new(context, &session, None).with_signals(signals);
+        session.apply_approved(Planned { plan: plan.clone(), live }, &terminal).await
+    });
+    let verdict = match &ending {
+        Ok(Ending::Succeeded) if !plan.leaves_changes() => Verdict::Done,
+        Ok(Ending::Failed { .. }) | Err(_) if has_begun && plan.kind != Kind::Create && !is_up(driver, &session) => {
+            Verdict::Disrupted
+        }
+        _ => Verdict::Unfinished,
+    };
+    let report = match ending {
+        Ok(ending) => Report::new(Row::of_run(plan, &ending, started.elapsed()), String::new()),
+        Err(failure) => Report::of_failure(&plan.cluster, failure, context, &session.sensitive),
+    };
+    (verdict, report)
+}
+
+/// Returns whether every member is known to be serving.
+fn is_up(driver: &Driver<'_>, session: &Session) -> bool {
+    let is_serving = |role| matches!(role, Role::Leader | Role::Follower | Role::Learner);
+    driver.run(session::status(session)).is_ok_and(|status| status.members.iter().all(|member| is_serving(member.role)))
+}
+
+/// A cluster that has changed since the plan was made is not planned again, because that plan was never approved.
+fn as_unapproved(failure: Failure) -> Failure {
+    let Failure::Stale { differences, .. } = failure else { return failure };
+    Failure::hinted(
+        CommandRule::SavedPlanHolds,
+        format!("it changed after the plan was approved, so it was left alone\n{}", differences.join("\n")),
+        "run `quorate plan` to see what it needs now",
+    )
+}

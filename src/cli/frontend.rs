@@ -1,0 +1,155 @@
+//! The terminal's side of a change: it asks for approval, shows progress and receives signals.
+
+use std::cell::{Cell, OnceCell};
+
+use super::approve::{self, InterruptGuard, Request};
+use super::context::Context;
+use super::exit::Exit;
+use super::failure::{Failure, session_failure};
+use super::screen::Format;
+use super::signals::Signals;
+use super::{again, records, session};
+use crate::execute::StopSignal;
+use crate::execute::event::Event;
+use crate::plan::model::Plan;
+use crate::session::frontend::{Approval, Approver, Completed, Frontend, Progress};
+use crate::session::{Events, Planned, Ran, Session, SessionError};
+use crate::units::{MemberName, Span};
+use crate::view::{CompletedRungs, rung_text};
+
+/// Runs a command that locks the cluster, plans once, asks for approval and executes the plan. The plan is shown before
+/// a terminal is required, so that it can be previewed without one.
+pub(super) fn plan_and_run(
+    context: &Context,
+    request: &Request,
+    plan: impl AsyncFnOnce(&Session, Events<'_>) -> Result<Planned, SessionError>,
+) -> Result<Exit, Failure> {
+    session::runtime()?.block_on(async {
+        let session = session::open_locked(context, request.command)?;
+        let terminal = TerminalFrontend::new(context, &session, Some(request));
+        let planned = terminal.show_planning(async |events| plan(&session, events).await).await?;
+        Ok(Exit::of(&session.apply_once(planned, &terminal).await?))
+    })
+}
+
+pub(super) struct TerminalFrontend<'a> {
+    context: &'a Context,
+    session: &'a Session,
+    /// `None` if the plan has been approved already.
+    request: Option<&'a Request>,
+    /// Options to insert before the last argument of the command that finishes an interrupted run.
+    resume_options: &'a [String],
+    /// Handles Ctrl-C from the prompt until `signals` does.
+    interrupt_guard: Cell<Option<InterruptGuard>>,
+    signals: OnceCell<Signals>,
+}
+
+impl<'a> TerminalFrontend<'a> {
+    pub(super) fn new(context: &'a Context, session: &'a Session, request: Option<&'a Request>) -> Self {
+        Self {
+            context,
+            session,
+            request,
+            resume_options: &[],
+            interrupt_guard: Cell::new(None),
+            signals: OnceCell::new(),
+        }
+    }
+
+    /// Uses the signals of a command that runs on several clusters.
+    pub(super) fn with_signals(self, signals: &Signals) -> Self {
+        Self { signals: signals.share().into(), ..self }
+    }
+
+    pub(super) fn with_resume_options(self, resume_options: &'a [String]) -> Self {
+        Self { resume_options, ..self }
+    }
+
+    fn signals(&self) -> Result<&Signals, Failure> {
+        if let Some(signals) = self.signals.get() {
+            return Ok(signals);
+        }
+        drop(self.interrupt_guard.take());
+        let signals = Signals::listen()?;
+        Ok(self.signals.get_or_init(|| signals))
+    }
+
+    /// Prints a notice between runs.
+    fn notice(&self, text: String) {
+        let reporter = self.context.screen.reporter(None);
+        reporter.event(&Event::Notice { text });
+        reporter.close();
+    }
+}
+
+impl Approver for TerminalFrontend<'_> {
+    type Error = Failure;
+
+    fn approve(&self, plan: &Plan) -> Result<Approval, Failure> {
+        let Some(request) = self.request.filter(|request| !request.auto_approve) else {
+            return Ok(Approval::InAdvance);
+        };
+        self.interrupt_guard.set(approve::ask(self.context, plan, request, &self.session.sensitive)?);
+        Ok(Approval::AfterPrompt)
+    }
+}
+
+impl Frontend for TerminalFrontend<'_> {
+    async fn show_planning<T>(
+        &self,
+        planning: impl AsyncFnOnce(Events<'_>) -> Result<T, SessionError>,
+    ) -> Result<T, Failure> {
+        let planned = session::observe(self.context, self.session, planning).await;
+        planned.map_err(|error| session_failure(error, self.session))
+    }
+
+    async fn show_run(
+        &self,
+        plan: &Plan,
+        Completed { rungs, took }: Completed,
+        run: impl AsyncFnOnce(Events<'_>) -> Result<Ran, SessionError>,
+    ) -> Result<Ran, Failure> {
+        let mut again = again::finish(self.context, plan, &self.session.sensitive);
+        let last = again.words.pop();
+        again.words.extend(self.resume_options.iter().cloned().chain(last));
+        let reporter = self.context.screen.reporter(Some((plan, again.clone())));
+        reporter.set_completed_rungs(CompletedRungs { rungs, took });
+        let show = |event| reporter.event(&event);
+        let ran = run(&self.signals()?.for_run(self.session, (plan, &again), &show)).await;
+        // Close before an error is printed too, so that the progress display does not overwrite it.
+        reporter.close();
+        let ran = ran.map_err(|error| session_failure(error, self.session))?;
+        records::finish(self.context, self.session, &ran, &reporter, again);
+        Ok(ran)
+    }
+
+    fn report(&self, progress: Progress<'_>) {
+        let screen = &self.context.screen;
+        match progress {
+            Progress::NextRung(plan) if screen.format == Format::Human && !screen.verbose => {
+                screen.out.write(&rung_text(plan, screen.style()));
+            }
+            Progress::Planned(plan) | Progress::NextRung(plan) => screen.show_plan(plan),
+            Progress::BaselineAccepted(members) => self.notice(format!(
+                "the startup options of {} changed since they were last approved, and are now the drift baseline",
+                members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
+            )),
+            Progress::RunEnded => {
+                if let Some(signals) = self.signals.get() {
+                    signals.end_run_of(&self.session.cluster.name);
+                }
+            }
+            Progress::Soaking { next, duration } => {
+                self.notice(format!("the rung to {next} starts in {duration} (rung_soak)"));
+            }
+            Progress::Finished { goal, completed } => {
+                let took = Span::from_secs(completed.took.as_secs());
+                self.notice(format!("completed {} rungs to {goal} in {took}", completed.rungs));
+            }
+        }
+    }
+
+    fn stop_signal(&self) -> Result<StopSignal, Failure> {
+        Ok(self.signals()?.stop())
+    }
+}

@@ -1,0 +1,77 @@
+//! The path of every change to a cluster: plan, approve, execute.
+
+use crate::execute::StopSignal;
+use crate::journal::Ending;
+use crate::plan::model::{Kind, Plan};
+use crate::session::frontend::{ApplyError, Approval, Approver, Completed, Frontend, Progress};
+use crate::session::upgrade_path::stop_at;
+use crate::session::{Events, Live, Planned, Session};
+use crate::units::MemberName;
+
+impl Session {
+    /// Plans what the spec declares, asks for approval once, and executes the plan and its later rungs.
+    pub(crate) async fn apply<F: Frontend>(&self, replace: &[MemberName], frontend: &F) -> Result<Ending, F::Error> {
+        let mut planned = self.plan_declared(replace, frontend).await?;
+        stop_at(&mut planned.plan, self.until)?;
+        frontend.report(Progress::Planned(&planned.plan));
+        if planned.plan.is_empty() && planned.plan.later.is_empty() {
+            let changed = self.accept_baseline(&planned.live);
+            if !changed.is_empty() {
+                frontend.report(Progress::BaselineAccepted(&changed));
+            }
+        }
+        self.obtain_approval(&planned, frontend).await?;
+        self.apply_approved(planned, frontend).await
+    }
+
+    /// Asks for approval of a plan that has no later rungs, such as a restart or a rollback, and executes it.
+    pub(crate) async fn apply_once<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
+        frontend.report(Progress::Planned(&planned.plan));
+        if planned.plan.is_empty() {
+            return Ok(Ending::Succeeded);
+        }
+        self.obtain_approval(&planned, frontend).await?;
+        self.run_plan(&planned.plan, planned.live, Completed::default(), frontend.stop_signal()?, frontend).await
+    }
+
+    pub(super) async fn plan_declared<F: Frontend>(
+        &self,
+        replace: &[MemberName],
+        frontend: &F,
+    ) -> Result<Planned, F::Error> {
+        frontend.show_planning(async |events| self.plan_replacing(replace, events).await).await
+    }
+
+    async fn obtain_approval<A: Approver>(
+        &self,
+        Planned { plan, live }: &Planned,
+        approver: &A,
+    ) -> Result<(), A::Error> {
+        if plan.is_empty() || approver.approve(plan)? == Approval::InAdvance {
+            return Ok(());
+        }
+        let differences = self.changed_since(plan, live).await;
+        if differences.is_empty() { Ok(()) } else { Err(ApplyError::Changed(differences).into()) }
+    }
+
+    /// Executes one approved plan, and closes its connections.
+    pub(super) async fn run_plan<F: Frontend>(
+        &self,
+        plan: &Plan,
+        live: Live,
+        completed: Completed,
+        stop: StopSignal,
+        frontend: &F,
+    ) -> Result<Ending, F::Error> {
+        let run = async |events: Events<'_>| {
+            let ran = match plan.kind {
+                Kind::Restore => self.execute_restore(plan, &live, stop, events).await,
+                _ => self.execute(plan, &live, stop, events).await,
+            };
+            frontend.report(Progress::RunEnded);
+            live.close().await;
+            ran
+        };
+        Ok(frontend.show_run(plan, completed, run).await?.ending)
+    }
+}
