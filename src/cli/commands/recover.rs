@@ -30,9 +30,18 @@ impl Command for RecoverArgs {
         let lost = self.lost.iter().map(|name| format!("-lost={name}"));
         let request = Request::new("recover", from.chain(lost), &self.run);
         invocation.on_spec(&self.run.declared, |context| {
-            plan_and_run(context, &request, async |session, events| {
-                session.plan_recovery(self.from.clone(), self.lost.clone(), events).await
-            })
+            loop {
+                let mut moves_back = false;
+                let exit = plan_and_run(context, &request, async |session, events| {
+                    let planned = session.plan_recovery(self.from.clone(), self.lost.clone(), events).await?;
+                    moves_back = planned.plan.moves_back().is_some();
+                    Ok(planned)
+                })?;
+                // The recovery itself is planned once the data is back in place.
+                if !moves_back || exit != Exit::Success {
+                    return Ok(exit);
+                }
+            }
         })
     }
 }
