@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::builders::*;
-use crate::observe::inventory::Observed;
+use crate::observe::inventory::{Device, Observed};
 use crate::observe::options::Sources;
 use crate::observe::settings::{SettingsFile, SettingsKind};
 use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusal};
@@ -419,7 +419,9 @@ fn every_join_is_tried_before_anything_changes() {
 
 #[test]
 fn a_member_without_disk_space_for_the_data_is_not_removed() {
-    let full = healthy("3.5.33").managed().down("m3").facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
+    let full = healthy("3.5.33").managed().down("m3").facts("m3", |facts| {
+        (facts.data_dir.free, facts.data_dir.device) = (Bytes::mebi(100), Some(Device(0x803)));
+    });
     assert_eq!(full.rules_against(&["m3"]), ["disk-data"]);
 }
 
