@@ -27,11 +27,22 @@ pub(crate) fn fatal_message(log: &[String]) -> Option<String> {
     let line = newest(|line| LogLevel::from_line(line) == LogLevel::Critical)
         .or_else(|| newest(|line| RUNTIME_ERRORS.iter().any(|start| line.starts_with(start))))
         .or_else(|| newest(|line| LAST_WARNINGS.iter().any(|text| line.contains(text))))?;
-    Some(match serde_json::from_str::<Map<String, Value>>(line) {
+    Some(message_of(line))
+}
+
+/// If a joining member has exited because no peer gave it the member list, returns the error of its last request.
+pub(crate) fn peer_error(log: &[String]) -> Option<String> {
+    let fatal = fatal_message(log).filter(|fatal| fatal.contains("cannot fetch cluster info from peer urls"))?;
+    let request = log.iter().rev().find(|line| line.contains(" get cluster response"));
+    Some(request.map_or(fatal, |line| message_of(line)))
+}
+
+fn message_of(line: &str) -> String {
+    match serde_json::from_str::<Map<String, Value>>(line) {
         Ok(fields) => from_fields(&fields),
         // Older versions log `DATE TIME C | package: message`.
-        Err(_) => line.split_once(" | ").map_or(line.as_str(), |(_, message)| message).to_owned(),
-    })
+        Err(_) => line.split_once(" | ").map_or(line, |(_, message)| message).to_owned(),
+    }
 }
 
 fn from_fields(fields: &Map<String, Value>) -> String {
@@ -63,6 +74,20 @@ mod tests {
         let panic = r#"{"level":"panic","msg":"failed to recover v3 backend","error":"no\u001b[1m snapshot file"}"#;
         let expected = "failed to recover v3 backend: no [1m snapshot file";
         assert_eq!(message(&[panic, "panic: failed to recover v3 backend", "main.go:1 +0x1ef"]).unwrap(), expected);
+    }
+
+    #[test]
+    fn only_a_member_that_no_peer_has_answered_has_a_peer_error() {
+        let request = r#"{"level":"warn","msg":"failed to get cluster response","error":"tls: bad certificate"}"#;
+        let after = |error: &str| {
+            peer_error(&[
+                request.to_owned(),
+                format!(r#"{{"level":"fatal","msg":"discovery failed","error":"{error}"}}"#),
+            ])
+        };
+        let error = after("cannot fetch cluster info from peer urls: could not retrieve cluster information");
+        assert_eq!(error.unwrap(), "failed to get cluster response: tls: bad certificate");
+        assert_eq!(after("error validating peerURLs: member count is unequal"), None);
     }
 
     #[test]

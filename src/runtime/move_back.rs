@@ -24,7 +24,8 @@ pub(crate) enum Aside<'a> {
 /// Returns the newest run that has moved the member's data aside. `files` are those of
 /// [`MemberRuntime::own_files`](super::MemberRuntime::own_files).
 pub(crate) async fn find_retired(host: &Host, site: &Site, files: &[String]) -> Result<Option<String>, RuntimeError> {
-    let args: Vec<&str> = std::iter::once(&site.data_dir).chain(files).map(String::as_str).collect();
+    let mut args = vec![&site.data_dir, site.wal_dir.as_deref().unwrap_or_default()];
+    args.extend(files.iter().map(String::as_str));
     let response = run_script(host, scripts::FIND_RETIRED, &args, MARGIN).await?;
     Ok(response.get("run").and_then(|run| check_id(run).ok()).map(str::to_owned))
 }

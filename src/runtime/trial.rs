@@ -28,6 +28,10 @@ pub struct Trial {
     /// Start on a copy of the member's data, in a network of its own, instead of on an empty directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub copies_data: bool,
+    /// More arguments for a second start, which asks the real peers for their member list and then exits. That proves that they
+    /// and the member accept each other's certificates.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub contact: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

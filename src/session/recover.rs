@@ -31,14 +31,22 @@ impl Session {
         &self,
         from: Option<MemberName>,
         lost: Vec<MemberName>,
+        has_moved_back: bool,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
         let mut live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
-        let mut request =
-            Request { from, lost, logs, forced: self.forced_member(), verdicts: BTreeMap::new(), retired };
+        let mut request = Request {
+            from,
+            lost,
+            logs,
+            forced: self.forced_member(),
+            verdicts: BTreeMap::new(),
+            retired,
+            has_moved_back,
+        };
         let (creation, mut is_fetched) = (self.creation(), false);
         loop {
             let (releases, missing_releases) = (&live.found.pins(), &live.found.missing);

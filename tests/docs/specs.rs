@@ -79,7 +79,7 @@ fn hcl(page: &Page) -> Vec<Code> {
 #[test]
 fn every_spec_in_the_documents_is_valid() {
     let dir = copy_of(&crate::pages::root().join("examples/inventory"));
-    for name in ["-out=ca", "-out=new-ca"] {
+    for name in ["-out=ca", "-out=new-ca", "-out=peer-ca"] {
         let init = Command::new(env!("CARGO_BIN_EXE_quorate")).current_dir(&dir).args(["cert", "init", name]).output();
         assert!(init.unwrap().status.success());
     }

@@ -79,7 +79,7 @@ log "bad-flag-value" {
   class   = "trouble"
   regex   = "invalid value \"[^\"]*\" for flag|error verifying flags|failed to verify flags|is removed in v3[.]5"
   cause   = "options-accepted"
-  what    = "This version does not accept the value of an option."
+  what    = "etcd rejects the value of an option, or cannot open the file that it names."
   sources = ["observed 3.4.23, 3.5.30"]
 }
 

@@ -30,10 +30,11 @@ impl Command for RecoverArgs {
         let lost = self.lost.iter().map(|name| format!("-lost={name}"));
         let request = Request::new("recover", from.chain(lost), &self.run);
         invocation.on_spec(&self.run.declared, |context| {
+            let mut moves_back = false;
             loop {
-                let mut moves_back = false;
                 let exit = plan_and_run(context, &request, async |session, events| {
-                    let planned = session.plan_recovery(self.from.clone(), self.lost.clone(), events).await?;
+                    let planned =
+                        session.plan_recovery(self.from.clone(), self.lost.clone(), moves_back, events).await?;
                     moves_back = planned.plan.moves_back().is_some();
                     Ok(planned)
                 })?;

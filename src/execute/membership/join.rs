@@ -13,6 +13,7 @@ use crate::execute::member::{describe_death, with_fatal_message};
 use crate::execute::observer::Observer;
 use crate::execute::{ExecuteError, nudge};
 use crate::journal::{Detail, EffectResult};
+use crate::knowledge::peer_error;
 use crate::observe::inventory::ListedMember;
 use crate::plan::model::{Gate, Joining, Kind};
 use crate::runtime::{Digest, LogCursor, MemberNow, StartOutcome, Trial, TrialOutcome};
@@ -24,19 +25,15 @@ impl Task<'_, '_> {
     pub(super) async fn trial(&self, trial: &Trial, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
         let (member, name, performer) = (self.member()?, self.name, self.performer);
         let (timeout, create) = (performer.world.cluster.rollout.ready_timeout, performer.plan.creation_of(name));
-        let outcome = match &trial.program {
-            Some(program) => {
-                if let Some((certificates, create)) =
-                    performer.world.certificates.zip(create.filter(|_| member.facts.is_none()))
-                {
-                    certificates.provision(performer.run, create).await?;
-                }
-                member.host.try_program(member.site, (trial, program), timeout.duration()).await?
-            }
-            None => member.runtime.try_start(trial, timeout.duration()).await?,
-        };
-        let (reason, log) = match outcome {
-            TrialOutcome::Served => return Ok(done(Detail::Nothing)),
+        let creates = create.filter(|_| trial.program.is_some() && member.facts.is_none());
+        if let Some((certificates, create)) = performer.world.certificates.zip(creates) {
+            certificates.provision(performer.run, create).await?;
+        }
+        let (reason, log) = match self.try_start(trial).await? {
+            TrialOutcome::Served => match self.rejection_by_peers(trial).await? {
+                Some(failure) => failure,
+                None => return Ok(done(Detail::Nothing)),
+            },
             TrialOutcome::Exited { log } => (with_fatal_message(format!("{name} exits in a trial start"), &log), log),
             TrialOutcome::TimedOut { log } => (format!("{name} does not serve within {timeout} of a trial start"), log),
             TrialOutcome::NotIsolated => return Err(ExecuteError::WrongStep { step: self.step.id }),
@@ -52,6 +49,25 @@ impl Task<'_, '_> {
             todo.push(format!("or, to recover without {name} for now, set state = \"absent\" in its block"));
         }
         Ok(EffectResult::Failed { reason, log, todo, cause: None })
+    }
+
+    async fn try_start(&self, trial: &Trial) -> Result<TrialOutcome, ExecuteError> {
+        let (member, timeout) = (self.member()?, self.performer.world.cluster.rollout.ready_timeout.duration());
+        Ok(match &trial.program {
+            Some(program) => member.host.try_program(member.site, (trial, program), timeout).await?,
+            None => member.runtime.try_start(trial, timeout).await?,
+        })
+    }
+
+    /// Makes the trial's second start, and returns the reason and the log if no peer has answered it.
+    async fn rejection_by_peers(&self, trial: &Trial) -> Result<Option<(String, Vec<String>)>, ExecuteError> {
+        if trial.contact.is_empty() {
+            return Ok(None);
+        }
+        let second = Trial { arguments: [trial.arguments.as_slice(), &trial.contact].concat(), ..trial.clone() };
+        let TrialOutcome::Exited { log } = self.try_start(&second).await? else { return Ok(None) };
+        Ok(peer_error(&log)
+            .map(|error| (format!("{} cannot reach any peer in a trial start: {error}", self.name), log)))
     }
 
     /// Returns the member's entry in the list of any peer.

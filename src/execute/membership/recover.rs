@@ -188,28 +188,35 @@ impl Task<'_, '_> {
             }
             observer.forget(name);
             match self.resume_one(name, *suspension).await {
-                Ok(true) => started.push(name.as_str()),
-                Ok(false) => {}
+                Ok(Some(StartOutcome::Running(_))) => started.push(name.as_str()),
+                Ok(Some(StartOutcome::Died(_))) => {
+                    add_to_reason(failure, &format!("{name} is down, because it exits when it is started again"))
+                }
+                Ok(None) => {}
                 Err(error) => add_to_reason(failure, &format!("starting {name} again also failed: {error}")),
             }
         }
         let started =
             if started.is_empty() { String::new() } else { format!(", and {} started again", listed(started)) };
-        add_to_reason(failure, &format!("no data was moved aside{started}"));
+        add_to_reason(failure, &format!("the other members keep their data{started}"));
     }
 
-    /// Returns whether the member runs. Without quorum it does not get ready, so that is not awaited.
-    async fn resume_one(&self, name: &MemberName, suspension: Suspension) -> Result<bool, ExecuteError> {
+    /// Returns how its start ended, if it is one that ran. Without quorum it does not get ready, so that is not awaited.
+    async fn resume_one(
+        &self,
+        name: &MemberName,
+        suspension: Suspension,
+    ) -> Result<Option<StartOutcome>, ExecuteError> {
         let member = self.performer.world.member(name)?;
         let paths = DataPaths { data: &member.site.data_dir, wal: member.site.wal_dir.as_deref() };
         if suspension == Suspension::default() || !member.host.inspect_data(paths, self.performer.run).await?.holds_data
         {
-            return Ok(false);
+            return Ok(None);
         }
         if suspension.enables_again {
             member.runtime.enable().await?;
         }
-        Ok(suspension.starts_again && matches!(member.runtime.start(START_WATCH).await?, StartOutcome::Running(_)))
+        Ok(if suspension.starts_again { Some(member.runtime.start(START_WATCH).await?) } else { None })
     }
 
     /// Restarts the member with its own configuration, so that not even its process keeps the option.

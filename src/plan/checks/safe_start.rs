@@ -151,7 +151,11 @@ fn check_wal_present(member: &SurveyedMember<'_>, findings: &mut Findings) {
             seen: format!("{} has data in {}, but no WAL in {wal_path}", member.view.name, data.path),
             must: "a member must start with the WAL that belongs to its data, or it starts a new WAL and a new cluster"
                 .to_owned(),
-            fix: "check that the WAL disk is mounted. If the WAL is lost, run `quorate restore BACKUP`".to_owned(),
+            fix: format!(
+                "check that the WAL disk is mounted. If the WAL is lost and the others have quorum, run `quorate apply \
+                 -replace={}`. If they do not, run `quorate recover`",
+                member.view.name
+            ),
         },
         None,
     );

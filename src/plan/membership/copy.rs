@@ -6,6 +6,7 @@ use super::derive::{Model, replace_word};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{MemberFacts, OptionSource};
 use crate::observe::settings::{SettingsFile, SettingsKind};
+use crate::plan::steps::settings::at_start;
 use crate::runtime::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::settings::{self, RequiredOptions};
 use crate::spec::model::Member;
@@ -54,8 +55,9 @@ pub fn copy_service(
     units: (&str, &str),
     knowledge: &Knowledge,
 ) -> Result<CopiedService, Obstacle> {
-    let facts = model.facts;
-    check_is_complete(facts)?;
+    // A member that has rejoined still runs with the options of that start, which are in none of its files.
+    let facts = &*at_start(model.facts);
+    check_is_complete(model.facts)?;
     let declared = changed_options(facts, spec);
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let rewrite = settings::rewrite(&editable(facts), (Some(model.version), &spec.version), &wanted, knowledge);

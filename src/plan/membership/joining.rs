@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::changes::{Change, Changes};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
-use super::{only, trial};
+use super::{Purpose, only, trial};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{HostFacts, MemberFacts, OptionSource};
 use crate::plan::checks::findings::{Findings, RefusalText};
@@ -44,7 +44,7 @@ type Peers = Vec<(MemberName, String)>;
 pub fn prepare(
     input: &Input<'_>,
     changes: &Changes<'_>,
-    pins: &BTreeMap<String, &ReleasePin>,
+    (pins, purpose): (&BTreeMap<String, &ReleasePin>, Purpose<'_>),
     findings: &mut Findings,
 ) -> Joiners {
     let kept = changes.kept.iter().map(|member| (&member.view.name, member.entry_in(changes.list)));
@@ -53,6 +53,8 @@ pub fn prepare(
     for (name, entry) in kept.chain(up) {
         peers.extend(entry.iter().flat_map(|entry| &entry.peer_urls).map(|url| (name.clone(), url.clone())));
     }
+    // The trials of a recovery come before any member serves.
+    let serving = if matches!(purpose, Purpose::Apply) { peers.clone() } else { Peers::new() };
     let mut joiners = BTreeMap::new();
     for change in changes.joining() {
         peers.retain(|(name, _)| name != change.name());
@@ -71,7 +73,8 @@ pub fn prepare(
             }
             (Some(host), _) => created(input, changes, (change, host), (&peers, pins), findings),
         };
-        let Some(joiner) = joiner else { continue };
+        let Some(mut joiner) = joiner else { continue };
+        joiner.trial.contact = trial::contact(change.name(), &serving);
         if let Some((other, url)) = peers.iter().find(|(_, url)| joiner.peer_urls.contains(url)) {
             refuse(change, format!("{other} already has the peer URL {url}"), "set another `peer_url`", findings);
         }
@@ -128,6 +131,9 @@ fn created(
     .pop()?;
     check_no_secret(change, &action.args, findings);
     let copies = !whole.cluster.runtime.is_managed() && !whole.cluster.runtime.uses_images();
+    if copies {
+        check_instance(whole, change, host, findings);
+    }
     let trial_of_copy = if copies { copy_files(whole, change.declared, &mut action, findings) } else { None };
     let wal_dir = action.spec.site().ok().and_then(|site| site.wal_dir);
     let urls = |option: &str, default: &Vec<String>| {
@@ -174,6 +180,19 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
             findings.warn(PlanRule::MemberFiles, Some(name), text, None);
             None
         }
+    }
+}
+
+/// Refuses the unit of another member, if each member is an instance of a template under its own name.
+fn check_instance(input: &Input<'_>, change: &Change<'_>, host: &HostFacts, findings: &mut Findings) {
+    let Some(unit) = host.service().and_then(|service| service.unit_name()) else { return };
+    let Some((template, instance)) = unit.trim_end_matches(".service").split_once('@') else { return };
+    let units = input.inventory.members.iter().filter_map(|view| view.host.known()?.service()?.unit_name());
+    let is_of_other =
+        input.inventory.members.iter().any(|it| it.name != *change.name() && it.name.as_str() == instance);
+    if is_of_other && units.into_iter().any(|other| other != unit) {
+        let fix = format!("set unit = \"{template}@{}.service\" in its block", change.name());
+        refuse(change, format!("its unit would be {unit}, which is named after another member"), &fix, findings);
     }
 }
 

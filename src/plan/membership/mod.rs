@@ -97,7 +97,7 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) 
     let hosts = only(input.inventory, needs_release);
     let running = Input { cluster: &kept_cluster, inventory: &hosts, ..*input };
     let pins = releases::pins(&running, &Survey::from_inventory(&hosts), &mut findings);
-    let joiners = joining::prepare(input, changes, &pins, &mut findings);
+    let joiners = joining::prepare(input, changes, (&pins, purpose), &mut findings);
     let db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();
     disk_space::check_joins(changes.joining().map(|change| &change.member), db_size.unwrap_or_default(), &mut findings);
     if !findings.refusals.is_empty() {

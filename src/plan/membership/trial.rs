@@ -1,5 +1,5 @@
 //! Decides how a member is started for a trial. It gets the arguments of its real start, and then those that keep it away
-//! from the member's ports, peers and log files.
+//! from the member's ports and peers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,8 +45,11 @@ impl Existing<'_> {
             arguments = all.map(|argument| with_host_paths(&argument, container)).collect();
         }
         arguments.extend(last(&options));
+        if facts.container.is_none() {
+            arguments.extend(with_log_files(&options));
+        }
         let unsupported_arch = self.knowledge.features(self.version).unsupported_arch(self.arch).map(str::to_owned);
-        Trial { program: None, arguments, unsupported_arch, copies_data }
+        Trial { program: None, arguments, unsupported_arch, copies_data, contact: Vec::new() }
     }
 }
 
@@ -58,6 +61,7 @@ pub fn of_new_member(create: &CreateAction) -> Trial {
         arguments: [create.args.clone(), alone(&create.member, &options_of(create))].concat(),
         unsupported_arch: create.spec.environment.get("ETCD_UNSUPPORTED_ARCH").cloned(),
         copies_data: false,
+        contact: Vec::new(),
     }
 }
 
@@ -67,8 +71,25 @@ pub fn of_copied_service(create: &CreateAction, has_config_file: bool) -> Trial 
     if has_config_file {
         arguments.extend(create.args.iter().cloned().chain(["--config-file=".to_owned()]));
     }
-    arguments.extend(alone(&create.member, &options_of(create)));
-    Trial { program: None, arguments, unsupported_arch: None, copies_data: false }
+    let options = options_of(create);
+    arguments.extend(alone(&create.member, &options).into_iter().chain(with_log_files(&options)));
+    Trial { program: None, arguments, unsupported_arch: None, copies_data: false, contact: Vec::new() }
+}
+
+/// Returns the arguments of [`Trial::contact`], or none if the peers do not use TLS. The member advertises a URL that no member
+/// list can have, so it never joins.
+pub fn contact(name: &MemberName, peers: &[(MemberName, String)]) -> Vec<String> {
+    const UNLISTED: &str = "https://127.0.0.1:0";
+    let others = || peers.iter().filter(|(other, _)| other != name);
+    if !others().any(|(_, url)| url.starts_with("https:")) {
+        return Vec::new();
+    }
+    let others: Vec<String> = others().map(|(other, url)| format!("{other}={url}")).collect();
+    vec![
+        format!("--initial-advertise-peer-urls={UNLISTED}"),
+        format!("--initial-cluster={name}={UNLISTED},{}", others.join(",")),
+        "--initial-cluster-state=existing".to_owned(),
+    ]
 }
 
 fn options_of(create: &CreateAction) -> Options<'_> {
@@ -114,6 +135,13 @@ fn apart(options: &Options<'_>, address: impl Fn(&str) -> String) -> Vec<String>
     let logging = logging.into_iter().filter(|(option, _)| options.contains_key(option));
     changed.extend(logging.map(|(option, value)| (option, value.to_owned())));
     changed.into_iter().map(|(option, value)| format!("--{option}={value}")).collect()
+}
+
+/// Returns the argument that also logs to the member's files, because etcd exits if it cannot open one. With rotation it does not.
+fn with_log_files(options: &Options<'_>) -> Option<String> {
+    let outputs = options.get("log-outputs").filter(|_| options.get("enable-log-rotation") != Some(&"true"))?;
+    let files: Vec<&str> = outputs.split(',').filter(|output| output.starts_with('/')).collect();
+    (!files.is_empty()).then(|| format!("--log-outputs={},stderr", files.join(",")))
 }
 
 /// Maps the container's paths in an argument to the host, also in a list such as that of `auth-token`.

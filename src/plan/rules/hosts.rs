@@ -148,7 +148,7 @@ pub(super) const LOG_THERE: Rule = check(
     "log-there",
     "A member that has data must also have its write-ahead log (WAL).",
     "Without it, such as when the WAL disk is not mounted, the member starts a new log and with it a new cluster.",
-    "Mount the WAL disk. If the WAL is lost, restore a backup.",
+    "Mount the WAL disk. If the WAL is lost, replace the member, or run `quorate recover` if quorum is lost too.",
 );
 
 pub(super) const MEMBER_BINARY: Rule = check(

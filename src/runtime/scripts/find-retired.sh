@@ -1,9 +1,10 @@
-# Reports the newest run that has moved a member's data aside. Arguments: DATA [FILE...], where a FILE may be a directory that
-# was moved with DATA in it.
+# Reports the newest run that has moved a member's database aside together with its WAL. Arguments: DATA WAL [FILE...], where a FILE
+# may be a directory that was moved with DATA in it.
 main() {
     data=$1
     real=$(readlink -f -- "$data" 2>/dev/null) || real=$data
-    shift
+    wal=${2:+$(readlink -f -- "$2" 2>/dev/null)}
+    shift 2
     {
         runs_with "$real" /member
         runs_with "$real/member" ''
@@ -20,7 +21,8 @@ runs_with() ( # PATH MEMBER-DIR
     for aside in "$1".quorate-replaced-*; do
         id=${aside##*.quorate-replaced-}
         case $id in *.*) continue ;; esac
-        [ ! -f "$aside$2/snap/db" ] || printf '%s\n' "$id"
+        [ -f "$aside$2/snap/db" ] || continue
+        [ -z "$(find "$aside" ${wal:+"$wal.quorate-replaced-$id"} -name '*.wal' 2>/dev/null)" ] || printf '%s\n' "$id"
     done
 )
 main "$@" </dev/null

@@ -15,7 +15,7 @@ open_trial() { # DATA WAL COPY ACCOUNT
         "$1"/*) trial_wal=$trial/wal ;;
         *)
             # This refuses a WAL directory that could not be moved aside.
-            [ "$3" = yes ] || unit_of_wal "$2"
+            [ "$3" = yes ] || [ ! -d "${2%/*}/" ] || unit_of_wal "$2"
             trial_wal=$2.quorate-trial-$nonce
             ;;
     esac

@@ -25,13 +25,13 @@ is_whole() {
 ctl h1 put key value
 
 log "a member that would not start stays in the member list"
-list=$(ctl h1 member list)
+listed=$(ctl h1 member list)
 lose_data h2
 printf '[Service]\nLimitFSIZE=1M\n' | drop_in h2
 run_expect 1 quorate apply -auto-approve -replace=h2
 assert_contains "$OUT$ERR" "h2 exits in a trial start"
 assert_contains "$OUT$ERR" "file too large"
-assert_eq "$(ctl h1 member list)" "$list" "the member list"
+assert_eq "$(ctl h1 member list)" "$listed" "the member list"
 
 log "a start that fails after its trial is reported with etcd's fatal line"
 printf '[Service]\nRestart=always\nRestartSec=0\nStartLimitInterval=0\nExecStartPre=/bin/mkdir -p /var/lib/etcd/member/snap/db\n' | drop_in h2
@@ -61,7 +61,7 @@ lose_data h2
 on_host h1 systemctl stop etcd
 printf '[Service]\nExecStartPre=/bin/false\n' | drop_in h1
 run_expect 1 quorate recover -from=h1 -auto-approve
-assert_contains "$OUT$ERR" "no data was moved aside, and h3 started again"
+assert_contains "$OUT$ERR" "keep their data, and h3 started again"
 assert_eq "$(on_host h1 systemctl is-enabled etcd) $(on_host h3 systemctl is-enabled etcd)" "enabled enabled"
 on_host h3 pidof etcd
 drop_in h1 </dev/null

@@ -15,10 +15,10 @@ declare_members "m2 m3 m4" m1
 log "the plan begins with the endpoints"
 run_expect 0 "$QUORATE" -chdir="$SPEC" plan
 echo "$OUT"
-first=$(sed '/member m[14]/,$d' <<<"$OUT" | xargs)
+first=$(sed '/+ member/,$d' <<<"$OUT" | tr -s ' \n' ' ')
 assert_contains "$first" "clients lose $(endpoint m1)"
 assert_contains "$first" "$(for member in m2 m3 m4; do endpoint "$member"; done | sort | paste -sd,)"
-assert_contains "$first" "hold_before = remove"
+assert_contains "$first" 'hold_before = "remove"'
 
 log "the run pauses after the addition"
 run_expect 0 quorate apply -auto-approve -var hold_before=remove

@@ -24,7 +24,7 @@ stop_all() {
   for member in m1 m2 m3; do stop_manually "$member" KILL; done
 }
 data_of() { (cd "$SPEC/members/$1/data" && find member -type f ! -name '*.tmp' -exec cksum {} + | sort -k 3); }
-truncate_database() { truncate -s 16384 "$SPEC/members/$1/data/member/snap/db"; }
+truncate_database() { truncate -s 8192 "$SPEC/members/$1/data/member/snap/db"; }
 
 log "a forced start that fails is undone"
 put_everywhere first
@@ -39,7 +39,7 @@ wait_for 20 "the port is taken" curl -fso /dev/null "http://127.0.0.1:$port/"
 before=$(data_of m1 && data_of m2)
 run_expect 1 quorate recover -from=m2 -auto-approve
 assert_contains "$OUT$ERR" "address already in use"
-assert_contains "$OUT$ERR" "no data was moved aside, and m3 started again"
+assert_contains "$OUT$ERR" "keep their data, and m3 started again"
 assert_eq "$(data_of m1 && data_of m2)" "$before" "the data of m1 and m2"
 assert_eq "$(running | awk -F/ '{ print $(NF - 1) }' | xargs)" m3 "running members"
 stop_child "$squatter"

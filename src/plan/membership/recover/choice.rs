@@ -52,7 +52,7 @@ pub fn choose<'a>(
         Some(Choice::Unproven(it.name().clone(), proof))
     };
     let Some(chosen) = candidates.chosen(request) else {
-        let from = request.from.as_ref().filter(|name| !request.lost.contains(name));
+        let from = request.from.as_ref().filter(|name| !request.lost.contains(name) && !request.has_moved_back);
         let retired = from.and_then(|name| request.retired.get_key_value(name));
         // Data that was moved aside may be of any age, so it is used only if there is no other.
         let choice = retired.and_then(|(name, run)| match candidates.usable.first() {

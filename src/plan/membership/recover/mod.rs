@@ -44,6 +44,8 @@ pub(crate) struct Request {
     pub verdicts: BTreeMap<MemberName, Verdict>,
     /// The newest run that has moved each member's data aside.
     pub retired: BTreeMap<MemberName, String>,
+    /// This command has moved data back. If that fails its proof, only the user may fall back to older data.
+    pub has_moved_back: bool,
 }
 
 #[derive(Debug)]
