@@ -332,7 +332,8 @@ pub const RULES: &[Rule] = &[
         "Every declared member is running.",
         "Each member that is down reduces the number of failures that the cluster can tolerate.",
         "Check the member's log for why it exited. If it has its data and is in the cluster's member list, `quorate \
-         apply` starts it.",
+         apply` starts it. If its data is damaged or lost, run `quorate apply -replace=NAME`, or `quorate recover` if that is \
+         so on a majority.",
     ),
     rule(
         "one-version",

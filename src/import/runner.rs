@@ -231,7 +231,10 @@ pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, requ
         let ended = facts.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
         return Advised::new(
             format!("{host}: {unit} is not running{ended}"),
-            format!("run `systemctl start {unit}` there, then import again"),
+            format!(
+                "run `systemctl start {unit}` there, then import again. If a majority cannot start, write the spec by hand and \
+                 run `quorate recover`"
+            ),
         )
         .pack();
     }

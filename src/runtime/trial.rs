@@ -9,7 +9,7 @@ use super::move_back::COPY_DEADLINE;
 use super::response::run_script;
 use super::scripts::{self, Text};
 use super::service::{LAST_LINES, MARGIN};
-use super::site::check_path;
+use super::site::{Service, check_path};
 use super::{RuntimeError, Site};
 use crate::host::Host;
 
@@ -91,7 +91,8 @@ pub(super) async fn try_program(
     timeout: Duration,
 ) -> Result<TrialOutcome, RuntimeError> {
     let (binary, account) = (check_path("binary", &program.binary)?, program.account.as_deref().unwrap_or_default());
-    trial
-        .run((host, site), scripts::TRY_PROGRAM, (&[account, "", trial.arch(), &binary], &trial.arguments), timeout)
-        .await
+    // The paths of a plain process may be relative to its directory.
+    let home = if let Service::Process { dir } = &site.service { dir.as_str() } else { "" };
+    let own = [account, home, trial.arch(), &binary];
+    trial.run((host, site), scripts::TRY_PROGRAM, (&own, &trial.arguments), timeout).await
 }

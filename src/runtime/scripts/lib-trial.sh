@@ -65,15 +65,15 @@ require_own_network() {
     finish ok
 }
 
-# Runs a trial without a service manager. HOME is the working directory, and may have a file `env` with variables.
+# Runs a trial without a service manager. HOME is the working directory if it exists. A BINARY in it gets the variables of its `env`.
 try_program() { # DATA WAL COPY SECONDS LINES ACCOUNT HOME ARCH BINARY ARGUMENT...
     data=$1 wal=$2 copies=$3 seconds=$4 lines=$5 account=$6 home=$7 arch=$8
     shift 8
     open_trial "$data" "$wal" "$copies" "$account"
     # shellcheck disable=SC2016 # the inner shells expand these
     set -- env -i "PATH=$PATH" ${arch:+"ETCD_UNSUPPORTED_ARCH=$arch"} sh -c '
-        cd "${0:-/}" || exit
-        [ -z "$0" ] || [ ! -f env ] || while IFS= read -r word || [ -n "$word" ]; do
+        cd "${0:-/}" 2>/dev/null || cd /
+        [ "$1" != "$0/etcd" ] || [ ! -f env ] || while IFS= read -r word || [ -n "$word" ]; do
             case $word in [A-Za-z_]*=*) command export "$word" ;; esac
         done <env
         exec "$@"' "$home" "$@" "--data-dir=$trial" ${trial_wal:+"--wal-dir=$trial_wal"}
