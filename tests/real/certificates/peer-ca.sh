@@ -102,7 +102,7 @@ run_expect 1 quorate recover -auto-approve -from=m1
 assert_contains "$OUT$ERR" "(ca-separation)"
 declare_ca clients "$(peer_block new-peers)"
 run_expect 0 quorate recover -auto-approve -from=m1
-converge
+run_expect 0 quorate plan -detailed-exitcode
 assert_apart new-peers
 
 log "a merge that the spec asks for"
