@@ -1,5 +1,5 @@
-//! Checks that everything that released versions stored or printed still loads without loss. `tests/compat/record` made
-//! the fixtures.
+//! Checks that everything that released versions stored or printed still loads without loss. The scripts in `tests/compat`
+//! made the fixtures.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,10 +10,12 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::drift::Baseline;
+use crate::drift::sweep::ShardResult;
 use crate::execute::event::UnexpectedLines;
 use crate::observe::FileCache;
 use crate::plan::file::{self, is_subset};
 use crate::plan::model::Replacement;
+use crate::session::rehearse::Rehearsal;
 use crate::state::{Holder, State};
 use crate::view::Again;
 use crate::view::testing::schema::Schema;
@@ -62,6 +64,17 @@ fn saved_plans_load() {
         let plan = file::load(&path).unwrap_or_else(|error| panic!("{error}"));
         assert_lossless(&json(&path)["plan"], &plan);
     }
+}
+
+#[test]
+fn the_files_of_replacements_fleets_shards_and_rehearsals_load() {
+    let fixture = |name: &str| Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/ed257fed").join(name);
+    let (replace, fleet) = (fixture("replace.plan"), fixture("fleet.plan"));
+    assert_lossless(&json(&replace)["plan"], &file::load(&replace).unwrap());
+    let file::Saved::Fleet(plan) = file::load_any(&fleet).unwrap() else { panic!("it is not a fleet plan") };
+    assert_lossless(&json(&fleet)["plan"], &plan);
+    assert_loads::<ShardResult>(&fixture("shard.json"));
+    assert_loads::<Rehearsal>(&fixture("rehearsal.json"));
 }
 
 #[test]

@@ -81,6 +81,24 @@ encrypts_while_migrating() {
   set_backup
 }
 
+opens_a_released_bucket() {
+  local fixtures=$TESTS/compat/ed257fed key run
+  mkdir "$WORK/objects"
+  tar -C "$WORK/objects" -xzf "$fixtures/bucket.tar.gz"
+  s3 released -X PUT
+  for key in $(find "$WORK/objects" -type f -printf '%P\n'); do s3 "released/$key" -X PUT --data-binary "@$WORK/objects/$key"; done
+  S3_BUCKET=released use_s3_state
+  run_expect 0 quorate runs -json
+  assert_eq "$(json "$WORK/OUT" '[.runs[].kind] | sort | join(" ")')" "create membership recover" "the runs"
+  for run in "$WORK"/objects/team/runs/*/; do
+    run_expect 0 quorate runs show "$(basename "$run")" -json
+    assert_eq "$(json "$WORK/OUT" '[.. | .seq? | numbers] | length')" "$(wc -l <"$run/journal.jsonl")" "journal lines"
+  done
+  QUORATE_AGE_IDENTITY_FILE=$fixtures/identity.txt run_expect 0 quorate backup verify all -json
+  assert_eq "$(json "$WORK/OUT" '[.backups[].decrypted] | @csv')" true,true "decrypted backups"
+  use_s3_state
+}
+
 refuses_a_store_that_ignores_conditions() {
   local header port
   s3 open -X PUT
@@ -137,7 +155,7 @@ MOCK
 
 start_s3
 use_process_spec records 'release = "3.5.33"'
-for scenario in migrates_a_released_state finds_damage_and_prunes encrypts_while_migrating \
+for scenario in migrates_a_released_state finds_damage_and_prunes encrypts_while_migrating opens_a_released_bucket \
   refuses_a_store_that_ignores_conditions explains_access_problems uses_an_instance_role; do
   log "$scenario"
   "$scenario"
