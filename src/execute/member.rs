@@ -18,8 +18,8 @@ use crate::knowledge::fatal_message;
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step, StepId};
 use crate::runtime::{
-    COPY_DEADLINE, CopyRequest, Death, Digest, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome, Swap,
-    SwapState,
+    COPY_DEADLINE, CopyRequest, Death, Digest, Exit, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome,
+    Swap, SwapState,
 };
 use crate::units::{Bytes, MemberId, MemberName, Span, Version};
 
@@ -378,7 +378,9 @@ pub(super) async fn start_member(
 
 /// Describes in one sentence how a member died.
 pub fn describe_death(member: &MemberName, death: &Death) -> String {
-    if let Some(fatal) = fatal_message(&death.log) {
+    // What a killed process has logged is not the cause.
+    let was_killed = matches!(death.exit, Some(Exit::Signal(9) | Exit::OutOfMemory));
+    if let Some(fatal) = fatal_message(&death.log).filter(|_| !was_killed) {
         return format!("{member} exits at startup: {fatal}");
     }
     let exit = death.exit.map_or_else(
