@@ -86,7 +86,9 @@ opens_a_released_bucket() {
   mkdir "$WORK/objects"
   tar -C "$WORK/objects" -xzf "$fixtures/bucket.tar.gz"
   s3 released -X PUT
-  for key in $(find "$WORK/objects" -type f -printf '%P\n'); do s3 "released/$key" -X PUT --data-binary "@$WORK/objects/$key"; done
+  find "$WORK/objects" -type f -printf '%P\n' | while read -r key; do
+    s3 "released/$key" -X PUT --data-binary "@$WORK/objects/$key"
+  done
   S3_BUCKET=released use_s3_state
   run_expect 0 quorate runs -json
   assert_eq "$(json "$WORK/OUT" '[.runs[].kind] | sort | join(" ")')" "create membership recover" "the runs"
