@@ -24,6 +24,8 @@ pub mod crypto;
 pub mod drift;
 pub mod etcd;
 pub mod execute;
+mod facts;
+mod formats;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
 pub mod fuzzing;
@@ -41,11 +43,13 @@ pub mod session;
 pub mod settings;
 #[cfg(any(test, feature = "sim"))]
 pub mod sim;
+mod site;
 pub mod spec;
 pub mod state;
 pub mod units;
 pub mod view;
 pub mod watch;
+mod yaml;
 
 #[cfg(test)]
 mod tests;

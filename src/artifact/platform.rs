@@ -12,13 +12,11 @@ pub struct Platform {
 }
 
 impl Platform {
-    #[must_use]
     pub fn linux(arch: &str) -> Self {
         Self { os: "linux".into(), arch: arch.into() }
     }
 
     /// Returns the platform that quorate is running on.
-    #[must_use]
     pub fn of_controller() -> Self {
         let arch = match std::env::consts::ARCH {
             "x86_64" => "amd64",

@@ -8,9 +8,8 @@ use std::path::{Component, Path, PathBuf};
 
 use flate2::read::GzDecoder;
 
-use super::BackupError;
+use crate::backup::prelude::*;
 use crate::etcd::quote_untrusted;
-use crate::units::{Bytes, RaftIndex};
 
 /// The maximum size of a v2 backup, packed and unpacked.
 pub(super) const PACKED_LIMIT: Bytes = Bytes::mebi(4 * 1024);

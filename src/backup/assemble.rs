@@ -26,13 +26,12 @@ use super::examine::{Examined, unpack};
 use super::open::Opened;
 use super::pack::{Packed, pack};
 use super::test_restore::{
-    Release, TOOL_TIMEOUT, WRAPPER_HEAD, WRAPPER_SCRIPT, block_outgoing_connections, clean_command, deadline_for,
-    dialer_to, enable_v2, path_text, run_v2, tail,
+    TOOL_TIMEOUT, WRAPPER_HEAD, WRAPPER_SCRIPT, block_outgoing_connections, clean_command, deadline_for, dialer_to,
+    enable_v2, path_text, run_v2, tail,
 };
-use super::{BackupError, Tools, v2_compare};
-use crate::etcd::ListedMember;
-use crate::etcd::{Client, Consistency, Endpoint, EtcdError};
-use crate::units::{MemberId, MemberName, Revision};
+use super::{Tools, v2_compare};
+use crate::backup::prelude::*;
+use crate::etcd::{Consistency, Endpoint, ListedMember};
 
 /// How many times the assembly is attempted if another process takes one of its ports.
 const PORT_ATTEMPTS: u32 = 3;

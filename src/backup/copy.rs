@@ -10,12 +10,11 @@ use std::time::Duration;
 
 use sha2::Digest as _;
 
-use super::BackupError;
 use super::directory::PRIVATE_FILE;
 use super::identities::Identities;
-use super::manifest::{EncryptedFile, Encryption, Manifest, Part};
+use super::manifest::{EncryptedFile, Encryption, Part};
+use crate::backup::prelude::*;
 use crate::s3::{Bucket, S3Error, Upload};
-use crate::units::{Bytes, Sha256};
 
 const CHUNK: usize = 256 * 1024;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);

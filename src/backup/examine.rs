@@ -8,8 +8,7 @@ use super::network::Network;
 use super::open::Opened;
 use super::test_restore::{Release, Start, TestRestore};
 use super::{BackupError, Manifest, Tools, archive, v3};
-use crate::etcd::HashKv;
-use crate::etcd::{Consistency, KeyDigest, V2Tree};
+use crate::etcd::{Consistency, HashKv, KeyDigest, V2Tree};
 use crate::units::{Bytes, Minor, Revision};
 
 /// What every restored member must contain.
@@ -35,7 +34,6 @@ pub struct ExaminedV3 {
 
 impl Examined {
     /// Returns what the manifest records, without a test restore.
-    #[must_use]
     pub fn by_manifest(manifest: &Manifest) -> Self {
         let v3 = manifest.v3.as_ref();
         let v3 = v3.map(|v3| ExaminedV3 {

@@ -179,7 +179,6 @@ impl Manifest {
     pub const FORMAT: u32 = FORMAT;
 
     /// Returns the total size of the backup's files.
-    #[must_use]
     pub fn size(&self) -> Bytes {
         let v3 = self.v3.as_ref().map_or(0, |part| part.size.0);
         Bytes(v3 + self.v2.as_ref().map_or(0, |part| part.size.0))
@@ -346,7 +345,6 @@ fn read_backup(path: PathBuf, id: &str) -> Result<StoredBackup, BackupError> {
 }
 
 /// Whether a directory could be a backup. The manifest is not read.
-#[must_use]
 pub fn has_manifest(dir: &Path) -> bool {
     dir.join(FILE).is_file()
 }
@@ -378,7 +376,6 @@ struct Newer {
 /// Decides which backups of `cluster` to remove. It keeps the newest `keep`, the newest with a test restore, the newest
 /// of each minor version for a limited time, and those that a run may still need (`needed` maps an ID to the reason).
 /// Each etcd cluster ID is pruned separately, because different clusters may share a name and a restore changes the ID.
-#[must_use]
 pub fn decide_pruning(
     listing: Listing,
     cluster: &ClusterName,

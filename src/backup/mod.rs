@@ -18,6 +18,7 @@
 mod archive;
 mod assemble;
 mod bucket;
+mod compat;
 mod copy;
 mod directory;
 mod error;
@@ -30,6 +31,7 @@ mod network;
 mod open;
 mod pack;
 pub mod packed_set;
+mod prelude;
 mod relay;
 mod removed;
 mod repository;
@@ -52,6 +54,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 pub use assemble::{Assembled, Assembly, assemble};
+pub use compat::*;
 pub use directory::{orphans, remove_orphan};
 pub use error::BackupError;
 pub use examine::{Examined, ExaminedV3, examine};
@@ -185,7 +188,3 @@ pub enum Progress {
         of: Bytes,
     },
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::StoredBackup as Kept;

@@ -8,9 +8,8 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
-use super::BackupError;
 use super::manifest::SNAPSHOT;
-use crate::units::MemberId;
+use crate::backup::prelude::*;
 
 const WORD: &[u8] = b"removed";
 /// The maximum number of digits in an ID.

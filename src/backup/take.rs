@@ -7,13 +7,11 @@ use time::format_description::well_known::Rfc3339;
 use time::{OffsetDateTime, UtcOffset};
 
 use super::directory::PartDir;
-use super::manifest::{self, Check, Manifest, SNAPSHOT, V2_ARCHIVE, V2Content, V3Content};
-use super::test_restore::Release;
+use super::manifest::{self, Check, SNAPSHOT, V2_ARCHIVE, V2Content, V3Content};
 use super::v3_compare::LiveMember;
-use super::{BackupError, Request, V2Part, V3Part, v2, v3};
+use super::{Request, V2Part, V3Part, v2, v3};
+use crate::backup::prelude::*;
 use crate::etcd::VersionAnswer;
-use crate::spec::model::Verify;
-use crate::units::{MemberId, RaftIndex};
 
 /// How many times a backup is attempted if the cluster changes in a way that makes the comparison impossible.
 const ATTEMPTS: u32 = 3;

@@ -37,7 +37,6 @@ pub fn end_restore(backup: &Path) -> Result<(), BackupError> {
 
 /// Returns who started a restore of this backup and has not finished it. An unreadable marker file still counts, and
 /// yields an empty string.
-#[must_use]
 pub fn unfinished_restore(backup: &Path) -> Option<String> {
     let file = match File::open(backup.join(NAME)) {
         Err(error) if error.kind() == ErrorKind::NotFound => return None,

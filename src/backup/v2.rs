@@ -13,12 +13,11 @@ use super::archive::{self, Contents, Destination, PACKED_LIMIT};
 use super::manifest::{Check, V2_ARCHIVE, V2Content};
 use super::network::Network;
 use super::take::Outcome;
-use super::test_restore::{Release, Start, TestRestore, deadline_for};
-use super::{BackupError, Progress, Request, V2Part, directory, v2_compare, v3};
-use crate::etcd::{Consistency, EtcdError, V2Tree};
+use super::test_restore::{Start, TestRestore, deadline_for};
+use super::{Progress, Request, V2Part, directory, v2_compare, v3};
+use crate::backup::prelude::*;
+use crate::etcd::{Consistency, V2Tree};
 use crate::host::{Command, Output, Privilege};
-use crate::spec::model::Verify;
-use crate::units::{Bytes, Sha256};
 
 /// The timeout for creating the backup on the host and downloading it.
 const PULL_TIMEOUT: Duration = Duration::from_secs(30 * 60);

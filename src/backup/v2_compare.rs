@@ -231,9 +231,7 @@ fn missing(key: &V2Key, found: Option<&V2Key>, horizon: u64) -> String {
     }
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{RestoredCounts as Held, verify_restored as holds};
+crate::units::renamed!(self: RestoredCounts as Held, verify_restored as holds);
 
 #[cfg(test)]
 mod tests {

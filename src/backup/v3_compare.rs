@@ -5,8 +5,7 @@
 
 use super::manifest::Check;
 use super::{BackupError, V3Compare};
-use crate::etcd::HashKv;
-use crate::etcd::{Client, Comparison, EtcdError, KeyDigest, KeyMismatch, compare_copy};
+use crate::etcd::{Client, Comparison, EtcdError, HashKv, KeyDigest, KeyMismatch, compare_copy};
 use crate::units::{MemberName, Revision};
 
 /// A live member that a copy is compared with.

@@ -7,7 +7,7 @@ use super::context::{Context, Given};
 use super::failure::Failure;
 use super::specs;
 use crate::drift::Finding;
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::Plan;
 use crate::session::Records;
 use crate::view::Again;
 
@@ -31,9 +31,9 @@ fn for_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &
 /// Returns the `-until` option, if the plan stops before the declared version.
 fn until(plan: &Plan) -> Option<String> {
     let goal = plan.goal().minor();
-    let changes_version = matches!(plan.kind, Kind::Upgrade | Kind::Downgrade);
+    let changes_version = plan.kind.moves_to_declared_version();
     let changes_version = changes_version && plan.summary.from.as_ref() != Some(&plan.summary.to);
-    let changes_version = changes_version || (plan.kind == Kind::Membership && !plan.later.is_empty());
+    let changes_version = changes_version || (plan.kind.only_changes_members() && !plan.later.is_empty());
     (changes_version && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
 }
 

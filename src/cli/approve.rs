@@ -14,7 +14,7 @@ use super::failure::Failure;
 use super::screen::{Format, Screen};
 use super::signals::exit_interrupted;
 use super::{again, session};
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::Plan;
 use crate::session::CommandRule;
 use crate::view::{Output, TerminalKind};
 
@@ -113,7 +113,7 @@ pub(super) fn ask(
     can_ask(context, request)?;
     let (command, cluster, screen) = (request.command, plan.cluster.as_str(), &context.screen);
     let guard = exit_on_interrupt(command, screen);
-    let asked = if plan.kind == Kind::Destroy {
+    let asked = if plan.kind.ends_cluster() {
         let what = "Quorate will stop all of its members for good, and move their data aside.";
         confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, cluster, command, screen)
     } else {

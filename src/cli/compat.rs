@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use super::failure::{Failure, session_failure};
-use super::signals::Signals;
 use crate::plan::model::Plan;
 use crate::plan::restore::Begin;
 use crate::plan::rollback::RollbackRequest;
-use crate::session::{CommandRule, Events, Live, Planned, Ran, RollbackPlanned, Session};
 use crate::view::Again;
 use crate::watch::Trouble;
+
+use super::failure::{Failure, session_failure};
+use super::signals::Signals;
+use crate::session::{CommandRule, Events, Live, Planned, Ran, RollbackPlanned, Session};
 
 #[doc(hidden)]
 #[deprecated = "renamed"]

@@ -40,13 +40,11 @@ struct CommandLine {
 }
 
 /// Returns the clap definition, with examples at the end of each command's help.
-#[must_use]
 pub fn definition() -> clap::Command {
     with_examples(CommandLine::command(), "")
 }
 
 /// Returns the examples of a command such as `backup list`, if it has any. The empty path is quorate itself.
-#[must_use]
 pub fn examples_of(path: &str) -> &'static [Example] {
     if path.is_empty() { EXAMPLES } else { AnyCommand::examples(path) }
 }

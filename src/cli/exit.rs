@@ -52,7 +52,6 @@ pub enum Signal {
 }
 
 impl Exit {
-    #[must_use]
     pub fn code(self) -> u8 {
         match self {
             Self::Success => 0,
@@ -67,7 +66,6 @@ impl Exit {
     }
 
     /// Returns the exit status for a run's outcome. A paused run counts as a success.
-    #[must_use]
     pub fn of(ending: &Ending) -> Self {
         match ending {
             Ending::Succeeded | Ending::Held { .. } => Self::Success,

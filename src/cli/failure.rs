@@ -4,12 +4,12 @@ use std::path::Path;
 
 use super::exit::Exit;
 use super::screen::{Format, Screen};
-use crate::plan::file::PlanFileError;
 use crate::plan::model::Refusal;
 use crate::session::frontend::ApplyError;
 use crate::session::{CommandRule, Session, SessionError};
 use crate::spec::Diagnostic;
 use crate::state::StateError;
+use crate::state::plan_file::PlanFileError;
 use crate::units::Advised;
 use crate::view::{
     Again, diagnostics_json, diagnostics_text, error_json, json_line, refusals_json, refusals_text, ruled_error_text,

@@ -45,7 +45,10 @@ mod tests {
     fn a_bug_is_formatted_like_any_other_error() {
         let text = bug_text("index out of \u{1b}[2J", "src/x.rs:1", Style::plain(100));
         assert!(text.starts_with("Error: this is a bug in quorate"), "{text}");
-        assert!(text.contains("  Fix: run `quorate plan`") && text.contains("quorate explain no-bug\n"), "{text}");
+        assert!(
+            text.contains("  Fix: run\n         quorate plan\n") && text.contains("quorate explain no-bug\n"),
+            "{text}"
+        );
         assert!(!text.contains('\u{1b}'), "{text}");
     }
 }

@@ -114,7 +114,7 @@ pub(super) async fn observe<T>(context: &Context, session: &Session, task: impl 
 
 /// Observes the cluster, resolves the releases, and plans.
 pub async fn make_plan(session: &Session, replace: &[MemberName], events: Events<'_>) -> Result<Planned, Failure> {
-    session.plan_replacing(replace, events).await.map_err(|error| session_failure(error, session))
+    session.plan_apply(replace, events).await.map_err(|error| session_failure(error, session))
 }
 
 /// Like [`make_plan`], and reports the progress of downloads.

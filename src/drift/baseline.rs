@@ -6,13 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::drift::Input;
-use crate::drift::judge::{FindingText, Judged, one};
+use crate::drift::prelude::*;
+use crate::facts::inventory::{BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
-use crate::plan::survey::{Survey, SurveyedMember};
+use crate::units::Sha256;
 use crate::units::whole_second;
-use crate::units::{MemberName, Sha256, Version};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Baseline {
@@ -84,7 +82,6 @@ fn peer_urls(member: &SurveyedMember<'_>) -> Vec<String> {
 
 impl Baseline {
     /// Returns a baseline of the current observation. Members that cannot be observed keep their old entries.
-    #[must_use]
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let survey = Survey::from_inventory(inventory);
         let observed = survey.members.iter().filter_map(|member| {
@@ -105,19 +102,11 @@ impl Baseline {
     }
 
     /// Returns whether the baseline was accepted after `run`.
-    #[must_use]
     pub fn is_after_run(&self, run: &str) -> bool {
         self.after_run.as_deref() == Some(run)
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_after_run`"]
-    pub fn knows_of(&self, run: &str) -> bool {
-        self.is_after_run(run)
-    }
-
     /// Adds entries for new members only. Existing entries stay, because their current state has not been accepted.
-    #[must_use]
     pub fn with_new_members(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let mut next = Self::default().renewed(inventory, knowledge);
         next.members.extend(self.members.clone());

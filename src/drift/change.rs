@@ -15,7 +15,6 @@ pub struct Key {
 }
 
 impl Key {
-    #[must_use]
     pub fn of(finding: &Finding) -> Self {
         Self { check: finding.check, member: finding.member.clone(), subject: finding.subject.clone() }
     }
@@ -56,7 +55,6 @@ pub enum Sight {
 }
 
 impl Change {
-    #[must_use]
     pub fn is_none(&self) -> bool {
         self.appeared.is_empty() && self.gone.is_empty() && self.sight == Sight::AsBefore
     }
@@ -65,7 +63,6 @@ impl Change {
 /// Returns the current findings, plus earlier findings whose checks could not be run this time. While a run is in
 /// progress, returns the findings from before it: whatever the run changes is reported after it ends, if it still
 /// applies.
-#[must_use]
 pub fn known(before: &Notified, drift: &Drift) -> BTreeMap<Key, Finding> {
     if drift.under_way.is_some() {
         return before.findings.clone();
@@ -83,7 +80,6 @@ pub fn known(before: &Notified, drift: &Drift) -> BTreeMap<Key, Finding> {
 }
 
 /// Compares the last notification with the latest check. A failed check leaves the findings as they were.
-#[must_use]
 pub fn change(heard: &Notified, check_result: Result<&Drift, &str>) -> Change {
     let drift = match (check_result, &heard.failed) {
         (Err(_), Some(_)) => return Change { appeared: Vec::new(), gone: Vec::new(), sight: Sight::AsBefore },
@@ -110,7 +106,6 @@ pub fn change(heard: &Notified, check_result: Result<&Drift, &str>) -> Change {
 }
 
 /// Returns a receiver's state after it has been notified of this check.
-#[must_use]
 pub fn heard(before: &Notified, check_result: Result<&Drift, &str>) -> Notified {
     match check_result {
         Err(why) => Notified { failed: Some(why.to_owned()), ..before.clone() },
@@ -118,9 +113,7 @@ pub fn heard(before: &Notified, check_result: Result<&Drift, &str>) -> Notified 
     }
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{NotificationState as Told, Notified as Heard};
+crate::units::renamed!(self: NotificationState as Told, Notified as Heard);
 
 #[cfg(test)]
 mod tests {

@@ -5,63 +5,82 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::plan::rules;
 use crate::units::{Rule, RuleKind};
 
-/// A drift check. `quorate explain NAME` describes each one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Check {
+/// Defines [`Check`] from one table, with each check's name, severity and nature.
+macro_rules! checks {
+    ($($check:ident: $name:literal, $severity:ident, $nature:ident;)+) => {
+        /// A drift check. `quorate explain NAME` describes each one.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum Check {
+            $($check,)+
+        }
+
+        impl Check {
+            pub const ALL: [Self; [$($name,)+].len()] = [$(Self::$check,)+];
+
+            const fn metadata(self) -> (&'static str, Severity, Nature) {
+                match self {
+                    $(Self::$check => ($name, Severity::$severity, Nature::$nature),)+
+                }
+            }
+        }
+    };
+}
+
+checks! {
     // Checks of the whole cluster.
-    ClusterCreated,
-    OneCluster,
-    OneLeader,
-    MemberListAgreed,
-    MemberDeclared,
-    MemberStarted,
-    MemberNamesUnique,
-    NoLearner,
-    NoAlarm,
-    OneVersion,
-    ClusterVersionFollows,
-    DataEqual,
-    ReplacementUnderWay,
-    RunFinished,
-    BackupRecent,
+    ClusterCreated: "cluster-created", Critical, Unwell;
+    OneCluster: "one-cluster", Critical, Unwell;
+    OneLeader: "one-leader", Critical, Unwell;
+    MemberListAgreed: "member-list-agreed", Critical, Unwell;
+    MemberDeclared: "member-declared", Warning, Undeclared;
+    MemberStarted: "member-started", Critical, Unwell;
+    MemberNamesUnique: "member-names-unique", Warning, Unwell;
+    NoLearner: "no-learner", Warning, Undeclared;
+    NoAlarm: "no-alarm", Critical, Unwell;
+    OneVersion: "one-version", Warning, Unwell;
+    ClusterVersionFollows: "cluster-version-follows", Warning, Undeclared;
+    DataEqual: "data-equal", Critical, Unwell;
+    ReplacementUnderWay: "replacement-under-way", Critical, Unwell;
+    RunFinished: "run-finished", Warning, Undeclared;
+    BackupRecent: "backup-recent", Warning, Undeclared;
     // Checks of each member.
-    HostReachable,
-    MemberFound,
-    MemberHasData,
-    MemberRunning,
-    MemberAnswers,
-    MemberAsked,
-    LetIn,
-    MembersHealthy,
-    MemberNamed,
-    MemberListed,
-    PeerUrlsUnchanged,
-    QuotaRoom,
-    Fragmentation,
-    DiskData,
-    VersionAsDeclared,
-    BinaryOnDisk,
-    BinaryOfRelease,
-    UnitLoaded,
-    UnitReloaded,
-    UnitEnabled,
-    MemberInUnit,
-    MemberInFolder,
-    UnitUnchanged,
-    ManifestUnchanged,
-    SettingsAsDeclared,
-    OptionsUnchanged,
-    DataDirAsDeclared,
-    NextStart,
-    CertificateReadable,
-    CertificateValid,
-    CertificateLasts,
-    NoForcedCluster,
-    LogThere,
-    DataAtNextStart,
-    StartPermitted,
-    MemberRestartable,
-    KubeadmCaKey,
+    HostReachable: "host-reachable", Critical, Unwell;
+    MemberFound: "member-found", Critical, Unwell;
+    MemberHasData: "member-has-data", Critical, Unwell;
+    MemberRunning: "member-running", Critical, Unwell;
+    MemberAnswers: "member-answers", Critical, Unwell;
+    MemberAsked: "member-asked", Warning, Unwell;
+    LetIn: "let-in", Warning, Unwell;
+    MembersHealthy: "members-healthy", Critical, Unwell;
+    MemberNamed: "member-named", Warning, Undeclared;
+    MemberListed: "member-listed", Critical, Unwell;
+    PeerUrlsUnchanged: "peer-urls-unchanged", Warning, Undeclared;
+    QuotaRoom: "quota-room", Critical, Unwell;
+    Fragmentation: "fragmentation", Warning, Undeclared;
+    DiskData: "disk-data", Critical, Unwell;
+    VersionAsDeclared: "version-as-declared", Warning, Undeclared;
+    BinaryOnDisk: "binary-on-disk", Critical, Unwell;
+    BinaryOfRelease: "binary-of-release", Warning, Undeclared;
+    UnitLoaded: "unit-loaded", Critical, Unwell;
+    UnitReloaded: "unit-reloaded", Warning, Undeclared;
+    UnitEnabled: "unit-enabled", Warning, Undeclared;
+    MemberInUnit: "member-in-unit", Warning, Undeclared;
+    MemberInFolder: "member-in-folder", Warning, Undeclared;
+    UnitUnchanged: "unit-unchanged", Warning, Undeclared;
+    ManifestUnchanged: "manifest-unchanged", Warning, Undeclared;
+    SettingsAsDeclared: "settings-as-declared", Warning, Undeclared;
+    OptionsUnchanged: "options-unchanged", Warning, Undeclared;
+    DataDirAsDeclared: "data-dir-as-declared", Warning, Undeclared;
+    NextStart: "next-start", Warning, Undeclared;
+    CertificateReadable: "certificate-readable", Critical, Unwell;
+    CertificateValid: "certificate-valid", Critical, Unwell;
+    CertificateLasts: "certificate-lasts", Warning, Undeclared;
+    NoForcedCluster: "no-forced-cluster", Critical, Unwell;
+    LogThere: "log-there", Critical, Unwell;
+    DataAtNextStart: "data-at-next-start", Critical, Unwell;
+    StartPermitted: "start-permitted", Critical, Unwell;
+    MemberRestartable: "member-restartable", Warning, Undeclared;
+    KubeadmCaKey: "kubeadm-ca-key", Warning, Undeclared;
 }
 
 /// How urgently a finding needs attention.
@@ -76,7 +95,6 @@ pub enum Severity {
 }
 
 impl Severity {
-    #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
             Self::Warning => "warning",
@@ -94,134 +112,15 @@ pub enum Nature {
     Undeclared,
 }
 
-use Check::*;
-use Nature::{Undeclared, Unwell};
-use Severity::{Critical, Warning};
-
 impl Check {
-    pub const ALL: [Self; 52] = [
-        ClusterCreated,
-        OneCluster,
-        OneLeader,
-        MemberListAgreed,
-        MemberDeclared,
-        MemberStarted,
-        MemberNamesUnique,
-        NoLearner,
-        NoAlarm,
-        OneVersion,
-        ClusterVersionFollows,
-        DataEqual,
-        ReplacementUnderWay,
-        RunFinished,
-        BackupRecent,
-        HostReachable,
-        MemberFound,
-        MemberHasData,
-        MemberRunning,
-        MemberAnswers,
-        MemberAsked,
-        LetIn,
-        MembersHealthy,
-        MemberNamed,
-        MemberListed,
-        PeerUrlsUnchanged,
-        QuotaRoom,
-        Fragmentation,
-        DiskData,
-        VersionAsDeclared,
-        BinaryOnDisk,
-        BinaryOfRelease,
-        UnitLoaded,
-        UnitReloaded,
-        UnitEnabled,
-        MemberInUnit,
-        MemberInFolder,
-        UnitUnchanged,
-        ManifestUnchanged,
-        KubeadmCaKey,
-        SettingsAsDeclared,
-        OptionsUnchanged,
-        DataDirAsDeclared,
-        NextStart,
-        CertificateReadable,
-        CertificateValid,
-        CertificateLasts,
-        NoForcedCluster,
-        LogThere,
-        DataAtNextStart,
-        StartPermitted,
-        MemberRestartable,
-    ];
-
-    const fn metadata(self) -> (&'static str, Severity, Nature) {
-        match self {
-            ClusterCreated => ("cluster-created", Critical, Unwell),
-            OneCluster => ("one-cluster", Critical, Unwell),
-            OneLeader => ("one-leader", Critical, Unwell),
-            MemberListAgreed => ("member-list-agreed", Critical, Unwell),
-            MemberDeclared => ("member-declared", Warning, Undeclared),
-            MemberStarted => ("member-started", Critical, Unwell),
-            MemberNamesUnique => ("member-names-unique", Warning, Unwell),
-            NoLearner => ("no-learner", Warning, Undeclared),
-            NoAlarm => ("no-alarm", Critical, Unwell),
-            OneVersion => ("one-version", Warning, Unwell),
-            ClusterVersionFollows => ("cluster-version-follows", Warning, Undeclared),
-            DataEqual => ("data-equal", Critical, Unwell),
-            ReplacementUnderWay => ("replacement-under-way", Critical, Unwell),
-            RunFinished => ("run-finished", Warning, Undeclared),
-            BackupRecent => ("backup-recent", Warning, Undeclared),
-            HostReachable => ("host-reachable", Critical, Unwell),
-            MemberFound => ("member-found", Critical, Unwell),
-            MemberHasData => ("member-has-data", Critical, Unwell),
-            MemberRunning => ("member-running", Critical, Unwell),
-            MemberAnswers => ("member-answers", Critical, Unwell),
-            MemberAsked => ("member-asked", Warning, Unwell),
-            LetIn => ("let-in", Warning, Unwell),
-            MembersHealthy => ("members-healthy", Critical, Unwell),
-            MemberNamed => ("member-named", Warning, Undeclared),
-            MemberListed => ("member-listed", Critical, Unwell),
-            PeerUrlsUnchanged => ("peer-urls-unchanged", Warning, Undeclared),
-            QuotaRoom => ("quota-room", Critical, Unwell),
-            Fragmentation => ("fragmentation", Warning, Undeclared),
-            DiskData => ("disk-data", Critical, Unwell),
-            VersionAsDeclared => ("version-as-declared", Warning, Undeclared),
-            BinaryOnDisk => ("binary-on-disk", Critical, Unwell),
-            BinaryOfRelease => ("binary-of-release", Warning, Undeclared),
-            UnitLoaded => ("unit-loaded", Critical, Unwell),
-            UnitReloaded => ("unit-reloaded", Warning, Undeclared),
-            UnitEnabled => ("unit-enabled", Warning, Undeclared),
-            MemberInUnit => ("member-in-unit", Warning, Undeclared),
-            MemberInFolder => ("member-in-folder", Warning, Undeclared),
-            UnitUnchanged => ("unit-unchanged", Warning, Undeclared),
-            ManifestUnchanged => ("manifest-unchanged", Warning, Undeclared),
-            KubeadmCaKey => ("kubeadm-ca-key", Warning, Undeclared),
-            OptionsUnchanged => ("options-unchanged", Warning, Undeclared),
-            SettingsAsDeclared => ("settings-as-declared", Warning, Undeclared),
-            DataDirAsDeclared => ("data-dir-as-declared", Warning, Undeclared),
-            NextStart => ("next-start", Warning, Undeclared),
-            CertificateReadable => ("certificate-readable", Critical, Unwell),
-            CertificateValid => ("certificate-valid", Critical, Unwell),
-            CertificateLasts => ("certificate-lasts", Warning, Undeclared),
-            NoForcedCluster => ("no-forced-cluster", Critical, Unwell),
-            LogThere => ("log-there", Critical, Unwell),
-            DataAtNextStart => ("data-at-next-start", Critical, Unwell),
-            StartPermitted => ("start-permitted", Critical, Unwell),
-            MemberRestartable => ("member-restartable", Warning, Undeclared),
-        }
-    }
-
-    #[must_use]
     pub const fn name(self) -> &'static str {
         self.metadata().0
     }
 
-    #[must_use]
     pub const fn severity(self) -> Severity {
         self.metadata().1
     }
 
-    #[must_use]
     pub const fn nature(self) -> Nature {
         self.metadata().2
     }
@@ -231,27 +130,13 @@ impl Check {
         Self::ALL.iter().filter(|check| check.severity() == Severity::Warning).map(|check| check.name())
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `ignorable_names`"]
-    pub fn that_may_be_ignored() -> impl Iterator<Item = &'static str> {
-        Self::ignorable_names()
-    }
-
     /// Returns whether a healthy cluster may fail this check briefly, such as during a leader election or while a
     /// member exits.
-    #[must_use]
     pub const fn may_be_transient(self) -> bool {
-        matches!(self, OneLeader | MembersHealthy | MemberAnswers)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `may_be_transient`"]
-    pub const fn may_pass(self) -> bool {
-        self.may_be_transient()
+        matches!(self, Self::OneLeader | Self::MembersHealthy | Self::MemberAnswers)
     }
 
     /// Returns the rule that `explain` shows for this check.
-    #[must_use]
     pub fn rule(self) -> &'static Rule {
         let own = RULES.iter().find(|rule| rule.name == self.name());
         // A test checks that every name has a rule.
@@ -279,112 +164,86 @@ const fn rule(name: &'static str, what: &'static str, why: &'static str, fix: &'
     Rule { name, kind: RuleKind::Drift, what, why, fix }
 }
 
+macro_rules! described {
+    ($($name:literal, $what:literal, $why:literal, $fix:literal;)+) => { &[$(rule($name, $what, $why, $fix)),+] };
+}
+
 /// The rules of the drift-only checks, sorted by name. The other checks use the planner's rules.
-pub const RULES: &[Rule] = &[
-    rule(
-        "backup-recent",
+pub const RULES: &[Rule] = described! {
+    "backup-recent",
         "The latest backup is no older than `backup` in the `drift` block allows.",
         "If the cluster is lost, so is everything written since that backup.",
-        "Run `quorate backup`, and find out why the scheduled backup did not run.",
-    ),
-    rule(
-        "binary-of-release",
+        "Run `quorate backup`, and find out why the scheduled backup did not run.";
+    "binary-of-release",
         "A member's running binary, and the file that it is started from, have the digest of the declared release's \
          `etcd`.",
         "A binary that reports the right version but differs from the release was rebuilt or modified.",
-        "Find out where the binary came from. Replace it with the release's binary and restart the member.",
-    ),
-    rule(
-        "certificate-lasts",
+        "Find out where the binary came from. Replace it with the release's binary and restart the member.";
+    "certificate-lasts",
         "A member's certificates remain valid for longer than `certificates` in the `drift` block requires.",
         "Peers and clients refuse to connect to a member with an expired certificate.",
-        "Renew the certificate before it expires.",
-    ),
-    rule(
-        "cluster-created",
+        "Renew the certificate before it expires.";
+    "cluster-created",
         "At least one declared member has data.",
         "Without data there is no cluster: it was never created, its creation was interrupted, or all of its data is \
          lost.",
         "Run `quorate plan` to see which case applies, and `quorate apply` to create a new cluster. If the cluster \
-         existed, check that the disks are mounted, or restore it with `quorate restore`.",
-    ),
-    rule(
-        "cluster-version-follows",
+         existed, check that the disks are mounted, or restore it with `quorate restore`.";
+    "cluster-version-follows",
         "The cluster version is the minor version that all members run.",
         "An upgrade is not complete, and the new version's features are unavailable, until the cluster version has \
          changed.",
-        "Run `quorate plan` to see the remaining steps.",
-    ),
-    rule(
-        "fragmentation",
+        "Run `quorate plan` to see the remaining steps.";
+    "fragmentation",
         "Free pages take less than half of a member's database file, or less than 128 MB.",
         "The file never shrinks by itself. Its free pages count toward the quota, and make backups larger.",
-        "Run `quorate defrag`.",
-    ),
-    rule(
-        "member-restartable",
+        "Run `quorate defrag`.";
+    "member-restartable",
         "The member passes every other check that `plan` makes before it restarts a member.",
         "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",
-        "Follow the advice in the finding. Its subject in JSON is the name of the planner's rule.",
-    ),
-    rule(
-        "member-running",
+        "Follow the advice in the finding. Its subject in JSON is the name of the planner's rule.";
+    "member-running",
         "Every declared member is running.",
         "Each member that is down reduces the number of failures that the cluster can tolerate.",
         "Check the member's log for why it exited. If it has its data and is in the cluster's member list, `quorate \
          apply` starts it. If its data is damaged or lost, run `quorate apply -replace=NAME`, or `quorate recover` if that is \
-         so on a majority.",
-    ),
-    rule(
-        "one-version",
+         so on a majority.";
+    "one-version",
         "All members run the same version.",
         "A cluster with two versions is only partly upgraded. The new version's features are unavailable, and \
          rolling back gets harder over time.",
-        "Run `quorate plan` to see the remaining steps.",
-    ),
-    rule(
-        "options-unchanged",
+        "Run `quorate plan` to see the remaining steps.";
+    "options-unchanged",
         "A member has the same startup options as at the end of the last `apply`, or at the first check. Declared \
          options are compared with the spec instead.",
         "A manual change makes one member differ from the others, with no record of why.",
-        "Revert the change, or run `quorate apply` to accept it if it is intended.",
-    ),
-    rule(
-        "peer-urls-unchanged",
+        "Revert the change, or run `quorate apply` to accept it if it is intended.";
+    "peer-urls-unchanged",
         "Each member has the same peer URLs in the member list as at the end of the last `apply`, or at the first \
          check.",
         "At another URL, its peers may reach nothing or the wrong server. That only shows when they next connect.",
         "Revert the change with `etcdctl member update ID --peer-urls=…`, or run `quorate apply` to accept it if it \
-         is intended.",
-    ),
-    rule(
-        "run-finished",
+         is intended.";
+    "run-finished",
         "The last run that set out to change the cluster succeeded, or the cluster matches the spec anyway.",
         "A paused, interrupted or failed run leaves the cluster in an intermediate state.",
-        "Run `quorate plan` to see the remaining steps, and `quorate runs show ID` to see what was done.",
-    ),
-    rule(
-        "unit-unchanged",
+        "Run `quorate plan` to see the remaining steps, and `quorate runs show ID` to see what was done.";
+    "unit-unchanged",
         "A member's unit and its drop-ins are the same as at the end of the last `apply`, or at the first check.",
         "The unit sets a member's limits, restart policy and user account, so a manual change may not show until it \
          is too late.",
         "Check `systemctl cat UNIT` on the member's host. Revert the change, or run `quorate apply` to accept it if \
-         it is intended.",
-    ),
-    rule(
-        "manifest-unchanged",
+         it is intended.";
+    "manifest-unchanged",
         "A static pod's manifest is the same as at the end of the last `apply`, or at the first check.",
         "`kubeadm upgrade` writes the manifest again, which may bring back an older image or drop options.",
         "Make etcd.local in the ConfigMap kubeadm-config match the spec. Then run `quorate apply` to restore the declared \
-         state, or to accept the change.",
-    ),
-    rule(
-        "version-as-declared",
+         state, or to accept the change.";
+    "version-as-declared",
         "Every member runs the declared version.",
         "A member with another version was changed outside a plan, or has not been upgraded yet.",
-        "Run `quorate plan` to see the steps to the declared version, or declare the version that is running.",
-    ),
-];
+        "Run `quorate plan` to see the steps to the declared version, or declare the version that is running.";
+};
 
 #[cfg(test)]
 mod tests {

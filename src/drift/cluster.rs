@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::drift::judge::{FindingText, Judge, Judged, one};
 use crate::drift::{Check, Input, host};
-use crate::observe::inventory::{EtcdFacts, ListedMember, MemberView};
+use crate::facts::inventory::{EtcdFacts, ListedMember, MemberView};
 use crate::plan::alarm_hint;
 use crate::plan::checks::health;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
@@ -37,7 +37,7 @@ pub fn is_without_data(survey: &Survey<'_>) -> bool {
 
 /// Returns `None` if the member's host is unreachable.
 fn has_data(member: &SurveyedMember<'_>) -> Option<bool> {
-    match member.standing {
+    match member.status {
         MemberState::HostUnknown { .. } => None,
         MemberState::Absent { host } => Some(host.data_without_member.as_ref().is_some_and(|data| data.has_member)),
         MemberState::NeverStarted { .. } => Some(false),
@@ -53,7 +53,7 @@ fn created(survey: &Survey<'_>) -> Judged {
         return Err("some hosts are unreachable".to_owned());
     }
     let installed =
-        survey.members.iter().filter(|member| matches!(member.standing, MemberState::NeverStarted { .. })).count();
+        survey.members.iter().filter(|member| matches!(member.status, MemberState::NeverStarted { .. })).count();
     let found = match installed {
         0 => "no member exists on its host".to_owned(),
         installed => {
@@ -83,7 +83,7 @@ fn require_response(survey: &Survey<'_>) -> Result<(), String> {
     let not_queried = survey
         .members
         .iter()
-        .find(|member| matches!(member.standing, MemberState::Silent { kind, .. } if !kind.is_unresponsive()));
+        .find(|member| matches!(member.status, MemberState::Silent { kind, .. } if !kind.is_unresponsive()));
     Err(not_queried.map_or_else(|| "no member responds".to_owned(), host::no_response_reason))
 }
 

@@ -8,7 +8,7 @@ use crate::drift::judge::{FindingText, Judge, Judged, one};
 use crate::drift::memory::format_duration;
 use crate::drift::status::quota;
 use crate::drift::{CertificateEnd, Check, Input, RunOutcome, baseline, runtimes};
-use crate::observe::inventory::{
+use crate::facts::inventory::{
     CertificateFacts, EtcdFacts, EtcdProcess, FailureKind, HostFacts, MemberFacts, UNKNOWN_FILE_SYSTEM,
 };
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
@@ -88,7 +88,7 @@ fn etcd<'a>(member: &SurveyedMember<'a>) -> Result<&'a EtcdFacts, String> {
 
 /// Returns why there is no response from a member.
 pub fn no_response_reason(member: &SurveyedMember<'_>) -> String {
-    let text = match member.standing {
+    let text = match member.status {
         MemberState::Silent { kind, .. } if kind.is_not_asked() => "etcd was not queried",
         MemberState::Silent { kind: FailureKind::Denied { .. }, .. } => "etcd denied access",
         _ => "etcd does not respond",
@@ -101,7 +101,7 @@ fn process<'a>(member: &SurveyedMember<'a>) -> Option<&'a EtcdProcess> {
 }
 
 fn host_reachable(member: &SurveyedMember<'_>) -> Judged {
-    match member.standing {
+    match member.status {
         MemberState::HostUnknown { why } => {
             one(Some(FindingText::new("its host is reachable", why).with_hints(&member.view.failure.hints)))
         }
@@ -111,7 +111,7 @@ fn host_reachable(member: &SurveyedMember<'_>) -> Judged {
 
 fn found(member: &SurveyedMember<'_>) -> Judged {
     let host = host(member)?;
-    if !matches!(member.standing, MemberState::Absent { .. }) {
+    if !matches!(member.status, MemberState::Absent { .. }) {
         return Ok(Vec::new());
     }
     let others: Vec<String> = host
@@ -127,7 +127,7 @@ fn found(member: &SurveyedMember<'_>) -> Judged {
 
 fn has_data(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
-    let MemberState::NeverStarted { facts } = member.standing else { return Ok(Vec::new()) };
+    let MemberState::NeverStarted { facts } = member.status else { return Ok(Vec::new()) };
     one(Some(FindingText::new(
         "the member has its data",
         format!("it is configured, but there is no member data in {}", facts.data_dir.path),
@@ -136,7 +136,7 @@ fn has_data(member: &SurveyedMember<'_>) -> Judged {
 
 fn running(member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
-    if !matches!(member.standing, MemberState::Stopped { .. } | MemberState::NeverStarted { .. }) {
+    if !matches!(member.status, MemberState::Stopped { .. } | MemberState::NeverStarted { .. }) {
         return Ok(Vec::new());
     }
     let host = host(member)?;
@@ -153,7 +153,7 @@ fn running(member: &SurveyedMember<'_>) -> Judged {
 
 fn responds(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
-    match member.standing {
+    match member.status {
         MemberState::Silent { why, kind: FailureKind::NoAnswer | FailureKind::Tls, .. } => {
             one(Some(FindingText::new("a running member responds", why).with_hints(&member.view.failure.hints)))
         }
@@ -164,7 +164,7 @@ fn responds(member: &SurveyedMember<'_>) -> Judged {
 
 fn queried(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
-    match member.standing {
+    match member.status {
         MemberState::Silent { why, kind, .. } if kind.is_not_asked() => {
             one(Some(FindingText::new("a running member can be queried", why).todo(query_failure_hint(member))))
         }
@@ -175,7 +175,7 @@ fn queried(member: &SurveyedMember<'_>) -> Judged {
 
 fn authorized(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
-    match member.standing {
+    match member.status {
         MemberState::Silent { kind: FailureKind::Denied { .. }, .. } | MemberState::Serving { .. } => {}
         MemberState::Silent { .. } => return Err(no_response_reason(member)),
         _ => return Err("it is not running".to_owned()),

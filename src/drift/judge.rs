@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::drift::{Check, CheckResult, Finding, Outcome};
-use crate::observe::inventory::MemberView;
+use crate::facts::inventory::MemberView;
 use crate::units::{MemberName, one_line};
 
 /// The text of a finding.

@@ -7,11 +7,11 @@ use time::format_description::well_known::Rfc3339;
 
 use crate::drift::judge::{FindingText, Judge, Judged, one};
 use crate::drift::{Check, Finding, Input, LastRun, RunOutcome};
+use crate::plan::data_swap::{self, Notes};
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
-use crate::plan::replacing::{self, Notes};
 use crate::plan::survey::Survey;
-use crate::units::{Advised, Age, Span};
+use crate::units::{Age, Span};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     judge.record(Check::ReplacementUnderWay, None, replacement(input));
@@ -22,7 +22,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
 }
 
 fn replacement(input: &Input<'_>) -> Judged {
-    match replacing::notes(input.inventory) {
+    match data_swap::notes(input.inventory) {
         Notes::None => {
             let unreachable: Vec<&str> = input
                 .inventory
@@ -39,7 +39,7 @@ fn replacement(input: &Input<'_>) -> Judged {
         }
         // The planner reports which run started it, and which command finishes it.
         Notes::One(_) | Notes::Wrong(_) => {
-            let refusals = replacing::refusals(input.inventory).into_iter();
+            let refusals = data_swap::refusals(input.inventory).into_iter();
             let text = |refusal: Refusal| {
                 FindingText::new("no replacement of the cluster's data is in progress", refusal.seen)
                     .todo(format!("{}; until then, do not start any member manually", refusal.fix))
@@ -52,7 +52,7 @@ fn replacement(input: &Input<'_>) -> Judged {
 /// Overrides the findings' hints while the data of all members is being replaced. Some members then have old data and
 /// some new, so a member that is started manually may serve data that is about to be discarded.
 pub fn override_hints_during_replacement(input: &Input<'_>, findings: &mut [Finding]) {
-    if replacing::notes(input.inventory) == Notes::None {
+    if data_swap::notes(input.inventory) == Notes::None {
         return;
     }
     // Keep these hints, because finishing the replacement requires access to every host and member.
@@ -124,10 +124,7 @@ fn newest_backup(input: &Input<'_>, max_age: Age) -> Judged {
     let backup = match &input.memory.newest_backup {
         Ok(Some(backup)) => backup,
         Ok(None) => return one(Some(FindingText::new(declared, "no backup of this cluster"))),
-        Err(why) => {
-            let Advised { seen, advice } = Advised::of(why);
-            return one(Some(FindingText::new(declared, seen).with_hints(&advice)));
-        }
+        Err(why) => return one(Some(FindingText::new(declared, why).with_hints(&input.memory.backup_hints))),
     };
     let Some(age) = age(&backup.taken_at, input.now) else {
         let found = format!("backup {} has no valid timestamp", backup.id);

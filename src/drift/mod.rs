@@ -10,10 +10,12 @@ mod baseline;
 pub mod change;
 mod checks;
 mod cluster;
+mod compat;
 mod host;
 mod judge;
 pub(crate) mod latest;
 mod memory;
+mod prelude;
 mod restart;
 mod runtimes;
 pub mod status;
@@ -27,14 +29,14 @@ use time::OffsetDateTime;
 
 pub use baseline::Baseline;
 pub use checks::{Check, RULES, Severity};
+pub use compat::*;
 
+use crate::drift::prelude::*;
+use crate::facts::inventory::Inventory;
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::Inventory;
 use crate::plan::checks::obsolete;
 use crate::plan::model::ReleasePin;
-use crate::plan::survey::Survey;
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::units::{ClusterName, MemberName, Version};
 use judge::Judge;
 use restart::RestartBlockers;
 
@@ -58,6 +60,8 @@ pub struct Memory {
     pub last_run: Result<Option<LastRun>, String>,
     /// The latest backup of the cluster, or why the backups cannot be read.
     pub newest_backup: Result<Option<NewestBackup>, String>,
+    /// What to do if the backups cannot be read.
+    pub backup_hints: Vec<String>,
     /// The baseline of the members' startup options, if an earlier check recorded one.
     pub as_left: Option<Baseline>,
 }
@@ -180,32 +184,22 @@ pub struct CertificateEnd {
 }
 
 impl Drift {
-    #[must_use]
     pub fn is_none(&self) -> bool {
         self.findings.is_empty()
     }
 
-    #[must_use]
     pub fn count(&self, severity: Severity) -> usize {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
     /// Returns whether no host could be reached, in which case nothing is known.
-    #[must_use]
     pub fn no_host_reached(&self) -> bool {
         let reached = self.checks.iter().filter(|made| made.check == Check::HostReachable);
         reached.map(|made| &made.outcome).all(|outcome| *outcome != Outcome::Holds)
     }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `no_host_reached`"]
-    pub fn is_blind(&self) -> bool {
-        self.no_host_reached()
-    }
 }
 
 /// Compares the observed cluster with the spec and checks its health.
-#[must_use]
 pub fn find(input: &Input<'_>) -> Drift {
     let (cluster, _) = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
     let input = &Input { cluster: &cluster, ..*input };
@@ -236,7 +230,3 @@ pub fn find(input: &Input<'_>) -> Drift {
         newest_backup: newest_backup.map(|backup| backup.taken_at.clone()),
     }
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{Baseline as AsLeft, CheckResult as Made};

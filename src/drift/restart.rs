@@ -28,7 +28,7 @@ impl RestartBlockers {
 
     /// Call this after the member's other checks, so that no cause is reported twice.
     pub fn report(&self, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
-        let is_stopped = matches!(member.standing, MemberState::Stopped { .. });
+        let is_stopped = matches!(member.status, MemberState::Stopped { .. });
         // A refusal that names no member is reported once, for the first stopped member or else the first member.
         let gets_unnamed = || {
             let first = survey.stopped().next().or(survey.members.first().copied());

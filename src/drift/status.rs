@@ -5,8 +5,8 @@ use time::OffsetDateTime;
 
 use crate::drift::checks::Nature;
 use crate::drift::{self, Check, Finding, Memory};
+use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdFacts, Inventory};
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
@@ -118,36 +118,23 @@ pub struct MemberStatus {
 
 impl Status {
     /// Returns whether there are no findings.
-    #[must_use]
     pub fn is_healthy(&self) -> bool {
         self.wrong.is_empty()
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_healthy`"]
-    pub fn is_well(&self) -> bool {
-        self.is_healthy()
-    }
-
     /// Returns whether no host could be reached, in which case nothing is known.
-    #[must_use]
     pub fn no_host_reached(&self) -> bool {
         self.members.iter().all(|member| member.role == Role::Unseen)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `no_host_reached`"]
-    pub fn is_blind(&self) -> bool {
-        self.no_host_reached()
     }
 }
 
 /// Builds the status from one observation.
-#[must_use]
 pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
     let survey = Survey::from_inventory(inventory);
-    let (policy, memory) =
-        (DriftPolicy::default(), Memory { last_run: Ok(None), newest_backup: Ok(None), as_left: None });
+    let (policy, memory) = (
+        DriftPolicy::default(),
+        Memory { last_run: Ok(None), newest_backup: Ok(None), backup_hints: Vec::new(), as_left: None },
+    );
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
     let mut wrong = drift::find(&input).findings;
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
@@ -197,7 +184,7 @@ pub fn quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes
 }
 
 fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
-    match member.standing {
+    match member.status {
         MemberState::HostUnknown { .. } => Role::Unseen,
         MemberState::Absent { .. } => Role::NotFound,
         MemberState::NeverStarted { .. } | MemberState::Stopped { .. } => Role::Down,
@@ -211,7 +198,7 @@ fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
 }
 
 fn health_problem(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<String> {
-    match member.standing {
+    match member.status {
         MemberState::HostUnknown { why } => Some(why.to_owned()),
         MemberState::Absent { .. } => Some("the member was not found on its host".to_owned()),
         MemberState::NeverStarted { .. } => Some("it is not running, and its data directory has no data".to_owned()),
@@ -302,6 +289,4 @@ fn alarms(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
     kinds
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::from_inventory as of;
+crate::units::renamed!(self: from_inventory as of);

@@ -10,7 +10,7 @@ use crate::drift::status::{self, Role, Status};
 use crate::drift::{
     Baseline, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
 };
-use crate::observe::inventory::{FailureKind, NextStart, Observed};
+use crate::facts::inventory::{FailureKind, NextStart, Observed};
 use crate::plan::model::Replacement;
 use crate::plan::survey::Survey;
 use crate::plan::tests::builders::*;
@@ -29,7 +29,8 @@ pub(crate) struct DriftScenario {
 
 pub(crate) fn scenario(situation: Situation) -> DriftScenario {
     let as_left = Baseline::default().renewed(&situation.inventory, &KNOWLEDGE);
-    let memory = Memory { last_run: Ok(None), newest_backup: Ok(None), as_left: Some(as_left) };
+    let memory =
+        Memory { last_run: Ok(None), newest_backup: Ok(None), backup_hints: Vec::new(), as_left: Some(as_left) };
     DriftScenario { situation, policy: DriftPolicy::default(), memory }
 }
 

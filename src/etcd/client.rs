@@ -46,7 +46,6 @@ impl HttpTarget {
 }
 
 impl Client {
-    #[must_use]
     pub fn new(endpoint: Endpoint) -> Self {
         let mut targets: Vec<HttpTarget> =
             endpoint.http.iter().map(|port| HttpTarget::from_port(&endpoint, port)).collect();
@@ -59,15 +58,8 @@ impl Client {
 
     /// Returns a client for the same member with its own connections, login and timeout, so that its requests do not
     /// affect this one.
-    #[must_use]
     pub fn detached(&self, deadline: std::time::Duration) -> Self {
         Self::new(Endpoint { deadline, ..self.inner.endpoint.clone() })
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `detached`"]
-    pub fn apart(&self, deadline: std::time::Duration) -> Self {
-        self.detached(deadline)
     }
 
     pub(crate) fn tls(&self) -> Option<&super::TlsAccess> {
@@ -80,19 +72,16 @@ impl Client {
     }
 
     /// Returns the timeout for a response, or for the next part of one.
-    #[must_use]
     pub fn deadline(&self) -> std::time::Duration {
         self.inner.endpoint.deadline
     }
 
     /// Returns the label for messages: `m1 (https://10.0.0.11:2379)`.
-    #[must_use]
     pub fn label(&self) -> &str {
         &self.inner.endpoint.label
     }
 
     /// Returns the login that is used if authentication is enabled.
-    #[must_use]
     pub fn login(&self) -> Option<&Login> {
         self.inner.endpoint.login.as_ref()
     }

@@ -56,11 +56,15 @@ pub enum EtcdError {
     Sink { endpoint: String, request: String, reason: String },
     #[error("{endpoint}: {request}: the snapshot is incomplete or damaged: {problem}")]
     Snapshot { endpoint: String, request: String, problem: String },
+    /// Like [`Self::Dial`], with the hints of the SSH connection that the request goes through.
+    #[error("{endpoint}: cannot connect: {reason}")]
+    Tunnel { endpoint: String, reason: String, hints: Vec<String> },
 }
 
 impl Hinted for EtcdError {
     fn hints(&self) -> Vec<String> {
         let hint: &str = match self {
+            Self::Tunnel { hints, .. } => return hints.clone(),
             Self::Tls { fix, .. } => fix,
             Self::NoQuorum { .. } => "run `quorate plan` to see which members are down, and start them",
             Self::Denied { fix, .. } => fix,
@@ -85,20 +89,17 @@ pub enum Denial {
 
 impl EtcdError {
     /// Whether the member responded that its version lacks the call. This is a fact about the version, not a fault.
-    #[must_use]
     pub fn is_unsupported(&self) -> bool {
         matches!(self, Self::Unsupported { .. } | Self::V2NotServed { .. })
     }
 
     /// Whether the port does not speak HTTP/1.1, because nothing listens on it or it serves only gRPC.
-    #[must_use]
     pub(super) fn is_no_http(&self) -> bool {
-        matches!(self, Self::Dial { .. } | Self::Tls { .. })
+        matches!(self, Self::Dial { .. } | Self::Tunnel { .. } | Self::Tls { .. })
             || matches!(self, Self::Malformed { expected, .. } if *expected == AN_HTTP_RESPONSE)
     }
 
     /// Whether the call was refused because only voting members serve it.
-    #[must_use]
     pub fn is_for_voters(&self) -> bool {
         matches!(self, Self::Refused { said: message, .. } if message.contains(NOT_FOR_LEARNERS))
     }
@@ -124,14 +125,19 @@ impl EtcdError {
     }
 
     /// Whether there was no response at all, because the member is down or unreachable.
-    #[must_use]
     pub fn is_unreachable(&self) -> bool {
-        matches!(self, Self::Dial { .. } | Self::Broken { .. } | Self::Deadline { .. } | Self::NoQuorum { .. })
+        matches!(
+            self,
+            Self::Dial { .. }
+                | Self::Tunnel { .. }
+                | Self::Broken { .. }
+                | Self::Deadline { .. }
+                | Self::NoQuorum { .. }
+        )
     }
 }
 
 /// Formats external text for a message: quoted, truncated, on one line, with control characters and bidi marks escaped.
-#[must_use]
 pub(crate) fn quote_untrusted(bytes: &[u8]) -> String {
     if bytes.is_empty() {
         return "nothing".to_owned();

@@ -221,12 +221,6 @@ impl Client {
         matches!(self.authenticate(&login, self.inner.endpoint.deadline).await, Ok(LoginResult::Token { .. }))
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `authenticates_without_password`"]
-    pub async fn lets_in_without_password(&self, user: &str) -> bool {
-        self.authenticates_without_password(user).await
-    }
-
     /// Checks that the client may take a snapshot, which needs the root role, the highest privilege that quorate uses.
     /// Only the start of the response is read.
     pub async fn may_take_snapshots(&self) -> Result<(), EtcdError> {

@@ -10,6 +10,7 @@ mod admin;
 mod bolt;
 mod client;
 mod compare;
+mod compat;
 mod denied;
 mod digest;
 mod error;

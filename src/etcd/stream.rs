@@ -12,6 +12,7 @@ use super::Endpoint;
 use super::error::EtcdError;
 use super::tls::{self, Protocol, TlsProblem, tls_cause};
 use crate::host::ByteStream;
+use crate::units::Advised;
 
 /// The cause of a broken connection, recorded where it first occurs because hyper obscures it on the way up. Two faults
 /// only appear after the stream is open: over SSH, that nothing is listening; and with TLS 1.3, that the server rejects
@@ -31,8 +32,7 @@ pub(super) struct MonitoredStream {
 /// Dials and performs the TLS handshake. The caller applies the timeout.
 pub(super) async fn open(endpoint: &Endpoint, protocol: Protocol) -> Result<(MonitoredStream, Fault), EtcdError> {
     let label = || endpoint.label.clone();
-    let mut stream =
-        (endpoint.dial)().await.map_err(|error| EtcdError::Dial { endpoint: label(), reason: innermost(&error) })?;
+    let mut stream = (endpoint.dial)().await.map_err(|error| dial_error(label(), &error))?;
     if let Some(access) = &endpoint.tls {
         let refused = |cause: TlsProblem| EtcdError::Tls { endpoint: label(), problem: cause.problem, fix: cause.fix };
         let name = tls::server_name(access).map_err(refused)?;
@@ -68,7 +68,7 @@ fn explain(endpoint: &Endpoint, request: &str, error: &(dyn std::error::Error + 
         return EtcdError::Tls { endpoint: label, problem, fix };
     }
     if is_refusal(error) {
-        return EtcdError::Dial { endpoint: label, reason: innermost(error) };
+        return dial_error(label, error);
     }
     EtcdError::Broken { endpoint: label, request: request.to_owned(), reason: innermost(error) }
 }
@@ -77,6 +77,16 @@ fn is_refusal(error: &(dyn std::error::Error + 'static)) -> bool {
     std::iter::successors(Some(error), |error| error.source())
         .filter_map(|error| error.downcast_ref::<std::io::Error>())
         .any(|error| error.kind() == std::io::ErrorKind::ConnectionRefused)
+}
+
+/// Keeps the hints that the tunnel has put into an I/O error.
+fn dial_error(endpoint: String, error: &(dyn std::error::Error + 'static)) -> EtcdError {
+    let mut causes = std::iter::successors(Some(error), |error| error.source());
+    let advised = causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()?.get_ref()?.downcast_ref::<Advised>());
+    match advised.filter(|advised| !advised.advice.is_empty()).cloned() {
+        Some(Advised { seen, advice }) => EtcdError::Tunnel { endpoint, reason: seen, hints: advice },
+        None => EtcdError::Dial { endpoint, reason: innermost(error) },
+    }
 }
 
 /// Returns the innermost cause of an error, which is the most informative: `connection error: … : Connection refused`.
@@ -182,5 +192,19 @@ impl Lifetime {
 impl Drop for Lifetime {
     fn drop(&mut self) {
         self.0.lock().abort_all();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hint_in_an_io_error_is_kept() {
+        use crate::units::Hinted as _;
+        let cause = std::io::Error::other(Advised::new("prohibited", "allow forwarding"));
+        let advised = dial_error("m1".to_owned(), &cause).advised();
+        assert!(advised.seen.contains("prohibited") && !advised.seen.contains("allow forwarding"));
+        assert_eq!(advised.advice, ["allow forwarding"]);
     }
 }

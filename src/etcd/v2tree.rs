@@ -44,12 +44,10 @@ pub struct V2Tree {
 }
 
 impl V2Tree {
-    #[must_use]
     pub fn keys(&self) -> u64 {
         self.nodes.iter().filter(|key| key.node != V2Node::Directory).count() as u64
     }
 
-    #[must_use]
     pub fn directories(&self) -> u64 {
         self.nodes.len() as u64 - self.keys()
     }
@@ -63,7 +61,6 @@ impl V2Tree {
     }
 
     /// Returns the digest of every node's path and value. Indexes are excluded, because a restore changes them.
-    #[must_use]
     pub fn digest(&self) -> KeyDigest {
         let mut hash = sha2::Sha256::new();
         for key in &self.nodes {

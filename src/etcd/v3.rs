@@ -98,7 +98,6 @@ impl Client {
     }
 
     /// Returns the timeout of [`Self::hash_kv`].
-    #[must_use]
     pub fn hash_deadline(&self) -> Duration {
         self.inner.endpoint.deadline + HASH_TIME
     }

@@ -5,18 +5,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::{Consistency, EtcdError};
-use crate::execute::ExecuteError;
+use crate::etcd::Consistency;
 use crate::execute::compare_keys;
-use crate::execute::effects::{done, skipped};
-use crate::execute::environment::Environment;
-use crate::execute::event::Event;
 use crate::execute::pending::PendingResponses;
-use crate::journal::{Detail, EffectResult};
+use crate::execute::prelude::*;
+use crate::facts::inventory::HashKv;
 use crate::knowledge::Feature;
-use crate::observe::inventory::HashKv;
-use crate::plan::model::{Kind, Plan, StepId};
-use crate::units::{MemberName, Revision};
+use crate::plan::model::Kind;
+use crate::units::Revision;
 
 /// The sink for progress events, and the step that they belong to.
 pub type ProgressSink<'a> = (&'a (dyn Fn(Event) + Send + Sync), StepId);
@@ -27,11 +23,7 @@ const MAX_ATTEMPTS: u32 = 5;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Compares all members at the lowest current revision among them.
-pub async fn compare(
-    world: &Environment<'_>,
-    progress: ProgressSink<'_>,
-    plan: &Plan,
-) -> Result<EffectResult, ExecuteError> {
+pub async fn compare(world: &Environment<'_>, progress: ProgressSink<'_>, plan: &Plan) -> Performed {
     // Replaced data is from an earlier time, and so are its users and passwords.
     let is_data_replaced = plan.replacement().is_some();
     match compare_data(world, progress, plan.kind).await {
@@ -43,11 +35,7 @@ pub async fn compare(
     }
 }
 
-async fn compare_data(
-    world: &Environment<'_>,
-    progress: ProgressSink<'_>,
-    kind: Kind,
-) -> Result<EffectResult, ExecuteError> {
+async fn compare_data(world: &Environment<'_>, progress: ProgressSink<'_>, kind: Kind) -> Performed {
     let versions = join_all(world.present().map(|(_, member)| member.client.version())).await;
     let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
     let Some(oldest) = versions.iter().min() else {
@@ -55,7 +43,7 @@ async fn compare_data(
     };
     let features = world.knowledge.features(oldest);
     // The hash covers only v3 keys, but a rollback must end by verifying all data.
-    let includes_v2 = kind == Kind::Rollback && features.has(Feature::V2Api);
+    let includes_v2 = kind.rolls_back() && features.has(Feature::V2Api);
     if !features.has(Feature::HashKv) || (includes_v2 && has_v2_keys(world).await?) {
         return compare_keys::compare(world, progress, oldest).await;
     }

@@ -5,16 +5,11 @@
 use futures_util::future::join_all;
 
 use crate::backup::v2_compare;
-use crate::etcd::{Comparison, Consistency, EtcdAdmin, EtcdError, KeyDigest, V2Tree};
-use crate::execute::ExecuteError;
+use crate::etcd::{Comparison, Consistency, EtcdAdmin, KeyDigest, V2Tree};
 use crate::execute::compare::ProgressSink;
-use crate::execute::effects::{done, skipped};
-use crate::execute::environment::Environment;
-use crate::execute::event::Event;
-use crate::execute::wait::millis;
-use crate::journal::{Detail, EffectResult, KeysCompared};
+use crate::execute::prelude::*;
+use crate::journal::KeysCompared;
 use crate::knowledge::Feature;
-use crate::units::{Bytes, MemberName, Version};
 
 /// The result of comparing one key space.
 enum Compared {
@@ -26,24 +21,12 @@ enum Compared {
 }
 
 /// Reads and compares all keys of all members. `version` is the oldest version that any member runs.
-pub async fn compare(
-    world: &Environment<'_>,
-    (events, step): ProgressSink<'_>,
-    version: &Version,
-) -> Result<EffectResult, ExecuteError> {
+pub async fn compare(world: &Environment<'_>, (events, step): ProgressSink<'_>, version: &Version) -> Performed {
     let features = world.knowledge.features(version);
     let members: Vec<(&MemberName, &dyn EtcdAdmin)> =
         world.present().map(|(name, member)| (name, member.client)).collect();
     let slowest = world.members.values().map(|member| member.client.deadline()).max().unwrap_or_default();
-    events(Event::Progress {
-        step,
-        member: None,
-        what: "reading all keys of every member".to_owned(),
-        done: Bytes(0),
-        total: None,
-        bound_ms: None,
-        stall_ms: Some(millis(slowest)),
-    });
+    events(Event::transfer((step, None), "reading all keys of every member", (Bytes(0), None), Some(slowest)));
     let v3 = if features.has(Feature::V3Api) { v3(world, &members).await? } else { Compared::Nothing };
     let v2 = if features.has(Feature::V2Api) { v2(&members).await? } else { Compared::Nothing };
     let mut differences = Vec::new();

@@ -1,19 +1,14 @@
 //! Reclaims database space: compaction, defragmentation, and disarming NOSPACE.
 
-use crate::etcd::{Alarm, EtcdError};
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::event::Event;
-use crate::execute::observer::Observer;
-use crate::journal::{Detail, EffectResult};
+use crate::etcd::Alarm;
+use crate::execute::prelude::*;
 use crate::plan::checks::quota::has_room;
-use crate::plan::model::{Action, Step};
 
 /// Compacts through every member in turn. The first request compacts the whole cluster, but each member frees its pages
 /// in the background, and only its own response shows that it is done.
-pub async fn compact(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn compact(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::Compact { revision, within } = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let mut compacted = false;
     for (name, member) in &performer.world.members {
@@ -32,13 +27,9 @@ pub async fn compact(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     })
 }
 
-pub async fn defragment(
-    performer: &Performer<'_>,
-    step: &Step,
-    observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+pub async fn defragment(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
     let Action::Defragment(action) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let (client, timeout) = (performer.world.member(&action.member)?.client, action.within.duration());
     let before = client.status().await?.db_size;
@@ -49,9 +40,9 @@ pub async fn defragment(
 }
 
 /// Disarms NOSPACE, unless a member is still so full that it would raise the alarm again.
-pub async fn disarm(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn disarm(performer: &Performer<'_>, step: &Step) -> Performed {
     let (Action::DisarmNoSpace { quotas }, Some(any)) = (&step.action, performer.world.members.values().next()) else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let mut alarms = any.client.alarms().await?;
     alarms.retain(|alarm| alarm.kind == Alarm::NO_SPACE);

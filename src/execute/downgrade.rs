@@ -9,13 +9,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::{EtcdAdmin, EtcdError};
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
-use crate::journal::{Detail, EffectResult};
+use crate::etcd::EtcdAdmin;
+use crate::execute::prelude::*;
 use crate::knowledge::Feature;
-use crate::plan::model::{Action, DowngradeOrder, Step};
-use crate::units::{Advised, Hinted, MemberName, Minor, Version};
+use crate::plan::model::DowngradeOrder;
+use crate::units::{Advised, Minor};
 
 /// The interval between polls of the members' status.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -30,9 +28,9 @@ struct DowngradeStatus {
     target: Option<Minor>,
 }
 
-pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn enable(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::EnableDowngrade(order) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let responses = poll_status(performer).await?;
     match enabled_target(&responses) {
@@ -82,9 +80,9 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     })
 }
 
-pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::CancelDowngrade(order) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     match enabled_target(&poll_status(performer).await?) {
         None => return Ok(skipped("no downgrade is enabled any more")),

@@ -5,20 +5,16 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::execute::ExecuteError;
 use crate::execute::availability::probe::FinalStats;
 use crate::execute::clock::{Clock, Stopwatch};
-use crate::execute::effects::Performer;
 use crate::execute::engine::{Directive, Engine};
-use crate::execute::environment::{AvailabilityProbe, Environment, Events, JournalWriter};
-use crate::execute::event::Event;
-use crate::execute::gates::{GateObservation, judge};
+use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
+use crate::execute::gates::judge;
 use crate::execute::logs::Logs;
-use crate::execute::observer::Observer;
+use crate::execute::prelude::*;
 use crate::execute::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale, millis};
-use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
-use crate::plan::model::{Gate, Kind, Plan, Step, StepId};
-use crate::units::{MemberName, Span};
+use crate::journal::{Effect, Ending, Entry, GateStage};
+use crate::units::Span;
 
 /// If an observation takes longer than this, the driver reports what it is waiting for.
 const SLOW_OBSERVATION: Duration = Duration::from_secs(1);
@@ -106,7 +102,7 @@ impl<'a> Driver<'a> {
         self.performer.finish_flush().await;
         self.performer.clean_up().await;
         self.performer.report_unexpected_log_lines().await;
-        if ending == Ending::Succeeded && self.performer.plan.kind != Kind::Destroy {
+        if ending == Ending::Succeeded && !self.performer.plan.kind.ends_cluster() {
             self.report_late_problems().await?;
         }
         Ok(ending)
@@ -129,7 +125,7 @@ impl<'a> Driver<'a> {
             |name: &MemberName| plan.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
         // A backup is not expected to start members that were already down.
         let observations =
-            observations.into_iter().filter(|(member, _)| plan.kind != Kind::Backup || was_responding(member));
+            observations.into_iter().filter(|(member, _)| !plan.kind.only_reads() || was_responding(member));
         let observations =
             observations.filter(|(member, _)| plan.declared.absent.iter().all(|absent| absent.name != *member));
         let unresponsive = observations.filter_map(|(member, observed)| Some((member, observed.why()?.to_owned())));

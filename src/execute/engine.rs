@@ -234,12 +234,6 @@ impl<'p> Engine<'p> {
         }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `stopped_member`"]
-    pub fn member_that_is_down(&self) -> Option<MemberName> {
-        self.stopped_member()
-    }
-
     /// Returns whether the run must pause before this step. It pauses before the last member of a rung if the spec asks
     /// for that, unless the plan records that it has already paused there. Members that already run the new minor
     /// version, for whatever reason, count as done.

@@ -10,20 +10,17 @@ use tonic::async_trait;
 
 use crate::backup::{Assembled, BackupFile, Examined, Progress};
 use crate::etcd::{Comparison, EtcdAdmin, KeyDigest, PageMismatch};
-use crate::execute::ExecuteError;
-use crate::execute::availability::probe;
-use crate::execute::availability::{Answers, Away, Quiet, Stalled};
+use crate::execute::availability::{Answers, Away, Quiet, Stalled, probe};
 use crate::execute::clock::Clock;
-use crate::execute::event::Event;
-use crate::journal::{Detail, Entry, Line};
+use crate::execute::prelude::*;
+use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
+use crate::journal::{Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
-use crate::observe::inventory::{EtcdFacts, MemberFacts, Observed};
-use crate::plan::model::{BackupAction, CertificateAction, CreateAction, Plan, ReleasePin, RestoreAction, StepId};
+use crate::plan::model::{BackupAction, CertificateAction, CreateAction, ReleasePin, RestoreAction};
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
-use crate::units::{MemberId, MemberName, Version};
 
 /// What the effects act on.
 pub(crate) struct Environment<'a> {

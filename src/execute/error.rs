@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use crate::backup::BackupError;
-use crate::etcd::EtcdError;
-use crate::plan::model::StepId;
+use crate::execute::prelude::*;
 use crate::runtime::RuntimeError;
 use crate::state::StateError;
-use crate::units::{Hinted, MemberName, Minor, Version};
+use crate::units::Minor;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ExecuteError {
@@ -104,5 +103,12 @@ impl ExecuteError {
     /// Returns the log lines that relate to this error.
     pub fn log(&self) -> Vec<String> {
         Vec::new()
+    }
+}
+
+impl crate::plan::model::Step {
+    /// Returns the error for an effect that this step's action does not have.
+    pub(super) fn mismatch(&self) -> ExecuteError {
+        ExecuteError::WrongStep { step: self.id }
     }
 }

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::execute::prelude::*;
 use crate::execute::wait::millis;
 use crate::journal::Line;
-use crate::plan::model::StepId;
-use crate::units::{Bytes, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -50,16 +49,21 @@ pub enum Event {
 }
 
 impl Event {
+    /// Returns a progress event for a transfer, which fails after `stall` without progress.
+    pub(crate) fn transfer(
+        (step, member): (StepId, Option<&MemberName>),
+        what: impl Into<String>,
+        (done, total): (Bytes, Option<Bytes>),
+        stall: Option<Duration>,
+    ) -> Self {
+        let (member, what, stall_ms) = (member.cloned(), what.into(), stall.map(millis));
+        Self::Progress { step, member, what, done, total, bound_ms: None, stall_ms }
+    }
+
     /// Returns a progress event for a slow operation that transfers no countable bytes, with an optional timeout.
     pub fn slow_operation(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
         let (bound_ms, stall_ms) = (bound.map(millis), None);
         Self::Progress { step, member: None, what: what.into(), done: Bytes(0), total: None, bound_ms, stall_ms }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `slow_operation`"]
-    pub fn takes_time(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
-        Self::slow_operation(step, what, bound)
     }
 }
 
@@ -113,7 +117,6 @@ pub struct MemberStrip {
 
 impl UnexpectedLines {
     /// Returns the total number of lines.
-    #[must_use]
     pub fn number(&self) -> u64 {
         self.lines.iter().map(|line| line.times).sum::<u64>().saturating_add(self.left_out)
     }

@@ -4,18 +4,16 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done};
-use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, FIRST_KEY, Step};
-use crate::units::{MemberName, Revision};
+use crate::execute::prelude::*;
+use crate::plan::model::FIRST_KEY;
+use crate::units::Revision;
 
 /// The delay between attempts, each of which goes through the next member.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
-pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn write(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::FirstWrite(wanted) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let started = performer.world.clock.stopwatch();
     // Rotate through the members, so that one failing member does not block the write.
@@ -30,7 +28,7 @@ pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResul
         }
         performer.world.clock.sleep(RETRY_DELAY).await;
     }
-    Err(error.unwrap_or(ExecuteError::WrongStep { step: step.id }))
+    Err(error.unwrap_or(step.mismatch()))
 }
 
 async fn write_through(

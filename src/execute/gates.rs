@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::execute::ExecuteError;
-use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
+use crate::execute::prelude::*;
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
 use crate::plan::checks::quorum::MIN_VOTERS;
-use crate::plan::model::{Gate, MemberAction};
-use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
+use crate::units::{Minor, RaftIndex, RaftTerm, Sha256};
 
 /// How far a voter may lag behind the leader and still count as caught up when another member is about to be stopped.
 pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);
@@ -57,12 +56,6 @@ impl Judgement {
         self.waiting.is_empty()
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `passes`"]
-    pub fn holds(&self) -> bool {
-        self.passes()
-    }
-
     fn blame(&mut self, member: &MemberName, what: String) {
         self.culprits.insert(member.clone());
         self.waiting.push(what);
@@ -108,12 +101,6 @@ impl GateObservation {
 
     pub fn responding(&self) -> impl Iterator<Item = (&MemberName, &EtcdFacts)> {
         self.members.iter().filter_map(|(name, observed)| Some((name, observed.known()?)))
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `responding`"]
-    pub fn answering(&self) -> impl Iterator<Item = (&MemberName, &EtcdFacts)> {
-        self.responding()
     }
 
     fn name_of(&self, id: MemberId) -> Option<&MemberName> {
@@ -540,6 +527,4 @@ pub fn rollback_blocker(action: &MemberAction, observation: &GateObservation) ->
         .then_some(ExecuteError::WayBackNotKnown { member, from })
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{GateObservation as Look, rollback_blocker as no_way_back};
+crate::units::renamed!(self: GateObservation as Look, rollback_blocker as no_way_back);

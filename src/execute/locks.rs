@@ -11,12 +11,10 @@ use crate::host::HostLock;
 pub struct Locks(Arc<Vec<HostLock>>);
 
 impl Locks {
-    #[must_use]
     pub fn new(locks: Vec<HostLock>) -> Self {
         Self(Arc::new(locks))
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

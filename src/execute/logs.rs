@@ -4,14 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 
-use crate::execute::environment::Environment;
-use crate::execute::event::{Event, KnownCause, LogLine, UnexpectedLines};
-use crate::execute::gates::GateObservation;
+use crate::execute::event::{KnownCause, LogLine, UnexpectedLines};
+use crate::execute::prelude::*;
+use crate::facts::inventory::{ListedMember, Observed};
 use crate::knowledge::{Knowledge, LogVerdict};
-use crate::observe::inventory::{ListedMember, Observed};
-use crate::plan::model::{Plan, StepId};
 use crate::runtime::{LOG_DEADLINE, LogCursor};
-use crate::units::MemberName;
 
 /// The maximum number of lines that are read from each member at the end of a run.
 const MAX_LINES_READ: u32 = 2000;

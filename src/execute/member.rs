@@ -6,22 +6,19 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::environment::MemberHandle;
-use crate::execute::gates::{GateObservation, QUORUM_LAG, is_healthy, runs_older};
-use crate::execute::observer::Observer;
+use crate::execute::gates::{QUORUM_LAG, is_healthy, runs_older};
 use crate::execute::pending::PendingResponses;
+use crate::execute::prelude::*;
 use crate::execute::settings;
-use crate::journal::{Detail, EffectResult};
+use crate::facts::settings::SettingsChange;
 use crate::knowledge::fatal_message;
-use crate::observe::settings::SettingsChange;
-use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step, StepId};
+use crate::plan::model::{BinaryChange, HandOver, Operation};
 use crate::runtime::{
     COPY_DEADLINE, CopyRequest, Death, Digest, Exit, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome,
     Swap, SwapState,
 };
-use crate::units::{Bytes, MemberId, MemberName, Span, Version};
+use crate::units::Span;
 
 /// The timeout for a leadership transfer.
 pub const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,7 +35,7 @@ pub fn copy_timeout(size: Bytes) -> Duration {
 /// Saves the old binaries and stages the new ones next to them, on all members in parallel.
 pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::Prepare { members } = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let changes: Vec<Change<'_>> =
         performer.plan.steps().filter_map(Change::from_step).filter(|change| members.contains(change.member)).collect();

@@ -2,23 +2,20 @@
 //! and its result is read from the member list, because etcd may apply a request that it reports as failed.
 
 mod join;
+pub(super) mod readd;
 mod recover;
 
 use std::time::Duration;
 
-use crate::etcd::{EtcdError, MemberRequest};
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
+use crate::etcd::MemberRequest;
 use crate::execute::environment::MemberHandle;
-use crate::execute::gates::{GateObservation, judge};
+use crate::execute::gates::judge;
 use crate::execute::member::LEADER_TRANSFER_TIMEOUT;
-use crate::execute::observer::Observer;
-use crate::journal::{Detail, EffectResult};
-use crate::observe::inventory::ListedMember;
-use crate::plan::model::{Action, Gate, MembershipChange, MembershipOperation, Retirement, Step};
+use crate::execute::prelude::*;
+use crate::facts::inventory::ListedMember;
+use crate::plan::model::{MembershipChange, MembershipOperation, Retirement};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::runtime::{DataPaths, RetiredService, Room, StopOutcome};
-use crate::units::{Hinted, MemberId, MemberName};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -27,6 +24,10 @@ struct Task<'t, 'w> {
     performer: &'t Performer<'w>,
     step: &'t Step,
     name: &'t MemberName,
+    /// The other voters, which carry out the change.
+    peers: Vec<MemberName>,
+    /// etcd 2.3 has no gRPC API, and a re-add goes through such members.
+    uses_v2_api: bool,
 }
 
 pub(super) async fn perform(
@@ -34,10 +35,14 @@ pub(super) async fn perform(
     step: &Step,
     operation: MembershipOperation,
     observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     use MembershipOperation as Op;
-    let Action::Membership(action) = &step.action else { return Err(ExecuteError::WrongStep { step: step.id }) };
-    let task = Task { performer, step, name: &action.member };
+    let Action::Membership(action) = &step.action else { return Err(step.mismatch()) };
+    let voters = step.before.iter().find_map(|gate| match gate {
+        Gate::Voters { members, .. } => Some(members.clone()),
+        _ => None,
+    });
+    let task = Task { performer, step, name: &action.member, peers: voters.unwrap_or_default(), uses_v2_api: false };
     match (operation, &action.change) {
         (Op::CheckPeers, MembershipChange::CheckPeers { peer_urls, peers }) => {
             super::peer_ports::check(performer, &action.member, peer_urls, peers).await
@@ -52,7 +57,9 @@ pub(super) async fn perform(
         (Op::Retire, MembershipChange::Retire(retirement)) => Ok(done(Detail::Retired {
             aside: task.retire(retirement, performer.plan.adds(task.name), observer).await?,
         })),
-        (Op::Add, MembershipChange::Join(joining)) => task.add(joining, observer).await,
+        (Op::Add, MembershipChange::Join(joining)) => {
+            task.add((&joining.peer_urls, joining.as_learner), &step.before, observer).await
+        }
         (Op::Start, MembershipChange::Join(joining)) => {
             let result = task.start(joining, observer).await;
             Ok(task.undo_if_failed(result, joining, observer).await)
@@ -83,7 +90,7 @@ pub(super) async fn perform(
         (Op::Force, MembershipChange::ForceNewCluster { arguments, .. }) => task.force(arguments, observer).await,
         (Op::MoveBack, MembershipChange::MoveBack { run }) => task.move_back(run, observer).await,
         (Op::Restart, MembershipChange::ForceNewCluster { .. }) => task.restart(observer).await,
-        _ => Err(ExecuteError::WrongStep { step: step.id }),
+        _ => Err(step.mismatch()),
     }
 }
 
@@ -92,20 +99,7 @@ impl<'w> Task<'_, 'w> {
         self.performer.world.member(self.name)
     }
 
-    /// Returns the other voters, which carry out the change.
-    fn peers(&self) -> &[MemberName] {
-        let voters = self.step.before.iter().find_map(|gate| match gate {
-            Gate::Voters { members, .. } => Some(members.as_slice()),
-            _ => None,
-        });
-        voters.unwrap_or_default()
-    }
-
-    async fn transfer_leadership(
-        &self,
-        to: &MemberName,
-        observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
+    async fn transfer_leadership(&self, to: &MemberName, observer: &mut Observer<'_>) -> Performed {
         let clock = self.performer.world.clock;
         let (started, mut result) = (clock.stopwatch(), skipped("it is not the leader"));
         while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
@@ -138,23 +132,26 @@ impl<'w> Task<'_, 'w> {
         loop {
             // A voter that is added to a cluster of one suspends its quorum, so a health check would time out.
             let observation = observer.observation(&[], !is_accepted).await;
-            let lists = self.peers().iter().filter_map(|peer| observation.members.get(peer)?.known());
+            let lists = self.peers.iter().filter_map(|peer| observation.members.get(peer)?.known());
             let applied = lists.filter(|facts| is_done(&facts.members)).count();
-            if applied == self.peers().len() {
+            if applied == self.peers.len() {
                 return Ok(observation);
             }
             if started.elapsed() > timeout {
                 return Err(ExecuteError::ListUnchanged { member: self.name.clone(), waited: timeout, obstacle });
             }
             let judgement = judge(gates, &observation, Duration::ZERO);
-            let through = observation.leader_of_others(self.name).or(self.peers().first());
+            let through = observation.leader_of_others(self.name).or(self.peers.first());
             if !judgement.passes() {
                 obstacle = judgement.waiting.join("; ");
             } else if matches!(request, MemberRequest::Promote(_)) && !self.has_caught_up(&observation).await? {
                 // etcd still promotes a learner that has died since it caught up, and the cluster may then lack quorum.
                 obstacle = format!("{} no longer responds, or has fallen behind", self.name);
             } else if let Some(through) = through.filter(|_| applied == 0 && !is_accepted) {
-                match world.member(through)?.client.change_members(request).await {
+                let client = world.member(through)?.client;
+                let sent =
+                    if self.uses_v2_api { client.v2_change_members(request) } else { client.change_members(request) };
+                match sent.await {
                     Ok(()) => {
                         is_accepted = true;
                         "etcd accepted it, but a member has not applied it".clone_into(&mut obstacle);
@@ -168,22 +165,27 @@ impl<'w> Task<'_, 'w> {
         }
     }
 
-    /// Observes until `obstacle` finds none. Returns the last one if the gate timeout passes first.
+    /// Observes until `obstacle` finds none. Fails with the last one if the gate timeout passes first.
     async fn wait_for(
         &self,
         obstacle: impl Fn(&GateObservation) -> Option<String>,
         observer: &mut Observer<'_>,
-    ) -> Result<GateObservation, (String, Duration)> {
+    ) -> Result<GateObservation, ExecuteError> {
         let world = self.performer.world;
         let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.gate_timeout.duration());
         loop {
             let observation = observer.observation(&[], true).await;
             let Some(reasons) = obstacle(&observation) else { return Ok(observation) };
             if started.elapsed() > timeout {
-                return Err((reasons, timeout));
+                return Err(ExecuteError::OthersUnwell { member: self.name.clone(), reasons, waited: timeout });
             }
             world.clock.sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Returns the gate that all other voters are healthy and have a leader.
+    fn peers_serve(&self) -> [Gate; 1] {
+        [Gate::Serving { members: self.peers.clone(), within: self.performer.world.cluster.rollout.gate_timeout }]
     }
 
     async fn has_caught_up(&self, observation: &GateObservation) -> Result<bool, ExecuteError> {
@@ -229,4 +231,10 @@ impl<'w> Task<'_, 'w> {
         };
         Ok(self.member()?.runtime.retire(paths, service, self.performer.run).await?)
     }
+}
+
+/// Returns what keeps the gates from passing, once they have been watched for `elapsed`.
+fn blocked_by(gates: &[Gate], observation: &GateObservation, elapsed: Duration) -> Option<String> {
+    let judgement = judge(gates, observation, elapsed);
+    (!judgement.passes()).then(|| judgement.waiting.join("; "))
 }

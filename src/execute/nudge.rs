@@ -9,9 +9,8 @@ use std::time::Duration;
 
 use futures_util::future::{Either, select};
 
-use crate::execute::environment::Environment;
+use crate::execute::prelude::*;
 use crate::knowledge::Feature;
-use crate::units::{MemberName, Version};
 
 /// Most starts are over before the first interval ends.
 const INTERVAL: Duration = Duration::from_secs(1);

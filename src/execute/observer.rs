@@ -6,14 +6,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::execute::clock::Stopwatch;
-use crate::execute::environment::{Environment, MemberHandle};
-use crate::execute::gates::GateObservation;
+use crate::execute::environment::MemberHandle;
+use crate::execute::prelude::*;
+use crate::facts::inventory::{Alarm, Observed};
 use crate::observe::QuickOptions;
-use crate::observe::inventory::{Alarm, Observed};
-use crate::plan::model::Gate;
 use crate::runtime::{Digest, MemberNow, Started};
 use crate::spec::model::Toggle;
-use crate::units::{MemberName, RaftIndex, Sha256, Version};
+use crate::units::{RaftIndex, Sha256};
 
 /// The timeout for one member's responses in one observation.
 const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(3);
@@ -165,7 +164,7 @@ impl<'a> Observer<'a> {
     fn update_cache(
         &mut self,
         name: &MemberName,
-        observed: &mut Observed<crate::observe::inventory::EtcdFacts>,
+        observed: &mut Observed<crate::facts::inventory::EtcdFacts>,
         includes_health: bool,
     ) {
         match observed {

@@ -2,12 +2,9 @@
 
 use futures_util::future::{join, join_all};
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
-use crate::journal::{Detail, EffectResult};
+use crate::execute::prelude::*;
 use crate::plan::{host_of, layout};
 use crate::runtime::PortState;
-use crate::units::MemberName;
 
 const MAX_ROUNDS: u32 = 3;
 
@@ -19,7 +16,7 @@ pub(super) async fn check(
     name: &MemberName,
     own_urls: &[String],
     peers: &[MemberName],
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     let listed = performer.plan.basis.member_list.iter();
     let urls =
         listed.filter(|listed| peers.iter().any(|peer| listed.name == peer.as_str())).flat_map(|it| &it.peer_urls);

@@ -6,9 +6,7 @@ use std::future::Future;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use crate::execute::event::Event;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
+use crate::execute::prelude::*;
 
 /// The members that were queried in parallel and have not responded yet.
 pub struct PendingResponses<'a> {

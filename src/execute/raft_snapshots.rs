@@ -5,20 +5,16 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 
-use crate::etcd::EtcdError;
-use crate::execute::ExecuteError;
 use crate::execute::clock::Stopwatch;
-use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::event::Event;
+use crate::execute::prelude::*;
 use crate::execute::wait::millis;
-use crate::journal::{Detail, EffectResult};
-use crate::observe::inventory::V2Entries;
+use crate::facts::inventory::V2Entries;
 use crate::observe::wal::WalTail;
 use crate::plan::checks::advice;
-use crate::plan::model::{Action, RaftSnapshots, Step, V2KeysInSnapshot};
+use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
 use crate::plan::steps::raft_snapshots::{MAX_NO_OPS, until_next};
 use crate::spec::model::Cluster;
-use crate::units::{Bytes, MemberName, RaftIndex};
+use crate::units::RaftIndex;
 
 /// The number of no-ops that are sent between two checks of the members.
 const BATCH: u64 = 1_000;
@@ -59,9 +55,9 @@ impl Progress {
     }
 }
 
-pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::TakeRaftSnapshots(wanted) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let started_at = performer.world.clock.stopwatch();
     let mut due_since: Option<Stopwatch<'_>> = None;

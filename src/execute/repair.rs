@@ -1,19 +1,12 @@
 //! Replaces the older binary that a package has installed.
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::observer::Observer;
-use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, BinaryRepair, Step};
+use crate::execute::prelude::*;
+use crate::plan::model::BinaryRepair;
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState};
 
-pub async fn repair_binary(
-    performer: &Performer<'_>,
-    step: &Step,
-    observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+pub async fn repair_binary(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
     let Action::RepairBinary(repair) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     if repair.is_down {
         end_crash_loop(performer, repair).await?;

@@ -6,26 +6,23 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 use crate::backup::{Assembled, BackupError, BackupFile, ExaminedV3, v2_compare};
-use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
+use crate::etcd::{Consistency, EtcdAdmin, KeyDigest, SnapshotDb};
 use crate::execute::environment::OpenBackup;
-use crate::execute::event::Event;
-use crate::execute::wait::millis;
+use crate::execute::prelude::*;
 use crate::host::TRANSFER_STALL;
-use crate::journal::{Detail, EffectResult, KeysCompared};
+use crate::journal::KeysCompared;
 use crate::knowledge::RestoreMeans;
 use crate::plan::layout;
-use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
+use crate::plan::model::{RestoreAction, RestoreMember};
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
-use crate::units::{Bytes, MemberName, Revision};
+use crate::units::Revision;
 
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
 /// between.
 const MAX_ATTEMPTS: u32 = 5;
 
 /// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
-pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Performed {
     let action = action_of(step)?;
     let id = restore_id(performer, action);
     if let Some(set) = performer.world.backups.assembled(id, action)? {
@@ -39,7 +36,7 @@ pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<Effe
 }
 
 /// Stages the restored data on all hosts in parallel.
-pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Performed {
     let action = action_of(step)?;
     let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
@@ -136,24 +133,21 @@ impl Stager<'_> {
         let user = member.user.as_deref().filter(|_| target.runtime.has_service_account());
         let request = RestoreRequest { id, user, from, file: &file.path, size: disk_needed, sha256: file.sha256 };
         let progress = |sent: Bytes| {
-            (performer.events)(Event::Progress {
-                step: self.step.id,
-                member: Some(name.clone()),
-                what: format!("the backup to {name}"),
-                done: sent,
-                total: Some(file.size),
-                bound_ms: None,
-                stall_ms: Some(millis(TRANSFER_STALL)),
-            });
+            (performer.events)(Event::transfer(
+                (self.step.id, Some(name)),
+                format!("the backup to {name}"),
+                (sent, Some(file.size)),
+                Some(TRANSFER_STALL),
+            ));
         };
         Ok(target.host.restore_beside(&site, &request, &progress).await?)
     }
 }
 
 /// Compares every member with the verified contents of the backup, key by key or by `HashKV`.
-pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::CompareRestored { backup } = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let restore = performer.world.backups.opened(&backup.id)?;
     let (examined, bumped) = (restore.examined, bump(performer, restore).await?.map(|bump| bump.target));
@@ -328,6 +322,6 @@ fn restore_id<'a>(performer: &Performer<'a>, action: &'a RestoreAction) -> &'a s
 fn action_of(step: &Step) -> Result<&RestoreAction, ExecuteError> {
     match &step.action {
         Action::LayRestored(action) => Ok(action),
-        _ => Err(ExecuteError::WrongStep { step: step.id }),
+        _ => Err(step.mismatch()),
     }
 }

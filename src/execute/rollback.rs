@@ -2,26 +2,18 @@
 
 use std::time::Duration;
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, skipped};
 use crate::execute::gates::rollback_blocker;
 use crate::execute::member::{refuse_if_unexpected_version, start_member};
-use crate::execute::observer::Observer;
-use crate::execute::readd;
+use crate::execute::membership::readd::{self, Readd};
+use crate::execute::prelude::*;
 use crate::execute::settings;
-use crate::journal::EffectResult;
+use crate::facts::inventory::OptionSource;
 use crate::knowledge::FlagState;
-use crate::observe::inventory::OptionSource;
-use crate::plan::model::{MemberAction, Operation};
+use crate::plan::model::Operation;
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, SwapBack};
-use crate::units::{Hinted, MemberName};
 
 /// Restores the old binary and starts it, whatever state the failed attempt left.
-pub async fn roll_back(
-    performer: &mut Performer<'_>,
-    action: &MemberAction,
-    observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, observer: &mut Observer<'_>) -> Performed {
     let member = performer.world.member(&action.member)?;
     if action.keeps_its_binary() {
         return restart_with_old_settings(performer, action, observer).await;
@@ -59,7 +51,8 @@ pub async fn roll_back(
         if action.from > action.to {
             return cancel_readd(performer, action, observer).await;
         }
-        if readd::is_touched(performer, action).await? {
+        // The new binary creates the database before it touches the log.
+        if Readd::new(performer, action)?.data().await?.has_database {
             let result = readd::roll_back(performer, action, observer).await;
             if let Err(error @ ExecuteError::NotHeldBack { .. }) = result {
                 let ready = performer.world.cluster.rollout.ready_timeout;
@@ -105,7 +98,7 @@ async fn restart_with_old_settings(
     performer: &mut Performer<'_>,
     action: &MemberAction,
     observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     if let Some(option) = unknown_old_argument(performer, action)? {
         let (member, version) = (&action.member, &action.to);
         return Ok(EffectResult::Refused {
@@ -159,18 +152,14 @@ async fn await_rollback_blocker(
 
 /// Undoes a step that was going to re-add the member. It restarts on its previous binary, if it is still in the cluster
 /// under its old identity.
-async fn cancel_readd(
-    performer: &mut Performer<'_>,
-    action: &MemberAction,
-    observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
-    if !readd::is_still_listed(action, observer).await? {
+async fn cancel_readd(performer: &mut Performer<'_>, action: &MemberAction, observer: &mut Observer<'_>) -> Performed {
+    if !Readd::new(performer, action)?.is_still_listed(observer).await {
         return Err(ExecuteError::HasLeft { member: action.member.clone() });
     }
     restore_binary(performer, action, observer).await?;
     let ready = performer.world.cluster.rollout.ready_timeout;
     let started = start_member(performer, action, ready, observer).await?;
-    readd::remove_marker(performer, action).await?;
+    Readd::new(performer, action)?.remove_marker().await?;
     Ok(started)
 }
 

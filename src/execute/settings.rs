@@ -1,14 +1,10 @@
 //! Changes the files that set a member's options. They are staged before it is stopped, installed while it is down, and
 //! restored on rollback.
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done, skipped};
-use crate::journal::{Detail, EffectResult};
-use crate::observe::settings::{FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange};
-use crate::plan::model::{MemberAction, Plan};
+use crate::execute::prelude::*;
+use crate::facts::settings::{FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange};
 use crate::plan::{kept_settings_name, layout};
 use crate::runtime::{KeepSettings, SettingsState};
-use crate::units::{MemberName, Version};
 
 /// Stages the files while the member is running, so that errors are found before it is stopped.
 pub async fn stage(
@@ -25,7 +21,7 @@ pub async fn stage(
 }
 
 /// Installs the files while the member is down.
-pub async fn rewrite(performer: &Performer<'_>, action: &MemberAction) -> Result<EffectResult, ExecuteError> {
+pub async fn rewrite(performer: &Performer<'_>, action: &MemberAction) -> Performed {
     match &action.settings {
         None => Ok(skipped("none of its files change")),
         Some(change) => install(performer, &action.member, (&action.from, &action.to), change).await,
@@ -38,7 +34,7 @@ pub async fn install(
     member: &MemberName,
     versions: (&Version, &Version),
     change: &SettingsChange,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     let host = performer.world.member(member)?.host;
     let mut changed = Vec::new();
     for edit in &change.files {
@@ -65,19 +61,19 @@ pub async fn roll_back(performer: &Performer<'_>, action: &MemberAction) -> Resu
     Ok(())
 }
 
+/// Returns the plan's changes to a member's settings files. A member that is down may get two: one to start, and one for
+/// its new binary.
+pub fn changes<'p>(plan: &'p Plan, member: &MemberName) -> impl Iterator<Item = &'p SettingsChange> {
+    plan.steps().filter_map(move |step| match &step.action {
+        Action::Member(action) if action.member == *member => action.settings.as_ref(),
+        Action::ReplaceData(action) if action.member == *member => action.replacement.settings.as_ref(),
+        _ => None,
+    })
+}
+
 /// Returns a member's arguments after the plan has changed its settings, if it does.
 pub fn args_after<'p>(plan: &'p Plan, member: &MemberName) -> Option<&'p Vec<String>> {
-    use crate::plan::model::Action;
-    let each = plan.steps().filter_map(|step| {
-        let change = match &step.action {
-            Action::Member(action) if action.member == *member => action.settings.as_ref(),
-            Action::ReplaceData(action) if action.member == *member => action.replacement.settings.as_ref(),
-            _ => None,
-        };
-        Some(&change?.args)
-    });
-    // A member that is down may get new files twice: once to start, and once for its new binary.
-    each.last()
+    changes(plan, member).last().map(|change| &change.args)
 }
 
 fn kept_path(performer: &Performer<'_>, member: &MemberName, version: &Version, edit: &FileEdit) -> String {

@@ -4,23 +4,19 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use crate::backup::Progress;
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done};
-use crate::execute::environment::{Environment, Events};
-use crate::execute::event::Event;
+use crate::execute::environment::Events;
+use crate::execute::prelude::*;
 use crate::execute::wait::millis;
-use crate::journal::EffectResult;
 use crate::knowledge::Feature;
-use crate::plan::model::{Action, BackupAction, Step};
-use crate::units::{Bytes, MemberId, Version};
+use crate::plan::model::BackupAction;
 
 /// The number of bytes between progress reports.
 const PROGRESS_INTERVAL: u64 = 1 << 20;
 
 /// Takes the backup, and stores it under the ID of this run.
-pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::Backup(action) = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let (world, events) = (performer.world, performer.events);
     if let Some(refused) = database_missing(world, action).await? {

@@ -1,16 +1,13 @@
 //! Deletes the v2 store's content, after it has been backed up and before the members stop serving it.
 
-use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done};
-use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, Step};
+use crate::execute::prelude::*;
 
 /// How many times to repeat the deletion if clients write new keys in the meantime.
 const MAX_ROUNDS: u32 = 3;
 
-pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub async fn delete(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::DeleteV2Keys { through, hidden, .. } = &step.action else {
-        return Err(ExecuteError::WrongStep { step: step.id });
+        return Err(step.mismatch());
     };
     let client = performer.world.member(through)?.client;
     let mut keys = 0;

@@ -119,21 +119,9 @@ impl Wait {
         }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `resume`"]
-    pub fn go_on(self, gates: &[Gate], now: Duration) -> Self {
-        self.resume(gates, now)
-    }
-
     /// Returns the current timeout, measured from the start of the wait.
     pub fn timeout(&self) -> Duration {
         self.timeout
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `timeout`"]
-    pub fn bound(&self) -> Duration {
-        self.timeout()
     }
 
     pub fn elapsed(&self, now: Duration) -> Duration {
@@ -143,12 +131,6 @@ impl Wait {
     /// Returns whether progress has been reported.
     pub fn has_reported(&self) -> bool {
         self.last_reported.is_some()
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `has_reported`"]
-    pub fn has_told(&self) -> bool {
-        self.has_reported()
     }
 
     pub fn steady(&self, now: Duration) -> Duration {
@@ -168,12 +150,6 @@ impl Wait {
             self.health_checked_at = Some(now);
         }
         due || nearly_done
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `should_check_health`"]
-    pub fn asks_health(&mut self, now: Duration) -> bool {
-        self.should_check_health(now)
     }
 
     /// Processes one evaluation of the gates.
@@ -221,12 +197,6 @@ impl Wait {
             self.last_reported = Some(now);
         }
         Verdict::Wait { tell: should_report.then_some(judgement.waiting) }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `update`"]
-    pub fn take(&mut self, judgement: Judgement, includes_health: bool, now: Duration) -> Verdict {
-        self.update(judgement, includes_health, now)
     }
 
     /// Returns whether the controller was paused since the last reading (suspended, or on a frozen machine), or a host
@@ -331,6 +301,9 @@ pub fn is_stale(by_clock: Duration, by_wall_clock: Duration) -> bool {
     by_clock.max(by_wall_clock) > MAX_OBSERVATION_AGE
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{MAX_OBSERVATION_AGE as LOOK_HOLDS, gates_failed_entry as not_held, gates_passed_entry as held};
+crate::units::renamed! {
+    self:
+    MAX_OBSERVATION_AGE as LOOK_HOLDS,
+    gates_failed_entry as not_held,
+    gates_passed_entry as held
+}

@@ -5,16 +5,15 @@ use std::path::PathBuf;
 
 use crate::backup::{Examined, Opened};
 use crate::etcd::Client;
-use crate::execute::ExecuteError;
 use crate::execute::availability::{Away, Quiet};
 use crate::execute::locks::Locks;
+use crate::execute::prelude::*;
+use crate::facts::inventory::{Inventory, MemberFacts};
 use crate::host::Host;
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, MemberFacts};
-use crate::plan::model::{Plan, ReleasePin};
-use crate::runtime::{KnownPaths, Site, layout};
+use crate::plan::model::ReleasePin;
+use crate::runtime::{KnownPaths, RuntimeError, Site, layout};
 use crate::spec::model::Cluster;
-use crate::units::{MemberName, Version};
 
 /// Everything that the driver acts on.
 pub struct World {
@@ -66,12 +65,6 @@ impl MemberWorld {
         self.client.close().await;
         self.quiet.suspend().await
     }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `disconnect`"]
-    pub async fn let_go(&self) -> Away {
-        self.disconnect().await
-    }
 }
 
 impl World {
@@ -113,7 +106,7 @@ pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -
         container: facts.and_then(|facts| facts.container.as_ref()),
         wal_dir: facts.and_then(|facts| facts.data_dir.wal_dir.as_deref()),
     };
-    Ok(layout(&cluster.runtime_of(name)).site(name, known)?)
+    Ok(layout(&cluster.runtime_of(name)).site(name, known).map_err(RuntimeError::from)?)
 }
 
 /// Returns the observed facts of a member.

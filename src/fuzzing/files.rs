@@ -7,8 +7,8 @@ use time::macros::datetime;
 
 use crate::execute::engine::{Directive, Engine};
 use crate::journal::{Detail, EffectResult, Entry, GateStage, Line};
-use crate::plan::file::{load, save};
 use crate::plan::model::Plan;
+use crate::state::plan_file::{load, save};
 use crate::state::{Holder, LockSeen, ReadBack, State, StateError};
 use crate::units::Sha256;
 use crate::view::{

@@ -5,8 +5,8 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, MemberView, Observed};
 use crate::observe::fuzzing as doors;
-use crate::observe::inventory::{EtcdFacts, HostFacts, Inventory, MemberView, Observed};
 use crate::plan::model::Plan;
 use crate::plan::testing::{KNOWLEDGE, cluster, listed, member_id, pin, version};
 use crate::plan::{Creation, Input, plan};
@@ -95,7 +95,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
             .map(|(place, host)| MemberView {
                 name: declared.members[place].name.clone(),
                 host_label: format!("deploy@10.0.0.{}", 11 + place),
-                failure: crate::observe::inventory::Failure::default(),
+                failure: crate::facts::inventory::Failure::default(),
                 host: Observed::Known(host),
                 etcd: Observed::Known(etcd(place + 1)),
             })

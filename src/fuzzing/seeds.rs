@@ -23,7 +23,7 @@ fn plans() -> Vec<Seed> {
     ];
     let path = scratch("seed").join("plan");
     let saved = |plan| {
-        crate::plan::file::save(plan, &path).unwrap();
+        crate::state::plan_file::save(plan, &path).unwrap();
         std::fs::read(&path).unwrap()
     };
     plans.iter().enumerate().map(|(number, plan)| ("plan_file", format!("plan-{number}"), saved(plan))).collect()

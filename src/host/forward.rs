@@ -127,12 +127,15 @@ impl Forwarded {
                 let message = format!("{}: sshd on the host does not allow forwarding", sanitize(why.as_bytes()));
                 let hint = "set `AllowTcpForwarding local` in its sshd_config (in a `Match User` block for just this \
                      account), and check that no PermitOpen excludes etcd's client port";
-                Advised::new(message, hint).pack()
+                Advised::new(message, hint)
             }
-            Some((_, why)) => sanitize(why.as_bytes()),
-            None => "the connection was closed before the first byte".to_owned(),
+            Some((_, why)) => sanitize(why.as_bytes()).into(),
+            None => "the connection was closed before the first byte".to_owned().into(),
         };
-        io::Error::new(io::ErrorKind::ConnectionRefused, format!("{}: {reason}", self.target))
+        io::Error::new(
+            io::ErrorKind::ConnectionRefused,
+            Advised { seen: format!("{}: {reason}", self.target), ..reason },
+        )
     }
 }
 

@@ -11,6 +11,7 @@
 //! and its caller decides what to do.
 
 mod command;
+mod compat;
 mod connect_errors;
 mod control_dir;
 mod error;
@@ -49,7 +50,7 @@ use self::perform::{Input, Job};
 use self::reconnect::Reconnecting;
 use self::spare::Loan;
 use crate::spec::model::{Become, Connection, Ssh};
-use crate::units::{Bytes, Sha256};
+use crate::units::Bytes;
 
 /// A byte stream to an address as seen from a host.
 pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -103,12 +104,6 @@ impl Host {
         command::DEADLINE.saturating_add(reconnect)
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `response_timeout`"]
-    pub fn answers_within(&self) -> Duration {
-        self.response_timeout()
-    }
-
     /// Runs a command to completion. A non-zero exit status is not an error: it is returned in the [`Output`].
     pub async fn run(&self, command: &Command) -> Result<Output, HostError> {
         let mut stdout = Vec::new();
@@ -149,12 +144,6 @@ impl Host {
         }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `prepare_script_session`"]
-    pub fn be_ready(&self) {
-        self.prepare_script_session()
-    }
-
     async fn spare(&self, script: &Script, args: &[&str]) -> Option<(Loan, Vec<u8>)> {
         let (Link::Ssh(ssh), Privilege::Elevated) = (self.link(), script.privilege) else { return None };
         let link = ssh.current();
@@ -162,45 +151,6 @@ impl Host {
         let loan = opened.ok()??;
         let header = loan.header(args)?;
         Some((loan, header))
-    }
-
-    /// Uploads a local file to the absolute path `remote`, with the given `mode`. It is written to a partial file next
-    /// to that path, verified by its digest, and then renamed. `progress` is called with the number of bytes sent so
-    /// far. Nothing is sent if the path already has a file with that digest.
-    pub async fn send_file(
-        &self,
-        local: &Path,
-        remote: &str,
-        mode: u32,
-        digest: Sha256,
-        progress: &(dyn Fn(Bytes) + Send + Sync),
-    ) -> Result<Sent, HostError> {
-        self.put(local, remote, mode, digest, progress).await
-    }
-
-    /// Like [`Self::send_file`], for when the host is already known not to have the file.
-    pub async fn send_new_file(
-        &self,
-        local: &Path,
-        remote: &str,
-        mode: u32,
-        digest: Sha256,
-        progress: &(dyn Fn(Bytes) + Send + Sync),
-    ) -> Result<Stored, HostError> {
-        self.put_new(local, remote, mode, digest, progress).await
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `send_new_file`"]
-    pub async fn send_file_anew(
-        &self,
-        local: &Path,
-        remote: &str,
-        mode: u32,
-        digest: Sha256,
-        progress: &(dyn Fn(Bytes) + Send + Sync),
-    ) -> Result<Stored, HostError> {
-        self.send_new_file(local, remote, mode, digest, progress).await
     }
 
     /// Runs a command and streams its stdout into `sink`. The `stdout` of the [`Output`] stays empty.

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::*;
 use crate::host::tests::sshd::Sshd;
 use crate::spec::model::Ssh;
-use crate::units::{Hinted, Span};
+use crate::units::{Hinted, Sha256, Span};
 
 const HOSTILE: &[&str] = &[
     "",

@@ -62,7 +62,10 @@ pub enum Sent {
 }
 
 impl Host {
-    pub(super) async fn put(
+    /// Uploads a local file to the absolute path `remote`, with the given `mode`. It is written to a partial file next
+    /// to that path, verified by its digest, and then renamed. `progress` is called with the number of bytes sent so
+    /// far. Nothing is sent if the path already has a file with that digest.
+    pub async fn send_file(
         &self,
         local: &Path,
         remote: &str,
@@ -78,14 +81,15 @@ impl Host {
         match existing.status {
             Some(0) => Ok(Sent::AlreadyThere),
             Some(4) => {
-                let stored = self.put_new(local, remote, mode, digest, progress).await?;
+                let stored = self.send_new_file(local, remote, mode, digest, progress).await?;
                 Ok(Sent::Whole(stored.size))
             }
             _ => Err(self.transfer(remote, why_not_stored(&existing))),
         }
     }
 
-    pub(super) async fn put_new(
+    /// Like [`Self::send_file`], for when the host is already known not to have the file.
+    pub async fn send_new_file(
         &self,
         local: &Path,
         remote: &str,

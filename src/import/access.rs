@@ -3,15 +3,14 @@
 //! The hints of connection and etcd client errors suggest changing the spec, which does not exist yet.
 
 use super::{ImportRequest, PASSWORD, Reach};
-use crate::observe::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
+use crate::facts::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::checks::advice::BECOME_ROOT;
 use crate::units::Advised;
 
 /// Explains why the member cannot be imported, if the cause is missing permissions or credentials.
-pub(super) fn denial(view: &MemberView, request: &ImportRequest) -> Option<String> {
+pub(super) fn denial(view: &MemberView, request: &ImportRequest) -> Option<Advised> {
     let host = view.host.known()?;
-    let with_hint =
-        |message: &str, advice: &str| Advised::new(format!("{}: {message}", view.host_label), advice).pack();
+    let with_hint = |message: &str, advice: &str| Advised::new(format!("{}: {message}", view.host_label), advice);
     let why = match view.etcd.known() {
         Some(etcd) if host.member.is_some() => return Some(with_hint(etcd.denied.as_ref()?, &login_hint(request))),
         _ => view.etcd.why().unwrap_or_default(),
@@ -76,7 +75,6 @@ pub(super) fn is_data_dir_known(facts: &MemberFacts) -> bool {
 }
 
 /// Describes the hosts on which the account lacks the permissions to import everything, or to upgrade.
-#[must_use]
 pub(crate) fn missing_permissions(inventory: &Inventory) -> Option<String> {
     let is_limited = |host: &HostFacts| {
         let is_hidden = host.member.as_ref().is_some_and(|facts| facts.environment_unread || facts.binary.unseen);

@@ -2,8 +2,8 @@
 
 use super::runner::candidates;
 use super::text::quoted;
-use super::{ImportError, ImportRequest, RunBy};
-use crate::observe::inventory::{HostFacts, Inventory, Launcher};
+use super::{ImportRequest, Obstacles, RunBy};
+use crate::facts::inventory::{HostFacts, Inventory, Launcher};
 use crate::spec::model::{Container, store_dir};
 use crate::units::Advised;
 
@@ -16,7 +16,7 @@ pub(super) fn spec_block(container: &Container) -> String {
 }
 
 /// Records what starts the containers that the last observation did not take for members.
-pub(super) fn record_launchers(request: &mut ImportRequest, inventory: &Inventory) -> Result<(), ImportError> {
+pub(super) fn record_launchers(request: &mut ImportRequest, inventory: &Inventory) -> Result<(), Obstacles> {
     for (index, view) in inventory.members.iter().enumerate() {
         let (Some(host), Some(target)) = (view.host.known(), request.targets.get(index)) else { continue };
         let processes = candidates(host, Some(target));
@@ -29,9 +29,8 @@ pub(super) fn record_launchers(request: &mut ImportRequest, inventory: &Inventor
         if launchers.iter().any(|launcher| launcher.unit.is_some() && launcher.unit == requested) {
             launchers.retain(|launcher| launcher.unit == requested);
         }
-        let error = |seen: &str, hint: &str| {
-            ImportError(vec![Advised::new(format!("{}: {seen}", view.host_label), hint).pack()])
-        };
+        let error =
+            |seen: &str, hint: &str| Obstacles(vec![Advised::new(format!("{}: {seen}", view.host_label), hint)]);
         let launcher = match launchers[..] {
             [] => continue,
             [launcher] => launcher,

@@ -4,8 +4,8 @@ use std::str::FromStr;
 
 use super::runner::{check_endpoints_served, explain_no_member, name_by_processes, record_runners};
 use super::text::{client, connection, password, quoted};
-use super::{ImportError, ImportRequest, Reach};
-use crate::observe::inventory::{Inventory, ListedMember};
+use super::{ImportRequest, Obstacles, Reach};
+use crate::facts::inventory::{Inventory, ListedMember};
 use crate::plan::host_of;
 use crate::plan::survey::Survey;
 use crate::units::MemberName;
@@ -31,13 +31,11 @@ pub struct Target {
 
 impl Target {
     /// Returns the target for the named member on the local machine.
-    #[must_use]
     pub fn here(name: MemberName) -> Self {
         Self { name: Some(name), ..Self::unnamed_here() }
     }
 
     /// Returns the target for the member that runs on the local machine.
-    #[must_use]
     pub fn unnamed_here() -> Self {
         Self {
             name: None,
@@ -52,16 +50,9 @@ impl Target {
     }
 
     /// Whether the target is the local machine and sets no SSH user or port.
-    #[must_use]
     pub fn is_local(&self) -> bool {
         let is_loopback = self.destination.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback());
         (is_loopback || self.destination == "localhost") && self.port.is_none() && self.user.is_none()
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_local`"]
-    pub fn is_plainly_here(&self) -> bool {
-        self.is_local()
     }
 
     /// Returns the member's name, or a placeholder while the name is unknown.
@@ -148,7 +139,6 @@ impl FromStr for Target {
 const FIRST_PLACEHOLDER_PORT: usize = 20_000;
 
 /// Returns a draft spec to observe with. Its version is a placeholder, because nothing is planned from it.
-#[must_use]
 pub fn draft(request: &ImportRequest, state_dir: &str) -> String {
     let mut out = format!("quorate {{\n  state \"local\" {{ path = {} }}\n}}\n", quoted(state_dir));
     out.push_str(&password(request));
@@ -202,7 +192,7 @@ pub(super) fn connection_override(target: &Target) -> String {
 
 /// Returns the request for the next observation: members under their real names, members that the user did not name,
 /// and the unit that runs them. Returns `None` if that is what was just observed.
-pub fn follow(request: &ImportRequest, inventory: &Inventory) -> Result<Option<ImportRequest>, ImportError> {
+pub(crate) fn next_request(request: &ImportRequest, inventory: &Inventory) -> Result<Option<ImportRequest>, Obstacles> {
     check_endpoints_served(request, inventory)?;
     let mut next = request.clone();
     // A member can only be observed under its own unit or its own name.
@@ -215,11 +205,11 @@ pub fn follow(request: &ImportRequest, inventory: &Inventory) -> Result<Option<I
     let Some((first, etcd)) = survey.serving().next() else {
         let each = inventory.members.iter().enumerate();
         let each = each.map(|(index, view)| explain_no_member(view, request.targets.get(index), request));
-        return Err(ImportError(each.collect()));
+        return Err(Obstacles(each.collect()));
     };
     if let Some((other, _)) = survey.serving().find(|(_, observed)| observed.cluster_id != etcd.cluster_id) {
         let observed = format!("{} and {} run members of different clusters", first.host_label, other.host_label);
-        return Err(ImportError(vec![observed]));
+        return Err(Obstacles(vec![observed.into()]));
     }
     let member_name = |listed: &ListedMember| {
         listed.name.parse::<MemberName>().map_err(|error| {
@@ -228,7 +218,7 @@ pub fn follow(request: &ImportRequest, inventory: &Inventory) -> Result<Option<I
             } else {
                 format!("as {:?}, which is not a valid member name in a spec: {error}", listed.name)
             };
-            ImportError(vec![format!("{} lists member {} {why}", first.name, listed.id)])
+            Obstacles(vec![format!("{} lists member {} {why}", first.name, listed.id).into()])
         })
     };
     // etcd lists members in ID order, which is arbitrary.
@@ -267,7 +257,7 @@ fn discovered_target(
     inventory: &Inventory,
     listed: &ListedMember,
     name: MemberName,
-) -> Result<Target, ImportError> {
+) -> Result<Target, Obstacles> {
     let address = listed.peer_urls.iter().find_map(|url| host_of(url)).filter(|host| !host.is_empty());
     let same_address = |index: &usize| {
         let observed = inventory.members[*index].etcd.known();
@@ -279,7 +269,7 @@ fn discovered_target(
         (Reach::Local, ..) if request.run_by.members_dir().is_some() => Target::unnamed_here(),
         (Reach::Local, ..) => {
             let observed = format!("member {name} at {} is on another host", listed.peer_urls.join(", "));
-            return Err(ImportError(vec![observed, "name the hosts to import them over SSH".to_owned()]));
+            return Err(Obstacles(vec![observed.into(), "name the hosts to import them over SSH".to_owned().into()]));
         }
         (Reach::Ssh { .. }, Some(colocated), Some(_)) => colocated.clone(),
         (Reach::Ssh { .. }, None, Some(address)) => Target {
@@ -289,7 +279,7 @@ fn discovered_target(
             ..request.targets.first().cloned().unwrap_or_else(Target::unnamed_here)
         },
         (Reach::Ssh { .. }, _, None) => {
-            return Err(ImportError(vec![format!("member {name} has no peer URL with a host")]));
+            return Err(Obstacles(vec![format!("member {name} has no peer URL with a host").into()]));
         }
     };
     Ok(Target { name: Some(name), client_port: None, ..target })

@@ -7,6 +7,7 @@
 
 mod access;
 pub(crate) mod ansible;
+mod compat;
 mod container;
 mod draft;
 mod runner;
@@ -18,13 +19,15 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::{Inventory, MemberView};
+use crate::facts::inventory::{Inventory, MemberView};
 use crate::plan::survey::Survey;
-use crate::units::{Advised, ClusterName, Hinted, Version};
+use crate::units::{Advised, ClusterName, Version};
 
 pub(crate) use access::missing_permissions;
-pub use draft::{Target, TargetError, draft, follow};
-pub use text::spec_text;
+pub use compat::*;
+pub(crate) use draft::next_request;
+pub use draft::{Target, TargetError, draft};
+pub(crate) use text::write_spec;
 
 /// How to reach the hosts, as in a `connection` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -77,48 +80,33 @@ pub struct ImportRequest {
     pub certificates: Vec<(&'static str, String)>,
 }
 
-/// The reasons why no spec can be generated, one sentence each. A reason may include a hint.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("cannot generate a spec: {}", join_reasons(.0))]
-pub struct ImportError(pub Vec<String>);
-
-fn join_reasons(reasons: &[String]) -> String {
-    reasons.iter().map(|reason| Advised::of(reason).seen).collect::<Vec<_>>().join("; ")
-}
-
-impl Hinted for ImportError {
-    fn hints(&self) -> Vec<String> {
-        let hints: BTreeSet<String> = self.0.iter().flat_map(|reason| Advised::of(reason).advice).collect();
-        hints.into_iter().collect()
-    }
-}
+/// The reasons why no spec can be generated, one sentence each.
+#[derive(Debug)]
+pub(crate) struct Obstacles(pub Vec<Advised>);
 
 /// Returns the newest version that a member runs. If versions differ, as during an upgrade, also returns each member's
 /// version.
-fn version(request: &ImportRequest, inventory: &Inventory) -> Result<(Version, Option<String>), ImportError> {
+fn version(request: &ImportRequest, inventory: &Inventory) -> Result<(Version, Option<String>), Obstacles> {
     let survey = Survey::from_inventory(inventory);
     let is_unresponsive = |(_, view): &(usize, &MemberView)| {
         view.etcd.known().is_none_or(|etcd| etcd.denied.is_some())
             || view.host.known().is_none_or(|host| host.member.is_none())
     };
     let unresponsive = inventory.members.iter().enumerate().filter(is_unresponsive);
-    let unresponsive: Vec<String> = unresponsive
+    let unresponsive: Vec<Advised> = unresponsive
         .map(|(index, view)| {
-            format!("{}: {}", view.name, runner::explain_no_member(view, request.targets.get(index), request))
+            let cause = runner::explain_no_member(view, request.targets.get(index), request);
+            Advised { seen: format!("{}: {cause}", view.name), ..cause }
         })
         .collect();
     if !unresponsive.is_empty() {
-        return Err(ImportError(unresponsive));
+        return Err(Obstacles(unresponsive));
     }
     let each = survey.serving().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version));
     let each: Vec<String> = each.collect();
     let versions: BTreeSet<&Version> = survey.serving().map(|(_, etcd)| &etcd.server_version).collect();
     match versions.last() {
         Some(&newest) => Ok((newest.clone(), (versions.len() > 1).then(|| each.join(", ")))),
-        None => Err(ImportError(each)),
+        None => Err(Obstacles(each.into_iter().map(Advised::from).collect())),
     }
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::ImportRequest as Asked;

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use super::text::quoted;
-use super::{ImportError, ImportRequest, RunBy, Target, access};
-use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
+use super::{ImportRequest, Obstacles, RunBy, Target, access};
+use crate::facts::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
 use crate::units::{Advised, Hinted, MemberName};
 
@@ -73,7 +73,7 @@ fn listens_on(process: &EtcdProcess, port: u16) -> bool {
 
 /// Refuses an endpoint that no etcd on its host listens on, because another etcd there is not the one that the user
 /// asked for.
-pub(super) fn check_endpoints_served(request: &ImportRequest, inventory: &Inventory) -> Result<(), ImportError> {
+pub(super) fn check_endpoints_served(request: &ImportRequest, inventory: &Inventory) -> Result<(), Obstacles> {
     for (index, view) in inventory.members.iter().enumerate() {
         let target = request.targets.get(index);
         let (Some(host), Some(port)) = (view.host.known(), target.and_then(|target| target.client_port)) else {
@@ -85,18 +85,21 @@ pub(super) fn check_endpoints_served(request: &ImportRequest, inventory: &Invent
         let each = host.processes.iter().filter_map(|process| process.listen_client_urls.as_deref());
         let each: BTreeSet<&str> = each.collect();
         let each: Vec<&str> = each.into_iter().collect();
-        return Err(ImportError(vec![format!(
-            "{}: no etcd serves clients on port {port}; the running etcd processes listen on {}",
-            view.host_label,
-            each.join(", ")
-        )]));
+        return Err(Obstacles(vec![
+            format!(
+                "{}: no etcd serves clients on port {port}; the running etcd processes listen on {}",
+                view.host_label,
+                each.join(", ")
+            )
+            .into(),
+        ]));
     }
     Ok(())
 }
 
 /// Records what runs the existing etcd processes, if it differs from the request: a unit on each host, or one process
 /// directory for all.
-pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory) -> Result<(), ImportError> {
+pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory) -> Result<(), Obstacles> {
     super::container::record_launchers(request, inventory)?;
     if matches!(request.run_by, RunBy::Container(_)) {
         return Ok(());
@@ -105,18 +108,21 @@ pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory)
     for (index, (view, target)) in inventory.members.iter().zip(&request.targets).enumerate() {
         let others = request.unit_of(target).map(|unit| other_runners(view, target, unit)).unwrap_or_default();
         if others.len() > 1 {
-            return Err(ImportError(vec![format!(
-                "{}: several etcd processes are running; select one with {}, or name each host by its endpoint URL",
-                view.host_label,
-                options(&others)
-            )]));
+            return Err(Obstacles(vec![
+                format!(
+                    "{}: several etcd processes are running; select one with {}, or name each host by its endpoint URL",
+                    view.host_label,
+                    options(&others)
+                )
+                .into(),
+            ]));
         }
         found.extend(others.into_iter().map(|other| (index, other)));
     }
     let different: BTreeSet<RunBy> = found.iter().map(|(_, other)| other.clone()).collect();
     if different.len() > 1 && different.iter().any(|other| !matches!(other, RunBy::Unit(_))) {
         let observed = format!("several etcd processes are running; select one with {}", options(&different));
-        return Err(ImportError(vec![observed]));
+        return Err(Obstacles(vec![observed.into()]));
     }
     if found.is_empty() {
         return Ok(());
@@ -215,7 +221,7 @@ pub(super) fn name_by_processes(request: &mut ImportRequest, inventory: &Invento
 }
 
 /// Explains why no member was found on a host.
-pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, request: &ImportRequest) -> String {
+pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, request: &ImportRequest) -> Advised {
     if let Some(denial) = access::denial(view, request) {
         return denial;
     }
@@ -235,34 +241,34 @@ pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, requ
                 "run `systemctl start {unit}` there, then import again. If a majority cannot start, write the spec by hand and \
                  run `quorate recover`"
             ),
-        )
-        .pack();
+        );
     }
     match (view.host.known().filter(|host| host.member.is_none()), &request.run_by) {
         (Some(facts), RunBy::Unit(default_unit)) => match candidates(facts, target).first() {
             Some(process) if process.in_container => {
                 let message = format!("{host}: process {} runs {} in a container", process.pid, process.exe);
-                Advised::new(message, IN_A_CONTAINER).pack()
+                Advised::new(message, IN_A_CONTAINER)
             }
             Some(process) => format!(
                 "{host}: process {} runs {}, but has no dedicated systemd unit and was not started by quorate: run \
                  it under a unit, then import again",
                 process.pid, process.exe
-            ),
+            )
+            .into(),
             None => {
                 let unit = target.and_then(|target| request.unit_of(target)).unwrap_or(default_unit);
-                format!("{host}: no etcd is running, under {unit} or otherwise")
+                format!("{host}: no etcd is running, under {unit} or otherwise").into()
             }
         },
         (Some(facts), RunBy::Container(_)) => {
             let advice = facts.launch.problem.iter().flat_map(Hinted::hints).collect();
-            Advised { seen: format!("{host}: {}", facts.notes.join("; ")), advice }.pack()
+            Advised { seen: format!("{host}: {}", facts.notes.join("; ")), advice }
         }
-        (Some(facts), RunBy::StaticPod(_)) => format!("{host}: {}", facts.notes.join("; ")),
-        (Some(_), RunBy::Folder(dir)) => format!("{host}: no member started by quorate is running under {dir}"),
+        (Some(facts), RunBy::StaticPod(_)) => format!("{host}: {}", facts.notes.join("; ")).into(),
+        (Some(_), RunBy::Folder(dir)) => format!("{host}: no member started by quorate is running under {dir}").into(),
         (None, _) => {
             let observed = if why.starts_with(host.as_str()) { why.to_owned() } else { format!("{host}: {why}") };
-            Advised { seen: observed, advice: view.failure.hints.clone() }.pack()
+            Advised { seen: observed, advice: view.failure.hints.clone() }
         }
     }
 }

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::plan::slips_of_settings;
 use crate::spec;
 use crate::units::Version;

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::text::quoted;
 use super::*;
-use crate::observe::inventory::EtcdProcess;
+use crate::facts::inventory::EtcdProcess;
 use crate::plan::tests::builders::*;
 use crate::spec::model::{Cluster, Connection, Runtime};
 use crate::spec::{Inputs, load};
@@ -353,6 +353,8 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
     fn quoted_text_round_trips(text in "[ -~äé]{0,20}[$%]?[{]?[ -~]{0,20}") {
+        // The spec refuses a value that looks like an unexpanded shell variable.
+        prop_assume!(!text.strip_prefix('$').is_some_and(|rest| rest.starts_with(char::is_uppercase)));
         let member = "member \"m1\" { address = \"10.0.0.11\" }";
         let settings = format!("settings = {{ log-level = {} }}", quoted(&text));
         let cluster = declared(&format!("cluster \"prod\" {{\n  version = \"3.5.33\"\n  {settings}\n  {member}\n}}\n"));
@@ -458,7 +460,7 @@ fn without_root(situation: Situation) -> Situation {
 
 #[test]
 fn what_the_account_could_not_read_is_omitted() {
-    let source = crate::observe::inventory::OptionSource::Environment;
+    let source = crate::facts::inventory::OptionSource::Environment;
     let mut found = healthy("3.5.33").started_with("--max-txn-ops=256");
     for member in ["m1", "m2", "m3"] {
         found = found.option_from(member, "snapshot-count", "5000", source.clone());

@@ -6,16 +6,20 @@ use super::access::{is_data_dir_known, missing_permissions};
 use super::draft::connection_override;
 use super::runner::explain_no_member;
 use super::settings::{ImportedSettings, select_settings};
-use super::{BecomeSudo, ImportError, ImportRequest, PASSWORD, Reach, RunBy, Target, version};
+use super::{BecomeSudo, ImportRequest, Obstacles, PASSWORD, Reach, RunBy, Target, version};
+use crate::facts::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::host_of;
 use crate::spec;
 use crate::units::escape::escape;
 use crate::units::whole_second;
 
 /// Returns the text of the imported spec. Its header comment records the time of the observation.
-pub fn spec_text(request: &ImportRequest, inventory: &Inventory, knowledge: &Knowledge) -> Result<String, ImportError> {
+pub(crate) fn write_spec(
+    request: &ImportRequest,
+    inventory: &Inventory,
+    knowledge: &Knowledge,
+) -> Result<String, Obstacles> {
     let (version, mixed) = version(request, inventory)?;
     let version_comment =
         if mixed.is_none() { "the version that all members run" } else { "the newest version that a member runs" };
@@ -95,10 +99,13 @@ pub fn spec_text(request: &ImportRequest, inventory: &Inventory, knowledge: &Kno
     out.push_str("\n}\n");
     let formatted = spec::format(&out);
     formatted.map_err(|error| {
-        ImportError(vec![format!(
-            "this is a bug in quorate: the generated spec cannot be formatted: {}",
-            error.first().map_or("", |error| &error.detail)
-        )])
+        Obstacles(vec![
+            format!(
+                "this is a bug in quorate: the generated spec cannot be formatted: {}",
+                error.first().map_or("", |error| &error.detail)
+            )
+            .into(),
+        ])
     })
 }
 
@@ -158,9 +165,9 @@ fn write_member(
     request: &ImportRequest,
     view: &MemberView,
     target: &Target,
-) -> Result<(), ImportError> {
+) -> Result<(), Obstacles> {
     let (Some(etcd), Some(facts)) = (view.etcd.known(), facts(view)) else {
-        return Err(ImportError(vec![explain_no_member(view, Some(target), request)]));
+        return Err(Obstacles(vec![explain_no_member(view, Some(target), request)]));
     };
     let own = etcd.members.iter().find(|listed| listed.id == etcd.member_id);
     let peer_url = own.and_then(|listed| listed.peer_urls.first()).cloned().unwrap_or_default();

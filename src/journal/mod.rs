@@ -3,15 +3,20 @@
 //! The same entries drive the engine and the progress views.
 
 pub(crate) mod availability;
+mod compat;
 
 use std::collections::BTreeMap;
+
+pub use compat::*;
 
 use serde::{Deserialize, Serialize};
 
 use self::availability::Answers;
 use crate::legacy;
 use crate::plan::model::{MembershipOperation, Operation, StepId};
-use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
+use crate::units::{
+    Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version, one_line,
+};
 
 /// The format version of a journal line.
 pub const JOURNAL_FORMAT: u32 = 1;
@@ -140,12 +145,6 @@ impl Entry {
             | Self::RunEnded { .. } => true,
         }
     }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `needs_sync`"]
-    pub fn is_kept_at_once(&self) -> bool {
-        self.needs_sync()
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -267,7 +266,6 @@ pub enum FailureCause {
 }
 
 /// Returns the first signal that asked the run to stop.
-#[must_use]
 pub fn stop_signal(lines: &[Line]) -> Option<&str> {
     lines.iter().find_map(|line| match &line.entry {
         Entry::StopRequested { signal } => Some(signal.as_str()),
@@ -277,23 +275,15 @@ pub fn stop_signal(lines: &[Line]) -> Option<&str> {
 
 impl Effect {
     /// Returns whether the effect can be abandoned midway. Such an effect needs no cleanup, and may take minutes.
-    #[must_use]
     pub fn can_be_abandoned(&self) -> bool {
         matches!(self, Self::TakeRaftSnapshots)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `can_be_abandoned`"]
-    pub fn may_be_left_off(&self) -> bool {
-        self.can_be_abandoned()
     }
 }
 
 impl EffectResult {
-    /// Builds a failure from an error's text, split into its message and hints.
+    /// Builds a failure without hints.
     pub fn failed(error: &str, log: Vec<String>) -> Self {
-        let Advised { seen, advice } = Advised::of(error);
-        Self::Failed { reason: seen, log, todo: advice, cause: None }
+        Self::Failed { reason: one_line(error), log, todo: Vec::new(), cause: None }
     }
 
     pub(crate) fn from_error(error: &impl Hinted, log: Vec<String>) -> Self {
@@ -480,7 +470,3 @@ pub enum Ending {
         todo: Vec<String>,
     },
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::stop_signal as asked_to_stop_by;

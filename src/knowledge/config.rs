@@ -130,13 +130,11 @@ pub enum YamlType {
 
 impl YamlType {
     /// Returns whether a value of the named type is acceptable. A key without a value counts as absent.
-    #[must_use]
     pub fn takes(self, word: &str) -> bool {
         word == self.word() || word == "null"
     }
 
     /// Returns the type's name, as it is reported for config file entries.
-    #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
             Self::String => "string",

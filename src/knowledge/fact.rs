@@ -1,5 +1,6 @@
 //! What all facts have in common: a stable name, descriptive texts, and sources.
 
+use crate::units::stored_as_text;
 use std::fmt;
 use std::str::FromStr;
 
@@ -80,19 +81,7 @@ impl FromStr for Source {
     }
 }
 
-impl TryFrom<String> for Source {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
-
-impl From<Source> for String {
-    fn from(source: Source) -> Self {
-        source.to_string()
-    }
-}
+stored_as_text!(Source);
 
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -21,7 +21,6 @@ macro_rules! features {
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
             /// Returns the name of the feature's fact in the data.
-            #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$variant => $name,)+
@@ -126,7 +125,6 @@ pub struct Features {
 }
 
 impl Features {
-    #[must_use]
     pub fn has(&self, feature: Feature) -> bool {
         self.set.contains(&feature)
     }
@@ -142,7 +140,6 @@ impl Features {
         is_needed.then_some(arch)
     }
 
-    #[must_use]
     pub fn api(&self) -> ClientApi {
         if self.has(Feature::V3Api) { ClientApi::V3 } else { ClientApi::V2 }
     }

@@ -23,7 +23,6 @@ pub(super) fn built_in() -> Files {
 
 /// Returns the name and type of every built-in etcd option. It scans only the first lines of each block, which is
 /// faster than loading all the knowledge.
-#[must_use]
 pub fn option_types() -> Vec<(String, &'static str)> {
     let flags = BUILT_IN.iter().filter(|(path, _)| path.starts_with("flags/"));
     let mut options: Vec<(String, &str)> = Vec::new();

@@ -210,7 +210,6 @@ impl Flag {
         })
     }
 
-    #[must_use]
     pub fn state(&self, version: &Version) -> FlagState<'_> {
         let applies =
             |versions: &Option<Versions>| versions.as_ref().is_some_and(|versions| versions.contains(version));
@@ -233,19 +232,16 @@ impl Flag {
     }
 
     /// Returns the option's config file key, with dots between the levels.
-    #[must_use]
     pub fn key(&self) -> &str {
         self.config_key.as_deref().unwrap_or(&self.name)
     }
 
     /// Returns false if the version accepts the option only as a flag or an environment variable.
-    #[must_use]
     pub fn is_read_from_config(&self, version: &Version) -> bool {
         self.kind != FlagKind::Ignored && self.not_in_config.as_ref().is_none_or(|without| !without.contains(version))
     }
 
     /// Returns the default value, or `None` if there is none or the version does not have the option.
-    #[must_use]
     pub fn default(&self, version: &Version) -> Option<&str> {
         let known = self.versions.contains(version);
         let found = self.defaults.iter().find(|default| known && default.versions.contains(version));
@@ -253,7 +249,6 @@ impl Flag {
     }
 
     /// Returns the effective value: `set` or the default, with 0 replaced by what it stands for.
-    #[must_use]
     pub fn effective<'a>(&'a self, set: Option<&'a str>, version: &Version) -> Option<&'a str> {
         let value = set.or_else(|| self.default(version))?;
         match &self.zero_means {

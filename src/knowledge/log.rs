@@ -107,7 +107,6 @@ impl LogPattern {
 impl LogLevel {
     /// Parses the level of a log line. Supports etcd's two formats (`DATE TIME.MICROS W | package: text` and JSON) and
     /// those of its libraries (`raftDATE TIME INFO: text` and `WARNING: DATE TIME text`).
-    #[must_use]
     pub fn from_line(line: &str) -> Self {
         let line = line.trim_start();
         if line.starts_with('{') {
@@ -126,12 +125,6 @@ impl LogLevel {
             },
             _ => line.split(' ').take(3).find_map(level_word).unwrap_or(Self::Unmarked),
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `from_line`"]
-    pub fn of(line: &str) -> Self {
-        Self::from_line(line)
     }
 
     const fn is_worth_showing(self) -> bool {

@@ -10,6 +10,7 @@
 
 mod backup;
 mod block;
+mod compat;
 mod config;
 mod error;
 mod explain;
@@ -36,6 +37,7 @@ use std::path::Path;
 use crate::units::{Minor, Version};
 
 pub use backup::{BackupMeans, BackupRule, KeySpace};
+pub use compat::*;
 pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
 pub use error::{KnowledgeError, Problem};
 pub use explain::{Explanation, FactKind};
@@ -88,39 +90,28 @@ impl Knowledge {
     }
 
     /// Returns the minor versions, lowest first.
-    #[must_use]
     pub fn minors(&self) -> &[Minor] {
         &self.minors
     }
 
-    #[must_use]
     pub fn next_minor(&self, minor: Minor) -> Option<Minor> {
         let index = self.minors.binary_search(&minor).ok()?;
         self.minors.get(index + 1).copied()
     }
 
-    #[must_use]
     pub fn previous_minor(&self, minor: Minor) -> Option<Minor> {
         let index = self.minors.binary_search(&minor).ok()?;
         self.minors.get(index.checked_sub(1)?).copied()
     }
 
-    #[must_use]
     pub fn rung(&self, from: Minor, to: Minor) -> Option<&Rung> {
         self.rungs.iter().find(|rung| rung.from == from && rung.to == to)
     }
 
     /// Returns whether any version on the upgrade path, up to and including `to`, rejects user data in the v2 store.
-    #[must_use]
     pub fn path_rejects_v2_content(&self, from: Minor, to: &Version) -> bool {
         let ahead = self.rungs.iter().filter(|rung| rung.from >= from && rung.to <= to.minor());
         ahead.flat_map(|rung| &rung.requirements).any(|requirement| matches!(requirement.check, Check::NoV2Content {}))
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `path_rejects_v2_content`"]
-    pub fn ends_v2_content(&self, from: Minor, to: &Version) -> bool {
-        self.path_rejects_v2_content(from, to)
     }
 
     /// Whether the rung from `from` toward `to` depends on the v2 entries in the members' WALs.
@@ -130,14 +121,12 @@ impl Knowledge {
     }
 
     /// Returns the rung that leads to this minor version, if etcd can downgrade a cluster that has completed it.
-    #[must_use]
     pub fn rung_down_from(&self, minor: Minor) -> Option<&Rung> {
         let rung = self.rung(self.previous_minor(minor)?, minor)?;
         rung.downgrade.as_ref().map(|_| rung)
     }
 
     /// Returns the lowest minor version to which a cluster at `minor` can be downgraded without data loss.
-    #[must_use]
     pub fn lowest_by_downgrade(&self, minor: Minor) -> Option<Minor> {
         let mut lowest = None;
         while let Some(rung) = self.rung_down_from(lowest.unwrap_or(minor)) {
@@ -146,32 +135,22 @@ impl Knowledge {
         lowest
     }
 
-    #[must_use]
     pub fn rungs(&self) -> &[Rung] {
         &self.rungs
     }
 
     /// Returns the releases of a minor version.
-    #[must_use]
     pub fn line(&self, minor: Minor) -> Option<&Line> {
         self.lines.iter().find(|line| line.minor == minor)
     }
 
-    #[must_use]
     pub fn release_status(&self, version: &Version) -> ReleaseStatus<'_> {
         let released = self.lines.iter().filter(|line| line.support != Support::PreRelease);
         let newest = released.map(|line| line.minor).max().unwrap_or(version.minor());
         self.line(version.minor()).map_or(ReleaseStatus::UnknownMinor { newest }, |line| line.release_status(version))
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `release_status`"]
-    pub fn standing(&self, version: &Version) -> ReleaseStatus<'_> {
-        self.release_status(version)
-    }
-
     /// Returns the latest patch release of a minor version, which a multi-version upgrade uses.
-    #[must_use]
     pub fn latest(&self, minor: Minor) -> Option<&Version> {
         self.line(minor).map(|line| &line.latest)
     }
@@ -182,7 +161,6 @@ impl Knowledge {
         lines.flat_map(|line| &line.defects).filter(|defect| defect.versions.contains(version))
     }
 
-    #[must_use]
     pub fn features(&self, version: &Version) -> Features {
         feature::features_of(&self.features, version)
     }
@@ -196,7 +174,6 @@ impl Knowledge {
     /// version that can be in its cluster must have the feature. The cluster version is the lowest minor version among
     /// the members, and the others are at most one above it. If the cluster version is unknown, the minor versions
     /// directly below and above the member's are assumed to be present.
-    #[must_use]
     pub fn all_apply(&self, feature: Feature, server: &Version, cluster: Option<&Version>) -> bool {
         let own = server.minor();
         let lowest = cluster.map(Version::minor).or_else(|| self.previous_minor(own)).unwrap_or(own).min(own);
@@ -205,23 +182,19 @@ impl Knowledge {
         [Some(lowest), Some(own), highest].into_iter().flatten().all(|minor| fact.versions.touches(minor))
     }
 
-    #[must_use]
     pub fn flag(&self, name: &str) -> Option<&Flag> {
         self.flags.binary_search_by(|flag| flag.name.as_str().cmp(name)).ok().and_then(|index| self.flags.get(index))
     }
 
-    #[must_use]
     pub fn flag_state(&self, name: &str, version: &Version) -> FlagState<'_> {
         self.flag(name).map_or(FlagState::Unknown, |flag| flag.state(version))
     }
 
     /// Returns whether a version has an option with this name.
-    #[must_use]
     pub fn has_flag(&self, name: &str, version: &Version) -> bool {
         !matches!(self.flag_state(name, version), FlagState::Absent { .. } | FlagState::Unknown)
     }
 
-    #[must_use]
     pub fn flags(&self) -> &[Flag] {
         &self.flags
     }
@@ -242,7 +215,6 @@ impl Knowledge {
     }
 
     /// Returns how to restore a backup of one version to another, or `None` if that is not allowed.
-    #[must_use]
     pub fn restore_rule(&self, saves: KeySpace, taken_on: &Version, into: &Version) -> Option<&RestoreRule> {
         self.restores.iter().find(|rule| rule.saves == saves && rule.of.contains(taken_on) && rule.into.contains(into))
     }
@@ -256,7 +228,6 @@ impl Knowledge {
         self.restores.iter().filter(move |rule| rule.saves == saves && rule.of.contains(taken_on))
     }
 
-    #[must_use]
     pub fn timing(&self) -> &Timing {
         &self.timing
     }
@@ -266,31 +237,23 @@ impl Knowledge {
     }
 
     /// Classifies a log line of a member with this version.
-    #[must_use]
     pub fn classify_log_line(&self, version: &Version, line: &str) -> LogVerdict<'_> {
         log::classify(&self.logs, version, line)
     }
 
     /// Returns the fact with this name, such as a rung (`3.1-3.2`), a requirement, a hazard or an option.
-    #[must_use]
     pub fn explain(&self, name: &str) -> Option<Explanation<'_>> {
         explain::find(self, name)
     }
 
     /// Returns the option that `text` sets as a flag, an environment variable or a config file key, such as
     /// `--debug=true` or `ETCD_DEBUG`.
-    #[must_use]
     pub fn option_written(&self, text: &str) -> Option<&Flag> {
         explain::option_written(self, text)
     }
 
     /// Returns every name that `explain` knows, sorted, for "did you mean" suggestions.
-    #[must_use]
     pub fn names(&self) -> Vec<&str> {
         explain::names(self)
     }
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{ReleaseStatus as ReleaseStanding, RollbackMethod as WayBack, StopTimeout as StopBound};

@@ -18,7 +18,6 @@ impl Pattern {
         Ok(Self { text: text.to_owned(), compiled: OnceLock::new() })
     }
 
-    #[must_use]
     pub fn is_match(&self, line: &str) -> bool {
         // A syntactically valid pattern fails to compile only if it is huge (hundreds of thousands of states).
         let compiled = self.compiled.get_or_init(|| {

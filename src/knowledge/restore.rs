@@ -34,7 +34,6 @@ pub enum RestoreMeans {
 
 impl RestoreMeans {
     /// Returns the release's program that performs the restore on a host.
-    #[must_use]
     pub const fn tool(self) -> &'static str {
         match self {
             Self::EtcdctlSnapshotRestore => "etcdctl",

@@ -263,25 +263,17 @@ impl Rung {
     }
 
     /// Returns the downgrade, if it uses etcd's Downgrade API.
-    #[must_use]
     pub fn downgrade_api(&self) -> Option<&Downgrade> {
         self.downgrade.as_ref().filter(|downgrade| downgrade.means == DowngradeMeans::DowngradeApi {})
     }
 
     /// Returns the option that lets an older binary join a cluster that is still at the higher minor version, if that
     /// is how this rung is downgraded.
-    #[must_use]
     pub fn compatibility_option(&self) -> Option<&str> {
         match &self.downgrade.as_ref()?.means {
             DowngradeMeans::NextVersionCompatible { option } => Some(option),
             DowngradeMeans::DowngradeApi {} => None,
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `compatibility_option`"]
-    pub fn borne_by(&self) -> Option<&str> {
-        self.compatibility_option()
     }
 
     /// Returns the advisories for a target release. Some apply only from a certain patch release.

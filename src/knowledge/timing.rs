@@ -41,7 +41,6 @@ pub struct StopTimeout {
 
 impl StopTimeout {
     /// Returns the shortest stop timeout that is safe for a member with this election timeout.
-    #[must_use]
     pub fn deadline(&self, election_timeout: Duration) -> Duration {
         let request = self.request_timeout(election_timeout);
         let all = request.saturating_mul(self.requests).saturating_add(self.margin.duration());
@@ -74,7 +73,6 @@ pub struct SettleRule {
 
 impl SettleRule {
     /// Returns the wait for data of this size, or `None` if the rule does not apply.
-    #[must_use]
     pub fn wait_for(&self, v2_data: Bytes) -> Option<Span> {
         if v2_data > self.large_over { Some(self.large_wait) } else { (v2_data > self.over).then_some(self.wait) }
     }

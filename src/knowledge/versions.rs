@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::units::{Minor, Version};
+use crate::units::{Minor, Version, stored_as_text};
 
 /// A set of versions, written as ascending, comma-separated ranges:
 ///
@@ -55,13 +55,11 @@ pub enum VersionsError {
 }
 
 impl Versions {
-    #[must_use]
     pub fn contains(&self, version: &Version) -> bool {
         self.contains_point((version.minor(), version.patch()))
     }
 
     /// Returns whether the set contains any release of this minor version.
-    #[must_use]
     pub fn touches(&self, minor: Minor) -> bool {
         self.parts
             .iter()
@@ -69,21 +67,18 @@ impl Versions {
     }
 
     /// Returns the start of the range that contains `version`, as text such as `3.4.25` or `3.2`.
-    #[must_use]
     pub fn since(&self, version: &Version) -> Option<String> {
         let point = (version.minor(), version.patch());
         self.parts.iter().find(|part| part.contains(point)).map(|part| show(part.first))
     }
 
     /// Returns the minor version in which the last range before `version` ends.
-    #[must_use]
     pub fn ended_before(&self, version: &Version) -> Option<Minor> {
         let point = (version.minor(), version.patch());
         self.parts.iter().rev().filter_map(|part| part.last).find(|last| *last < point).map(|last| last.0)
     }
 
     /// Returns the start of the first range after `version`.
-    #[must_use]
     pub fn begins_after(&self, version: &Version) -> Option<String> {
         let point = (version.minor(), version.patch());
         self.parts.iter().map(|part| part.first).find(|first| *first > point).map(show)
@@ -95,7 +90,6 @@ impl Versions {
     }
 
     /// Returns whether the text is `all`, which refers to no particular minor version.
-    #[must_use]
     pub fn is_all(&self) -> bool {
         self.text == "all"
     }
@@ -157,19 +151,7 @@ impl FromStr for Versions {
     }
 }
 
-impl TryFrom<String> for Versions {
-    type Error = VersionsError;
-
-    fn try_from(text: String) -> Result<Self, VersionsError> {
-        text.parse()
-    }
-}
-
-impl From<Versions> for String {
-    fn from(versions: Versions) -> Self {
-        versions.text
-    }
-}
+stored_as_text!(Versions);
 
 impl fmt::Display for Versions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

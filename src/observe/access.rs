@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::etcd::Login;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
 use crate::knowledge::{Knowledge, Replacement};
-use crate::observe::inventory::MemberFacts;
 use crate::spec::model::{ClientAccess, Member, Password, Pem};
 use crate::units::absolute;
 
@@ -242,7 +243,6 @@ fn must_use_peer_certificate(facts: Option<&MemberFacts>) -> bool {
 
 /// Returns the login for etcd authentication. Returns `None` for a saved plan, which stores no password: its spec is
 /// read again.
-#[must_use]
 pub fn login(client: &ClientAccess) -> Option<Login> {
     let login = client.login.as_ref()?;
     match &login.password {
@@ -251,12 +251,33 @@ pub fn login(client: &ClientAccess) -> Option<Login> {
     }
 }
 
+/// Returns the member's files, still without their real paths, content and handshakes.
+pub(crate) fn tls_files(facts: &MemberFacts) -> Vec<TlsFile> {
+    let file = |(option, side, purpose): (&'static str, Side, Purpose)| {
+        let value = &facts.option(option).filter(|set| !set.value.is_empty())?.value;
+        let resolved = facts.certificates.iter().find(|it| it.option == option).map(|it| it.path.clone());
+        let mounted = || facts.container.as_ref()?.host_path(value);
+        let is_on_port = !matches!(purpose, Purpose::Dial { .. });
+        Some(TlsFile {
+            option,
+            side,
+            purpose,
+            path: resolved.or_else(mounted).unwrap_or_else(|| value.clone()),
+            listener: tls_listener(facts, side.listen_option()).filter(|_| is_on_port),
+            real_path: String::new(),
+            content: Vec::new(),
+            handshake: None,
+        })
+    };
+    TLS_OPTIONS.into_iter().filter_map(file).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::observe::inventory::{CertificateFacts, OptionFact, OptionSource};
+    use crate::facts::inventory::{CertificateFacts, OptionFact, OptionSource};
 
     #[test]
     fn parses_etcd_urls() {

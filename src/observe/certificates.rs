@@ -6,7 +6,7 @@ use time::format_description::well_known::Rfc3339;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use crate::observe::inventory::CertificateFacts;
+use crate::facts::inventory::CertificateFacts;
 use crate::observe::probe_output::File;
 use crate::units::Sha256;
 

@@ -1,8 +1,8 @@
 //! What the runtimes that use images have in common: the member's binary is the etcd in an image, and its paths lead through mounts.
 
-use crate::observe::inventory::ContainerFacts;
+use crate::facts::inventory::ContainerFacts;
+use crate::formats::options::Sources;
 use crate::observe::member::{Kind, ProbePath, Setup, apply_process, version_of};
-use crate::observe::options::Sources;
 use crate::observe::probe_output::{Binary, ProbeOutput, Process};
 use crate::units::image;
 

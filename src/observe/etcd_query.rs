@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::etcd::{AuthState, Client, Consistency, EtcdError, Health, NOT_FOR_LEARNERS, V2Content, VersionAnswer};
+use crate::facts::inventory::{Alarm, EtcdFacts, Observed, Unobserved};
 use crate::knowledge::{ClientApi, Feature, Features, Knowledge};
-use crate::observe::inventory::{Alarm, EtcdFacts, Observed, Unobserved};
 use crate::spec::model::Toggle;
 use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Revision, Version};
 

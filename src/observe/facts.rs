@@ -4,22 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use time::OffsetDateTime;
 
-use crate::knowledge::Knowledge;
+use crate::facts::inventory::{
+    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, LaunchFacts, MemberFacts, NextStart,
+    RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM,
+};
+use crate::facts::settings::parse_marker;
 use crate::observe::certificates;
-use crate::observe::inventory::{
-    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, HostFacts, LaunchFacts, MemberFacts,
-    NextStart, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM,
-};
-use crate::observe::member::{
-    AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, resolve, version_of,
-};
-use crate::observe::options::Sources;
-use crate::observe::probe_output::{DataDir, Point, ProbeOutput, Process, ProcessExit};
+use crate::observe::member::{AUTHORITIES, CERTIFICATES, Declared, Resolved, declared_data_dir, resolve, version_of};
+use crate::observe::prelude::*;
+use crate::observe::probe_output::{DataDir, Point, ProcessExit};
 use crate::observe::runtimes::{observer, text_file};
-use crate::observe::settings::{SettingsFile, SettingsKind, parse_marker};
-use crate::observe::text;
 use crate::observe::wal;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute};
+use crate::units::{ClusterId, MemberId, Version, absolute, host_text};
 
 /// Builds the facts of one host.
 pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
@@ -102,7 +98,7 @@ fn describe_exit(end: &ProcessExit) -> String {
         _ if number == 0 => "it exited with status 0".to_owned(),
         _ => format!("it exited with status {number}"),
     };
-    if end.said.is_empty() { how } else { format!("{how}, after logging: {}", text::sanitize(&end.said)) }
+    if end.said.is_empty() { how } else { format!("{how}, after logging: {}", host_text::sanitize(&end.said)) }
 }
 
 fn etcd_process(
@@ -378,15 +374,15 @@ fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
         path: point.path.clone(),
         wal_path: None,
         member: note.member,
-        run: text::sanitize(note.run.as_bytes()),
+        run: host_text::sanitize(note.run.as_bytes()),
         version: note.version,
-        taken_at: text::sanitize(note.taken_at.as_bytes()),
+        taken_at: host_text::sanitize(note.taken_at.as_bytes()),
         raft_index: note.raft_index,
         cluster_id: note.cluster_id,
         member_id: note.member_id,
         listed: note.listed,
-        peer_urls: note.peer_urls.iter().map(|url| text::sanitize(url.as_bytes())).collect(),
-        given_up: note.given_up.map(|run| text::sanitize(run.as_bytes())),
+        peer_urls: note.peer_urls.iter().map(|url| host_text::sanitize(url.as_bytes())).collect(),
+        given_up: note.given_up.map(|run| host_text::sanitize(run.as_bytes())),
         changed_since: point.changed,
         files: point.files.unwrap_or_default(),
         files_then: note.files,

@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use time::{Duration, OffsetDateTime};
 
-use crate::observe::probe_output::ProbeOutput;
-use crate::units::{MemberName, Sha256};
+use crate::observe::prelude::*;
 
 /// How long a cached digest is valid.
 const TTL: Duration = Duration::days(1);

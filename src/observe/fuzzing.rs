@@ -7,11 +7,12 @@ use time::macros::datetime;
 
 use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
-use super::options::Sources;
 use super::probe_output::{File, ProbeOutput};
 use super::records::RecordError;
 use super::wal::format::{Progress, Scan};
-use super::{access, certificates, config_file, facts, records, systemd};
+use super::{access, certificates, facts, records};
+use crate::formats::options::Sources;
+use crate::formats::{config_file, systemd};
 use crate::fuzzing::assert_no_control_chars;
 use crate::knowledge::Knowledge;
 use crate::spec::model::{ClientAccess, Member, Runtime};
@@ -80,7 +81,7 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
     let environment = systemd::merged([
         systemd::variables(variables),
         systemd::parse_busctl_variables(variables),
-        super::environment_file::variables(file),
+        crate::formats::environment_file::variables(file),
     ]);
     for (index, (name, _)) in environment.iter().enumerate() {
         assert!(!environment[..index].iter().any(|(other, _)| other == name), "{name:?} occurs twice");
@@ -89,8 +90,8 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
         command_line(&systemd::expanded(&exec.args, &environment), &environment);
     }
     // The same text as a wrapper script.
-    for words in super::shell_script::expanded_commands(file, &environment, &[]) {
-        if let Some(run) = super::run_command::RunCommand::parse(&words) {
+    for words in crate::formats::shell_script::expanded_commands(file, &environment, &[]) {
+        if let Some(run) = crate::formats::run_command::RunCommand::parse(&words) {
             assert!(run.image_at < words.len() && run.arguments_at.is_none_or(|at| at <= words.len()));
             let _ = (run.mounts(), run.ports());
         }

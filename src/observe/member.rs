@@ -5,13 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::Knowledge;
-use crate::observe::config_file;
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::facts::kubeadm::KubeadmPaths;
+use crate::formats::config_file;
 use crate::observe::container::ContainerSetup;
-use crate::observe::inventory::{OptionFact, OptionSource};
-use crate::observe::kubeadm::KubeadmPaths;
-use crate::observe::options::Sources;
-use crate::observe::probe_output::{ProbeOutput, Process};
+use crate::observe::prelude::*;
 use crate::observe::runtimes::observer;
 use crate::spec::model::{Member, Runtime};
 use crate::units::{Version, absolute};

@@ -11,52 +11,37 @@
 
 mod access;
 mod certificates;
-pub(crate) mod config_file;
+mod compat;
 mod container;
 pub(crate) mod data_check;
-pub(crate) mod environment_file;
 mod etcd_query;
 mod facts;
 mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
-pub mod inventory;
-pub(crate) mod kubeadm;
-mod launch;
-pub(crate) mod manifest;
 mod member;
 mod observation;
-pub(crate) mod options;
 pub mod peer_names;
+mod prelude;
 mod probe;
 mod probe_output;
 mod records;
 mod restart;
-pub(crate) mod run_command;
-pub(crate) mod runtimes;
-pub mod settings;
-pub(crate) mod shell_script;
+mod runtimes;
 mod specifiers;
-pub(crate) mod systemd;
 #[cfg(test)]
 mod tests;
-mod text;
-pub(crate) mod tls_files;
 pub mod v2_left;
 pub(crate) mod wal;
-pub(crate) mod yaml;
 
 pub use access::login;
+pub(crate) use access::tls_files;
+pub use compat::*;
 pub use etcd_query::{QuickOptions, quick, served_as};
 pub use file_cache::FileCache;
 pub use member::declared_data_dir;
 pub use observation::{MemberObservation, Observation, ObserveOptions, combine_observations, observe_member};
 pub(crate) use observation::{Purpose, observe_member_for};
 
+pub use crate::facts::{inventory, settings};
 pub use crate::spec::capabilities::DEFAULT_DATA_DIR;
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{
-    FileCache as SeenFiles, MemberObservation as Look, combine_observations as conclude, observe_member as look_at,
-};

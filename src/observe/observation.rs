@@ -8,23 +8,22 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::etcd::{Client, Dialer, Endpoint, HttpPort, TlsAccess};
-use crate::host::{Host, HostError};
-use crate::knowledge::Knowledge;
+use crate::facts::inventory::{
+    CertificateFacts, EtcdFacts, Failure, FailureKind, Inventory, MemberFacts, MemberView, NOT_THERE, Unobserved,
+};
+use crate::host::HostError;
 use crate::observe::access::{self, Material, Materials, Target};
 use crate::observe::certificates;
 use crate::observe::container;
 use crate::observe::etcd_query::{self, Depth};
 use crate::observe::facts;
 use crate::observe::file_cache::FileCache;
-use crate::observe::inventory::{
-    CertificateFacts, EtcdFacts, Failure, FailureKind, HostFacts, Inventory, MemberFacts, MemberView, NOT_THERE,
-    Observed, Unobserved,
-};
-use crate::observe::member::{self, Declared, Kind, Setup};
+use crate::observe::member::{self, Declared, Kind};
+use crate::observe::prelude::*;
 use crate::observe::probe::{self, ProbeRequest};
-use crate::observe::probe_output::{File, ProbeOutput};
+use crate::observe::probe_output::File;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
-use crate::units::{Advised, Hinted, MemberName, Version};
+use crate::units::{Advised, Hinted, Version};
 
 /// How often a member that is being stopped is checked again, once a second.
 const MAX_STOP_CHECKS: u32 = 15;
@@ -135,14 +134,15 @@ pub async fn observe_member(
     host: &Result<Host, String>,
     options: &ObserveOptions<'_>,
 ) -> MemberObservation {
-    observe_member_for(Purpose::Plan, cluster, member, host, options).await
+    let host = host.clone().map_err(|why| Advised::of(&why));
+    observe_member_for(Purpose::Plan, cluster, member, &host, options).await
 }
 
 pub(crate) async fn observe_member_for(
     purpose: Purpose,
     cluster: &Cluster,
     member: &Member,
-    host: &Result<Host, String>,
+    host: &Result<Host, Advised>,
     options: &ObserveOptions<'_>,
 ) -> MemberObservation {
     let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
@@ -158,7 +158,7 @@ pub(crate) async fn observe_member_for(
     };
     let host = match host {
         Ok(host) => host,
-        Err(why) => return unknown(declared_label(member), Advised::of(why).into()),
+        Err(why) => return unknown(declared_label(member), why.clone().into()),
     };
     let observed_host = match observe_host(purpose, cluster, member, host, options).await {
         Ok(observed_host) => observed_host,
@@ -376,7 +376,7 @@ fn not_asked(why: String) -> Unobserved {
 fn dial_error(error: HostError) -> std::io::Error {
     match error {
         HostError::Dial { reason, .. } => std::io::Error::other(reason),
-        other => std::io::Error::other(other.advised().pack()),
+        other => std::io::Error::other(other.advised()),
     }
 }
 

@@ -10,30 +10,16 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use crate::facts::inventory::{CertificateFacts, MemberView, Observed};
+use crate::facts::peer_identity::OPTIONS;
+pub use crate::facts::peer_identity::{names_address, peer_address, shown_to_peers};
 use crate::host::{Host, Privilege, Script};
-use crate::observe::inventory::{CertificateFacts, EtcdFacts, MemberView, Observed};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 const SCRIPT: &str = include_str!("names.sh");
-/// The options that name the certificate for outgoing peer connections, in order of precedence.
-const OPTIONS: [&str; 2] = ["peer-client-cert-file", "peer-cert-file"];
 /// The maximum number of names that are looked up for one certificate.
 const MAX_NAMES: usize = 16;
-
-/// Returns the address that a member connects to its peers from, as far as it is known: that of its peer URL, or the
-/// declared one.
-pub fn peer_address(etcd: Option<&EtcdFacts>, declared: &str) -> Option<IpAddr> {
-    let listed = etcd.and_then(|etcd| etcd.members.iter().find(|listed| listed.id == etcd.member_id));
-    let url = listed.and_then(|listed| listed.peer_urls.first()).and_then(|url| url.parse::<http::Uri>().ok());
-    let host = url.as_ref().and_then(http::Uri::host).unwrap_or(declared);
-    host.trim_matches(['[', ']']).parse().ok()
-}
-
-/// Whether a certificate lists the IP address itself.
-pub fn names_address(certificate: &CertificateFacts, address: IpAddr) -> bool {
-    certificate.ip_addresses.iter().any(|named| named.parse() == Ok(address))
-}
 
 /// A member whose peer certificate identifies it only by DNS names.
 struct NamedPeer {
@@ -80,11 +66,6 @@ impl NamedPeer {
 fn peer_certificate(view: &MemberView) -> Option<&CertificateFacts> {
     let facts = view.host.known()?.member.as_ref()?;
     shown_to_peers(&facts.certificates).filter(|certificate| certificate.problem.is_none())
-}
-
-/// Returns the certificate that a member uses to connect to its peers.
-pub fn shown_to_peers(certificates: &[CertificateFacts]) -> Option<&CertificateFacts> {
-    OPTIONS.iter().find_map(|option| certificates.iter().find(|certificate| certificate.option == *option))
 }
 
 /// Resolves the names on the other members' hosts, where needed, in one round trip per host within `deadline`. `nonce`

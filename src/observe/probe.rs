@@ -8,21 +8,21 @@ use crate::observe::observation::Purpose;
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records::{self, RecordError};
 use crate::observe::runtimes::{ProbeTarget, observer};
-use crate::observe::text;
 use crate::spec::model::{Member, Runtime};
 use crate::units::Hinted;
+use crate::units::host_text;
 
 /// One script, so that an observation costs one round trip.
 pub const SCRIPT: &str = concat!(
     include_str!("probe/common.sh"),
     include_str!("probe/processes.sh"),
-    include_str!("probe/systemd.sh"),
-    include_str!("probe/process-runtime.sh"),
+    include_str!("runtimes/systemd/probe.sh"),
+    include_str!("runtimes/process/probe.sh"),
     include_str!("probe/manifest.sh"),
     include_str!("probe/image.sh"),
-    include_str!("probe/pod.sh"),
+    include_str!("runtimes/static_pod/probe.sh"),
     include_str!("probe/compose.sh"),
-    include_str!("probe/container.sh"),
+    include_str!("runtimes/container/probe.sh"),
     include_str!("probe/data.sh"),
     include_str!("probe/files.sh"),
     include_str!("probe/exit.sh"),
@@ -134,5 +134,5 @@ fn describe_failure(output: &Output) -> String {
         Some(status) => format!("; it exited with status {status}"),
         None => "; it was terminated by a signal".to_owned(),
     };
-    if output.stderr.is_empty() { status } else { format!("{status}; stderr: {}", text::sanitize(&output.stderr)) }
+    if output.stderr.is_empty() { status } else { format!("{status}; stderr: {}", host_text::sanitize(&output.stderr)) }
 }

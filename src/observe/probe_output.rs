@@ -3,11 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::observe::inventory::{Device, Elsewhere};
-use crate::observe::launch::LaunchRecords;
+use crate::facts::inventory::{Device, Elsewhere};
 use crate::observe::records::Record;
-use crate::observe::runtimes::PodRecords;
-use crate::observe::systemd;
+use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
 use crate::units::{Bytes, Minor, Sha256};
 
 /// The parsed output of the probe on one host.
@@ -70,29 +68,6 @@ pub struct ProcessExit {
     pub how: String,
     pub number: u32,
     pub said: Vec<u8>,
-}
-
-#[derive(Debug, Clone, Default)]
-pub struct Unit {
-    pub properties: systemd::Properties,
-    pub exec: Option<systemd::Exec>,
-    pub variables: Vec<(String, String)>,
-    pub sha256: Option<Sha256>,
-    /// The path and text of the unit file and its drop-ins, in the order in which systemd reads them. Files with
-    /// secrets are omitted.
-    pub files: Vec<(String, Vec<u8>)>,
-}
-
-#[derive(Debug, Clone, Default)]
-pub struct Managed {
-    pub home: String,
-    pub args: Option<Vec<String>>,
-    pub args_text: Vec<u8>,
-    /// The etcd environment variables for the next start.
-    pub environment: Vec<(String, String)>,
-    /// The text of the environment file, if it contains only those variables.
-    pub environment_text: Option<Vec<u8>>,
-    pub pid: Option<u32>,
 }
 
 /// Substrings of the cgroup names that Docker, Podman and the kubelet create.
@@ -349,7 +324,6 @@ impl ProbeOutput {
     }
 
     fn apply_to_host(&mut self, record: &Record) {
-        let text = || String::from_utf8_lossy(&record.blob).into_owned();
         let (first, rest) = record.split();
         match record.key.as_str() {
             "machine" => {
@@ -374,18 +348,12 @@ impl ProbeOutput {
                 }
             }
             "etcd-manifest" => self.etcd_manifests.push(record.text.clone()),
+            key if Unit::KEYS.contains(&key) => self.unit.get_or_insert_default().apply(record),
+            key if Managed::KEYS.contains(&key) => self.managed.get_or_insert_default().apply(record),
             key if key.starts_with("manifest") => self.pod.apply(record),
             key if key.starts_with("launch-") => self.launch.apply(record),
             "more-processes" => self.more_processes = true,
-            "unit" => self.unit.get_or_insert_default().properties = systemd::Properties::parse(&text()),
-            "exec" => self.unit.get_or_insert_default().exec = systemd::parse_busctl_exec(&text()),
-            "variables" => self.unit.get_or_insert_default().variables = systemd::variables(&text()),
-            "bus-variables" => self.unit.get_or_insert_default().variables = systemd::parse_busctl_variables(&text()),
-            "unit-file" => {
-                self.unit.get_or_insert_default().files.push((record.text.clone(), record.blob.clone()));
-            }
             "kept-settings" => self.kept_settings.push((record.text.clone(), record.blob.clone())),
-            "unit-sha256" => self.unit.get_or_insert_default().sha256 = record.text.parse().ok(),
             "beside" => {
                 self.beside
                     .extend(record.text.split_once(' ').map(|(name, token)| (name.to_owned(), token.to_owned())));
@@ -393,22 +361,6 @@ impl ProbeOutput {
             "unit-elsewhere" => self.elsewhere.units.push(record.text.clone()),
             "data-elsewhere" => self.elsewhere.data.push(record.text.clone()),
             "search-unfinished" => self.elsewhere.unfinished = true,
-            "managed" => self.managed.get_or_insert_default().home = record.text.clone(),
-            "args" => {
-                let managed = self.managed.get_or_insert_default();
-                managed.args = Some(text().lines().map(str::to_owned).collect());
-                managed.args_text.clone_from(&record.blob);
-            }
-            "managed-env" => {
-                let text = text();
-                let variables = text.lines().filter_map(|line| line.split_once('='));
-                let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-                self.managed.get_or_insert_default().environment = variables.collect();
-            }
-            "managed-env-whole" => {
-                self.managed.get_or_insert_default().environment_text = Some(record.blob.clone());
-            }
-            "pid-file" => self.managed.get_or_insert_default().pid = record.text.parse().ok(),
             "staged" => self.staged.push((rest.to_owned(), first.to_owned())),
             "kept-as" => self.kept_as.push((first.to_owned(), rest.to_owned())),
             "print-of" => {

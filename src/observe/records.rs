@@ -55,7 +55,7 @@ pub fn parse(output: &[u8], nonce: &str) -> Result<Vec<Record>, RecordError> {
     let begin = format!("@begin {nonce} {FORMAT}").into_bytes();
     let end = format!("@end {nonce}").into_bytes();
     if !lines.any(|line| line == begin) {
-        return Err(RecordError::NoBegin { seen: super::text::sanitize(output) });
+        return Err(RecordError::NoBegin { seen: crate::units::host_text::sanitize(output) });
     }
     let mut records: Vec<Record> = Vec::new();
     // The base64 text of the last record. Lines can break anywhere, so they are joined before decoding.
@@ -98,7 +98,8 @@ fn close(records: &mut [Record], encoded: &mut Vec<u8>) -> Result<(), RecordErro
 }
 
 fn damaged(records: &[Record], problem: &'static str) -> RecordError {
-    let key = records.last().map_or_else(String::new, |record| super::text::sanitize(record.key.as_bytes()));
+    let key =
+        records.last().map_or_else(String::new, |record| crate::units::host_text::sanitize(record.key.as_bytes()));
     RecordError::Damaged { record: records.len(), key, problem }
 }
 

@@ -1,8 +1,7 @@
 //! Finds conditions that affect a member's restart and that no option shows. Pure functions of the probe's output.
 
-use crate::observe::inventory::{DataDirFacts, DeniedFile, Permission, RestartFacts};
-use crate::observe::member::Setup;
-use crate::observe::probe_output::{ProbeOutput, Process};
+use crate::facts::inventory::{DataDirFacts, DeniedFile, Permission, RestartFacts};
+use crate::observe::prelude::*;
 
 /// The start time is only accurate to two seconds, and a wrapper script may write the config file before it starts
 /// etcd.

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use crate::facts::inventory::{DataDirFacts, Observed, V2Left};
 use crate::host::{Host, Privilege, Script};
 use crate::observe::facts::hidden_paths;
-use crate::observe::inventory::{DataDirFacts, Observed, V2Left};
 use crate::observe::observation::Observation;
 use crate::units::MemberName;
 

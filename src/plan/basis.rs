@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::{Inventory, MemberFacts, NextStart};
+use crate::facts::inventory::NextStart;
 use crate::plan::model::{Basis, MemberBasis};
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::units::{Sha256, Version};
+use crate::plan::path::releases::why_missing;
+use crate::plan::prelude::*;
 
 /// Returns the basis for one observation.
 pub fn from_inventory(inventory: &Inventory) -> Basis {
@@ -49,7 +49,7 @@ fn member_basis(member: &SurveyedMember<'_>) -> MemberBasis {
         replacing_sha256: facts
             .and_then(|facts| facts.data_dir.replacing.as_ref())
             .map(|note| Sha256::of(note.as_bytes())),
-        data_dir: match member.standing {
+        data_dir: match member.status {
             MemberState::HostUnknown { .. } | MemberState::Absent { .. } => None,
             _ => facts.map(|facts| facts.data_dir.path.clone()),
         },
@@ -163,6 +163,21 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
     changes
 }
 
+/// Returns one sentence for each release of a saved plan that `input` does not have with the same digests.
+pub(crate) fn changed_releases(saved: &Plan, input: &Input<'_>) -> Vec<String> {
+    let changed = |pin: &ReleasePin| {
+        let ReleasePin { version, arch, .. } = pin;
+        let is_same_image = |now: &ReleasePin| (&now.source, now.archive_sha256) == (&pin.source, pin.archive_sha256);
+        let why = match input.releases.iter().find(|now| now.version == *version && now.arch == *arch) {
+            Some(now) if now.binaries == pin.binaries && (pin.image().is_none() || is_same_image(now)) => return None,
+            Some(_) => "its digests differ".to_owned(),
+            None => why_missing(input, version, arch),
+        };
+        Some(format!("etcd {version} for {arch} no longer matches the planned release ({why})"))
+    };
+    saved.releases.iter().filter_map(changed).collect()
+}
+
 fn or_unknown<T: std::fmt::Display>(value: Option<T>) -> String {
     value.map_or_else(|| "unknown".to_owned(), |value| value.to_string())
 }
@@ -176,12 +191,10 @@ fn yes_no(value: bool) -> String {
 }
 
 fn format_member_list(basis: &Basis) -> String {
-    let format_member = |member: &crate::observe::inventory::ListedMember| {
+    let format_member = |member: &crate::facts::inventory::ListedMember| {
         format!("{} {} {}", member.id, member.name, member.peer_urls.join(","))
     };
     format!("[{}]", basis.member_list.iter().map(format_member).collect::<Vec<_>>().join("; "))
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::from_inventory as of;
+crate::units::renamed!(self: from_inventory as of);

@@ -5,21 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::Inventory;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{disk_space, health, restart};
-use crate::plan::model::{
-    Action, BackupAction, Kind, MembershipAction, MembershipChange, Note, Plan, Refusal, Retirement, Step, Undo,
-};
+use crate::plan::model::{BackupAction, MembershipAction, MembershipChange, Note, Retirement, Rung};
+use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
 use crate::plan::path::releases;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::backup;
-use crate::plan::steps::upgrade::StepList;
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, create, replacing};
-use crate::spec::model::Cluster;
-use crate::units::{Bytes, Version};
+use crate::plan::{create, data_swap};
 
 /// What the user asked for, and what earlier runs have done.
 #[derive(Debug, Clone, Default)]
@@ -35,15 +27,19 @@ pub(crate) struct Begun {
     pub backup: Option<String>,
 }
 
+pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
+    gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, request))
+}
+
 /// Returns the plan, which is empty if no member is left, or every reason to refuse.
-pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Refusal>> {
+fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Refusal>> {
     let (cluster, survey) = (input.cluster, Survey::from_inventory(input.inventory));
     let mut findings = Findings::default();
     if !cluster.runtime.is_managed() {
         refuse_foreign(None, "the spec adopts this cluster (`adopt = true`)".to_owned(), &mut findings);
         return Err(findings.refusals);
     }
-    findings.refusals.extend(replacing::refusals(input.inventory));
+    findings.refusals.extend(data_swap::refusals(input.inventory));
     survey.members.iter().for_each(|member| check_member(cluster, member, &mut findings));
     if !findings.refusals.is_empty() || !health::one_cluster(&survey, &mut findings) {
         return Err(findings.refusals);
@@ -53,30 +49,17 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Ref
     let version = running_version(&survey).unwrap_or(&cluster.version);
     let running = Cluster { version: version.clone(), ..cluster.clone() };
     let backup = final_backup(&Input { cluster: &running, ..*input }, &survey, request, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
-    let advisories = Vec::from_iter(backup_note(backup.as_ref(), request));
-    let steps = steps(cluster, &survey, backup);
-    let mut plan = create::assemble(input, &survey, findings, steps, input.releases.to_vec());
-    plan.kind = Kind::Destroy;
-    let summary = &mut plan.summary;
-    (summary.from, summary.to) = (Some(version.clone()), version.clone());
-    summary.leader = survey.leader().cloned();
-    summary.db_size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max();
-    summary.revision = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
-    (summary.v2_keys, summary.v3_keys) =
-        survey.serving().next().map_or((None, None), |(_, it)| (it.v2_keys, it.v3_keys));
-    for rung in &mut plan.rungs {
-        (rung.from, rung.to) = (Some(version.minor()), version.minor());
-        rung.clients = vec!["the cluster stops serving for good".to_owned()];
-        rung.advisories.clone_from(&advisories);
-    }
-    Ok(plan)
+    findings.stop_if_refused()?;
+    let rung = Rung {
+        clients: vec!["the cluster stops serving for good".to_owned()],
+        advisories: Vec::from_iter(backup_note(backup.as_ref(), request)),
+        ..Rung::new(Some(version.minor()), version.minor(), steps(cluster, &survey, backup))
+    };
+    Ok(Draft::at(Kind::Destroy, version).rungs([rung]).releases(input.releases).finish(input, &survey, findings))
 }
 
 /// Returns the releases that the final backup needs.
-pub(crate) fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, String)> {
+fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, String)> {
     let survey = Survey::from_inventory(inventory);
     let (version, hosts) = (running_version(&survey), survey.members.iter().filter_map(SurveyedMember::host));
     hosts.filter_map(|host| Some((version?.clone(), host.arch.clone()))).collect()
@@ -103,14 +86,13 @@ fn check_member(cluster: &Cluster, member: &SurveyedMember<'_>, findings: &mut F
         }
         return;
     }
-    match member.standing {
+    match member.status {
         MemberState::HostUnknown { why } => {
-            let text = RefusalText {
-                seen: why.to_owned(),
-                must: "every host must be reachable, so that no member is left running".to_owned(),
-                fix: "make the host reachable. If it is lost, set state = \"absent\" in the member's block".to_owned(),
-            };
-            findings.refuse(PlanRule::HostReachable, Some(member.view), text, None);
+            findings.rule(PlanRule::HostReachable).member(member.view).refuse(Finding {
+                observed: why,
+                expected: "every host must be reachable, so that no member is left running",
+                hint: "make the host reachable. If it is lost, set state = \"absent\" in the member's block",
+            });
         }
         MemberState::Absent { host } if !exists(member) => {
             let found = create::leftovers(cluster, host);
@@ -124,14 +106,12 @@ fn check_member(cluster: &Cluster, member: &SurveyedMember<'_>, findings: &mut F
 }
 
 fn refuse_foreign(member: Option<&SurveyedMember<'_>>, seen: String, findings: &mut Findings) {
-    let text = RefusalText {
-        seen,
-        must: "quorate destroys only what it created".to_owned(),
-        fix: "check the cluster's name and addresses. If they are right, run `quorate backup`, then stop and remove etcd \
-              the way it was installed"
-            .to_owned(),
-    };
-    findings.refuse(PlanRule::CreatedByQuorate, member.map(|member| member.view), text, None);
+    findings.rule(PlanRule::CreatedByQuorate).member(member.map(|member| member.view)).refuse(Finding {
+        observed: seen,
+        expected: "quorate destroys only what it created",
+        hint: "check the cluster's name and addresses. If they are right, run `quorate backup`, then stop and remove \
+               etcd the way it was installed",
+    });
 }
 
 /// Checks that the member list has no member that this plan would miss.
@@ -146,16 +126,14 @@ fn check_nothing_is_left_running(survey: &Survey<'_>, request: &Request, finding
             listed.peer_urls.join(", ")
         );
         if survey.has_quorum() {
-            let text = RefusalText {
-                seen,
-                must: "no member may be left running".to_owned(),
-                fix: "declare it at its address. If it is lost, declare it with state = \"absent\" and run `quorate \
-                      apply` first"
-                    .to_owned(),
-            };
-            findings.refuse(PlanRule::MemberNotDeclared, None, text, None);
+            findings.rule(PlanRule::MemberNotDeclared).refuse(Finding {
+                observed: seen,
+                expected: "no member may be left running",
+                hint: "declare it at its address. If it is lost, declare it with state = \"absent\" and run `quorate \
+                       apply` first",
+            });
         } else {
-            findings.warn(PlanRule::MemberNotDeclared, None, format!("{seen}, so it is not stopped"), None);
+            findings.rule(PlanRule::MemberNotDeclared).warn(format!("{seen}, so it is not stopped"));
         }
     }
 }
@@ -173,7 +151,7 @@ fn final_backup(
     }
     if request.skips_backup {
         let text = "no final backup is taken, so the data that is moved aside on the hosts is the only current copy";
-        findings.warn(PlanRule::FinalBackup, None, text, None);
+        findings.rule(PlanRule::FinalBackup).warn(text);
         return None;
     }
     if !health::all_authorized(survey, findings) {
@@ -181,15 +159,14 @@ fn final_backup(
     }
     let action = backup::action(cluster, survey, knowledge, &cluster.version);
     let Some(action) = action.filter(|_| survey.infer_quorum() == Some(true)) else {
-        let may_serve = |member: &SurveyedMember<'_>| matches!(member.standing, MemberState::Silent { kind, .. } if !kind.is_unresponsive());
+        let may_serve = |member: &SurveyedMember<'_>| matches!(member.status, MemberState::Silent { kind, .. } if !kind.is_unresponsive());
         if request.begun.is_none() || survey.members.iter().any(may_serve) {
             let (up, voters) = (survey.serving_voters().count(), survey.voters());
-            let text = RefusalText {
-                seen: format!("{up} of {voters} voters respond; quorum is {}", survey.quorum()),
-                must: "the cluster must have quorum for its final backup".to_owned(),
-                fix: "start the members with `quorate apply`, or run `quorate destroy -skip-backup`".to_owned(),
-            };
-            findings.refuse(PlanRule::FinalBackup, None, text, None);
+            findings.rule(PlanRule::FinalBackup).refuse(Finding {
+                observed: format!("{up} of {voters} voters respond; quorum is {}", survey.quorum()),
+                expected: "the cluster must have quorum for its final backup",
+                hint: "start the members with `quorate apply`, or run `quorate destroy -skip-backup`",
+            });
         }
         return None;
     };
@@ -209,32 +186,23 @@ fn backup_note(backup: Option<&BackupAction>, request: &Request) -> Option<Note>
         }
         None => format!("an interrupted run took the final backup {}", request.begun.as_ref()?.backup.as_ref()?),
     };
-    Some(Note { rule: PlanRule::FinalBackup.name().to_owned(), member: None, text, source: None })
+    Some(Note::new(PlanRule::FinalBackup, text))
 }
 
 fn steps(cluster: &Cluster, survey: &Survey<'_>, backup: Option<BackupAction>) -> Vec<Step> {
-    let mut steps = StepList::default();
-    let mut push = |action, why: &str, undo, duration| {
-        steps.push(action, why.to_owned(), (Vec::new(), Vec::new()), undo, duration);
-    };
+    let mut steps = Vec::new();
     if let Some(action) = backup {
-        if let Some(program) = backup::host_program(&action) {
-            let (version, members) = (action.tools.clone(), vec![action.member.clone()]);
-            let stage = Action::Stage { version, members, folder: cluster.runtime.store(), programs: vec![program] };
-            let why = "etcdctl takes the v2 backup on the member's host";
-            push(stage, why, Undo::NothingToUndo, estimate::transfer(Bytes::default()));
-        }
-        let duration = backup::estimate(&action, survey);
-        push(Action::Backup(action), "the backup is verified before any member stops", Undo::NothingToUndo, duration);
+        backup::push_steps(cluster, survey, action, "the backup is verified before any member stops", &mut steps);
     }
     let existing = || survey.members.iter().filter(|member| exists(member));
     let is_running = |member: &&SurveyedMember<'_>| {
-        matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. })
+        matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. })
     };
     let members: Vec<_> = existing().filter(is_running).map(|member| member.view.name.clone()).collect();
     if !members.is_empty() {
         let stop = Action::StopAll { members, timeout: cluster.rollout.stop_timeout };
-        push(stop, "no member serves while the others are moved aside", Undo::StopAgain, estimate::SHORT);
+        let why = "no member serves while the others are moved aside";
+        steps.push(Step::new(stop, why).undo(Undo::StopAgain));
     }
     for member in existing() {
         let (name, data) = (&member.view.name, member.facts().map(|facts| &facts.data_dir));
@@ -244,7 +212,8 @@ fn steps(cluster: &Cluster, survey: &Survey<'_>, backup: Option<BackupAction>) -
             keeps_service: false,
         };
         let retire = MembershipAction { member: name.clone(), change: MembershipChange::Retire(retirement) };
-        push(Action::Membership(retire), "nothing is deleted", Undo::MoveBack, estimate::SHORT);
+        let why = "nothing is deleted";
+        steps.push(Step::new(Action::Membership(retire), why).undo(Undo::MoveBack));
     }
-    steps.list
+    steps
 }

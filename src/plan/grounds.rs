@@ -78,14 +78,11 @@ const GROUNDS: &[(&[&str], Grounds)] = &[
 ];
 
 /// Returns the versions and sources of the rule called `name`.
-#[must_use]
 pub fn for_rule(name: &str) -> Grounds {
     GROUNDS.iter().find(|(names, _)| names.contains(&name)).map_or(BUILT_IN, |(_, grounds)| *grounds)
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::for_rule as of;
+crate::units::renamed!(self: for_rule as of);
 
 #[cfg(test)]
 mod tests {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::model::{Action, Kind, Operation, Plan};
-use crate::runtime::{Leftover, LeftoverKind};
+use crate::site::{Leftover, LeftoverKind};
 use crate::units::{MemberName, Version};
 
 /// A past run of one cluster, to the extent that it is readable.
@@ -180,9 +180,7 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
     }
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{CleanupFacts as Known, RunEffect as Did};
+crate::units::renamed!(self: CleanupFacts as Known, RunEffect as Did);
 
 #[cfg(test)]
 mod tests {

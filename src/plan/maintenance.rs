@@ -4,25 +4,33 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::observe::inventory::Inventory;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
-use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
 use crate::plan::path::releases;
-use crate::plan::path::target::{Direction, Transition};
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::upgrade::{self, StepInputs};
 use crate::plan::steps::{backup, bring_up, defrag, settings, start};
 use crate::plan::summary::rung;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::plan::{Input, assemble, check_binaries_on_disk, nonempty_refusals, replacing, run_preflight_checks};
-use crate::spec::model::{Cluster, SettingsPolicy, Toggle, V2Content};
-use crate::units::Version;
+use crate::plan::{assemble, check_binaries_on_disk, data_swap, nonempty_refusals, run_preflight_checks};
+use crate::spec::model::V2Content;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Job {
     Restart,
     Defrag { compact: bool },
+}
+
+impl Job {
+    fn kind(self) -> Kind {
+        match self {
+            Self::Restart => Kind::Restart,
+            Self::Defrag { .. } => Kind::Defrag,
+        }
+    }
+}
+
+pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
+    gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, job))
 }
 
 /// Returns the running release for each host's architecture. The backup and the check of the options need it.
@@ -34,10 +42,7 @@ pub(crate) fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, Strin
 
 /// Returns the plan, or every reason to refuse.
 pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
-    let under_way = replacing::refusals(input.inventory);
-    if !under_way.is_empty() {
-        return Err(under_way);
-    }
+    data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     safe_start::check(&survey, &mut findings);
@@ -53,13 +58,11 @@ pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
     }
     let cluster = as_it_runs(input.cluster, version);
     let unchanged = Input { cluster: &cluster, ..*input };
-    let plan =
-        if is_down { start::plan(&unchanged, &survey, findings)? } else { pass(&unchanged, &survey, job, findings)? };
-    let kind = match job {
-        Job::Restart => Kind::Restart,
-        Job::Defrag { .. } => Kind::Defrag,
+    let plan = match is_down {
+        true => start::plan(Some(job.kind()), &unchanged, &survey, findings)?,
+        false => pass(&unchanged, &survey, job, findings)?,
     };
-    Ok(Plan { kind, declared: input.cluster.sealed(), releases: input.releases.to_vec(), ..plan })
+    Ok(Plan { declared: input.cluster.sealed(), ..plan })
 }
 
 /// Returns the spec without the changes that it may ask for, which are left to `apply`.
@@ -85,54 +88,41 @@ fn common_release<'a>(survey: &Survey<'a>, findings: &mut Findings) -> Option<&'
     } else {
         return Some(version);
     };
-    findings.refuse(
-        PlanRule::OneRelease,
-        None,
-        RefusalText {
-            seen,
-            must: "a version change must be finished before members are restarted or defragmented".to_owned(),
-            fix: "finish it with `quorate apply`, or revert it with `quorate rollback`".to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::OneRelease).refuse(Finding {
+        observed: seen,
+        expected: "a version change must be finished before members are restarted or defragmented",
+        hint: "finish it with `quorate apply`, or revert it with `quorate rollback`",
+    });
     None
 }
 
 fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let Input { cluster, knowledge, .. } = *input;
-    let way = Transition {
-        from: cluster.version.clone(),
-        to: cluster.version.clone(),
-        left: survey.members.iter().map(|member| member.view.name.clone()).collect(),
-        cluster_version_behind: false,
-        direction: Direction::Up,
-        told_down_to: None,
-    };
+    let path =
+        Transition::restart(&cluster.version, survey.members.iter().map(|member| member.view.name.clone()).collect());
     let pins = releases::pins(input, survey, &mut findings);
     if job == Job::Restart || survey.stopped().next().is_some() {
         let release_size = pins.values().map(|pin| upgrade::release_size(pin)).max().unwrap_or_default();
         hosts::check_declared(cluster, survey, knowledge, &mut findings);
         check_binaries_on_disk(survey, &BTreeMap::new(), None, &mut findings);
-        run_preflight_checks(input, survey, &way, release_size, &mut findings);
+        run_preflight_checks(input, survey, &path, release_size, &mut findings);
     } else {
-        quorum::check(input, survey, &way, &mut findings);
+        quorum::check(input, survey, &path, &mut findings);
         backup::check(cluster, survey, knowledge, &mut findings);
-        if let Some(action) = backup::action(cluster, survey, knowledge, &way.to) {
+        if let Some(action) = backup::action(cluster, survey, knowledge, &path.to) {
             disk_space::check_controller(input, survey, &action, &mut findings);
         }
     }
     if let Job::Defrag { compact } = job {
-        defrag::check(survey, &way.to, compact, knowledge, &mut findings);
+        defrag::check(survey, &path.to, compact, knowledge, &mut findings);
     }
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
-    let from = StepInputs { cluster, survey, knowledge, way: &way, releases: &pins, leaves_points: Toggle::Off };
+    findings.stop_if_refused()?;
+    let from = StepInputs { cluster, survey, knowledge, path: &path, releases: &pins, leaves_points: Toggle::Off };
     let steps = match job {
         Job::Restart => upgrade::steps(&from),
         Job::Defrag { compact } => defrag::steps(&from, compact),
     };
     quorum::warn_downtime(cluster, survey, &steps, &mut findings);
-    let rung = rung::build(input, survey, &way, steps);
-    Ok(assemble(input, survey, &way, findings, vec![rung]))
+    let rung = rung::build(input, survey, &path, steps);
+    Ok(assemble(Some(job.kind()), (input, survey, &path), findings, Some(rung)))
 }

@@ -5,12 +5,15 @@
 //! are made here and none in [`crate::execute`]. Each step has a reason, each gate states what it waits for, and each
 //! refusal gives the observation, the rule and the fix.
 
+pub(crate) mod apply;
 pub mod basis;
 pub(crate) mod certificates;
 pub(crate) mod checks;
+mod compat;
 mod create;
+pub(crate) mod data_swap;
 pub(crate) mod destroy;
-pub mod file;
+mod draft;
 pub(crate) mod fleet;
 pub mod grounds;
 pub mod layout;
@@ -18,8 +21,9 @@ pub mod leftovers;
 pub(crate) mod maintenance;
 pub(crate) mod membership;
 pub mod model;
+pub(crate) mod needs;
 pub(crate) mod path;
-pub mod replacing;
+mod prelude;
 pub mod restore;
 pub mod rollback;
 pub mod rules;
@@ -37,17 +41,12 @@ pub(crate) mod tests;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::knowledge::{Knowledge, MixedRollback};
-use crate::observe::inventory::{HostFacts, Inventory, MemberFacts};
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::model::{Action, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, ReplacementKind, Rung, Summary};
-use crate::plan::path::target::{Direction, Transition};
-use crate::plan::replacing::Notes;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::runtime::Templates;
-use crate::spec::model::{Cluster, Toggle};
-use crate::units::{Bytes, Minor, Version};
+use crate::knowledge::MixedRollback;
+use crate::plan::data_swap::Notes;
+use crate::plan::model::{ReplacementKind, Rung};
+use crate::plan::path::target::Direction;
+use crate::plan::prelude::*;
+use crate::site::Templates;
 
 pub use checks::advice::IN_A_CONTAINER;
 use checks::disk_space;
@@ -59,6 +58,7 @@ use checks::quorum;
 use checks::quota;
 use checks::requirements;
 use checks::safe_start;
+pub use compat::*;
 use path::downgrade_path;
 use path::multi_version;
 use path::releases;
@@ -72,7 +72,6 @@ use steps::settings;
 use steps::start;
 use steps::upgrade;
 use steps::v2_content;
-use summary::estimate;
 pub use summary::pace;
 use summary::rung;
 
@@ -125,7 +124,6 @@ pub(crate) use checks::restartable::restart_refusals;
 pub use create::refused as refused_creation;
 pub(crate) use path::images::images_for;
 pub use path::releases::{declared_releases, wanted_releases};
-pub(crate) use path::releases::{pin_test_restore_releases, test_restore_releases};
 pub use steps::backup::{PlannedBackup, plan as plan_backup};
 pub use steps::settings::{differ as options_differ, kept_name as kept_settings_name};
 pub use summary::hold::Held;
@@ -151,54 +149,49 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
 
 /// Plans one leg of the upgrade path, to `input.cluster.version`: a rung, or another patch of the same minor version.
 fn plan_leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    if let Notes::One(note) = replacing::notes(input.inventory)
+    if let Notes::One(note) = data_swap::notes(input.inventory)
         && note.kind == ReplacementKind::Readd
     {
         return readd::finish(input, &note);
     }
-    let under_way = replacing::refusals(input.inventory);
-    if !under_way.is_empty() {
-        return Err(under_way);
-    }
+    data_swap::check(input.inventory)?;
     let mut survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     safe_start::check(&survey, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     if create::hosts_are_empty(input.cluster, &survey) || create::created_from_older_spec(input, &survey) {
         return create::plan(input, &survey, findings);
     }
     if create::only_needs_start(input.cluster, &survey) {
-        return start::plan(input, &survey, findings);
+        return start::plan(None, input, &survey, findings);
     }
     start::ports_free(input.cluster, &survey, &mut findings);
     create::mark_never_served_as_stopped(input.cluster, &mut survey);
     health::check(input.cluster, &survey, input.knowledge, &mut findings);
     create::add_start_over_hint(input, &survey, &mut findings);
-    let Some(way) = target::find(input.cluster, &survey, input.knowledge, &mut findings) else {
+    let Some(path) = target::find(input.cluster, &survey, input.knowledge, &mut findings) else {
         return Err(nonempty_refusals(findings, &survey));
     };
     hosts::check_declared(input.cluster, &survey, input.knowledge, &mut findings);
-    let makes_room = quota::is_raised(input.cluster, &survey, &way, input.knowledge);
-    if makes_room {
+    let raises_quota = quota::is_raised(input.cluster, &survey, &path, input.knowledge);
+    if raises_quota {
         quota::tolerate(&survey, &mut findings);
     }
-    if way.is_done() && !makes_room && findings.refusals.is_empty() && all_serving(&survey) {
-        return Ok(assemble(input, &survey, &way, findings, Vec::new()));
+    if path.is_done() && !raises_quota && findings.refusals.is_empty() && all_serving(&survey) {
+        return Ok(assemble(None, (input, &survey, &path), findings, None));
     }
     // No release is needed if members only have to be started, or only the cluster version has to change.
-    let changes_binaries = survey.members.iter().any(|member| upgrade::needs_change(member, &way));
+    let changes_binaries = survey.members.iter().any(|member| upgrade::needs_change(member, &path));
     let pins = if changes_binaries { releases::pins(input, &survey, &mut findings) } else { BTreeMap::new() };
     if changes_binaries {
-        releases::check_test_restore_release(input, &survey, &way, &mut findings);
+        releases::check_test_restore_release(input, &survey, &path, &mut findings);
     }
     let release_size = pins.values().map(|pin| upgrade::release_size(pin)).max().unwrap_or_default();
-    check_binaries_on_disk(&survey, &pins, changes_binaries.then_some(&way.to), &mut findings);
-    run_preflight_checks(input, &survey, &way, release_size, &mut findings);
-    let is_left = |member: &SurveyedMember<'_>| !way.left.contains(&member.view.name);
+    check_binaries_on_disk(&survey, &pins, changes_binaries.then_some(&path.to), &mut findings);
+    run_preflight_checks(input, &survey, &path, release_size, &mut findings);
+    let is_left = |member: &SurveyedMember<'_>| !path.left.contains(&member.view.name);
     settings::warn_not_restarted(input.cluster, &survey.members, is_left, input.knowledge, &mut findings);
-    bring_up::check(input, &survey, &way, &mut findings);
+    bring_up::check(input, &survey, &path, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(nonempty_refusals(findings, &survey));
     }
@@ -206,21 +199,21 @@ fn plan_leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         cluster: input.cluster,
         survey: &survey,
         knowledge: input.knowledge,
-        way: &way,
+        path: &path,
         releases: &pins,
-        leaves_points: hosts::takes_rollback_points(input.cluster, &survey, &way),
+        leaves_points: hosts::takes_rollback_points(input.cluster, &survey, &path),
     });
     quorum::warn_downtime(input.cluster, &survey, &steps, &mut findings);
     v2_content::warn_v2_deletion(&steps, &mut findings);
     let known = (input.cluster, input.knowledge);
-    v2_content::warn_v2_api_disabled(known, (&survey, &way), &steps, &mut findings);
-    v2_content::warn_v2_api_enabled(known, (&survey, &way), &mut findings);
-    let rung = rung::build(input, &survey, &way, steps);
-    Ok(assemble(input, &survey, &way, findings, vec![rung]))
+    v2_content::warn_v2_api_disabled(known, (&survey, &path), &steps, &mut findings);
+    v2_content::warn_v2_api_enabled(known, (&survey, &path), &mut findings);
+    let rung = rung::build(input, &survey, &path, steps);
+    Ok(assemble(None, (input, &survey, &path), findings, Some(rung)))
 }
 
 fn all_serving(survey: &Survey<'_>) -> bool {
-    survey.members.iter().all(|member| matches!(member.standing, MemberState::Serving { .. }))
+    survey.members.iter().all(|member| matches!(member.status, MemberState::Serving { .. }))
 }
 
 /// Returns the refusals, never an empty list. If no check refused, the cause is that no member responded.
@@ -232,17 +225,13 @@ fn nonempty_refusals(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal
             .map(|member| format!("{}: {}", member.view.name, member.view.etcd.why().unwrap_or("answers")))
             .collect::<Vec<_>>()
             .join("; ");
-        findings.refuse(
-            PlanRule::ClusterAnswers,
-            None,
-            RefusalText {
-                seen: observed,
-                must: "at least one member must respond, because only a member can report the cluster's state"
-                    .to_owned(),
-                fix: "start the members (they have their data), then plan again".to_owned(),
+        findings.rule(PlanRule::ClusterAnswers).refuse(
+            Finding {
+                observed,
+                expected: "at least one member must respond, because only a member can report the cluster's state",
+                hint: "start the members (they have their data), then plan again",
             }
             .with_hints(&survey.failure_hints()),
-            None,
         );
     }
     findings.refusals
@@ -251,46 +240,41 @@ fn nonempty_refusals(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal
 fn run_preflight_checks(
     input: &Input<'_>,
     survey: &Survey<'_>,
-    way: &Transition,
+    path: &Transition,
     release_size: Bytes,
     findings: &mut Findings,
 ) {
-    hosts::check(input.cluster, survey, way, input.knowledge, findings);
-    disk_space::check(input, survey, way, release_size, findings);
-    options::check(input.cluster, way, &survey.members, input.knowledge, findings);
-    quorum::check(input, survey, way, findings);
-    if !way.left.is_empty() {
+    hosts::check(input.cluster, survey, path, input.knowledge, findings);
+    disk_space::check(input, survey, path, release_size, findings);
+    options::check(input.cluster, path, &survey.members, input.knowledge, findings);
+    quorum::check(input, survey, path, findings);
+    if !path.left.is_empty() {
         backup::check(input.cluster, survey, input.knowledge, findings);
         if let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) {
             disk_space::check_controller(input, survey, &action, findings);
         }
     }
-    rollback_points(input.cluster, survey, way, findings);
-    if way.is_rung() {
-        match way.rung(input.knowledge) {
+    rollback_points(input.cluster, survey, path, findings);
+    if path.is_rung() {
+        match path.rung(input.knowledge) {
             Some(rung) => {
-                if rung.rollback.mixed == MixedRollback::RemoveAndReadd && way.direction == Direction::Up {
+                if rung.rollback.mixed == MixedRollback::RemoveAndReadd && path.direction == Direction::Up {
                     readd::check(rung, survey, findings);
                 }
-                match way.direction {
+                match path.direction {
                     Direction::Up => {
-                        requirements::check(rung, way, survey, (input.cluster, input.knowledge), findings);
+                        requirements::check(rung, path, survey, (input.cluster, input.knowledge), findings);
                     }
                     Direction::Down => {
-                        downgrade_path::check(rung, way, survey, (input.cluster, input.knowledge), findings);
+                        downgrade_path::check(rung, path, survey, (input.cluster, input.knowledge), findings);
                     }
                 }
             }
-            None => findings.refuse(
-                PlanRule::RungKnown,
-                None,
-                RefusalText {
-                    seen: format!("there is no known rung from {} to {}", way.live_minor(), way.to.minor()),
-                    must: "the requirements of a rung must be known before it is applied".to_owned(),
-                    fix: "use a knowledge directory that has this rung".to_owned(),
-                },
-                None,
-            ),
+            None => findings.rule(PlanRule::RungKnown).refuse(Finding {
+                observed: format!("there is no known rung from {} to {}", path.live_minor(), path.to.minor()),
+                expected: "the requirements of a rung must be known before it is applied",
+                hint: "use a knowledge directory that has this rung",
+            }),
         }
     }
 }
@@ -340,103 +324,59 @@ fn check_binaries_on_disk(
         }
         let version = facts.binary.version.as_ref().map_or_else(|| "unknown version".to_owned(), Version::to_string);
         let digest = facts.binary.sha256.map_or_else(|| "unreadable".to_owned(), |digest| digest.short());
-        findings.refuse(
-            PlanRule::BinaryOnDisk,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "{} runs {}, but {} is a different binary ({version}, sha256 {digest})",
-                    member.view.name, etcd.server_version, facts.binary.path
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} runs {}, but {} is a different binary ({version}, sha256 {digest})",
+                member.view.name, etcd.server_version, facts.binary.path
+            ),
+            expected: match wanted.filter(|wanted| **wanted != etcd.server_version) {
+                Some(wanted) => format!(
+                    "the binary on disk must be the running one ({}) or the declared release ({wanted})",
+                    etcd.server_version
                 ),
-                must: match wanted.filter(|wanted| **wanted != etcd.server_version) {
-                    Some(wanted) => format!(
-                        "the binary on disk must be the running one ({}) or the declared release ({wanted})",
-                        etcd.server_version
-                    ),
-                    None => {
-                        format!("the binary on disk must be the running one ({})", etcd.server_version)
-                    }
-                },
-                fix: unexpected_binary_hint(host, facts, &etcd.server_version, wanted),
+                None => {
+                    format!("the binary on disk must be the running one ({})", etcd.server_version)
+                }
             },
-            None,
-        );
+            hint: unexpected_binary_hint(host, facts, &etcd.server_version, wanted),
+        });
     }
 }
 
-fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
+fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
     // A downgrade is reverted by an upgrade, not by rollback points.
-    if !way.is_rung() || way.left.is_empty() || way.is_downgrade() {
+    if !path.is_rung() || path.left.is_empty() || path.is_downgrade() {
         return;
     }
     if cluster.rollback_points.enabled == Toggle::Off {
-        findings.warn(
-            PlanRule::RollbackPoints,
-            None,
+        findings.rule(PlanRule::RollbackPoints).warn(
             "rollback points are disabled in the spec, so after the upgrade completes only the backup can be restored",
-            None,
         );
         return;
     }
-    for (member, size) in hosts::too_large_for_rollback_points(cluster, survey, way) {
-        findings.warn(
-            PlanRule::RollbackPoints,
-            Some(&member.view.name),
-            format!(
-                "no rollback points are taken: the data directory of {} is {size}, `rollback_points.max_size` is {}, \
-                 and a rollback needs a point on every member. After the upgrade completes, only the backup can be \
-                 restored",
-                member.view.name, cluster.rollback_points.max_size
-            ),
-            None,
-        );
+    for (member, size) in hosts::too_large_for_rollback_points(cluster, survey, path) {
+        findings.rule(PlanRule::RollbackPoints).member(member.view).warn(format!(
+            "no rollback points are taken: the data directory of {} is {size}, `rollback_points.max_size` is {}, and a \
+             rollback needs a point on every member. After the upgrade completes, only the backup can be restored",
+            member.view.name, cluster.rollback_points.max_size
+        ));
     }
 }
 
-fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: Findings, rungs: Vec<Rung>) -> Plan {
-    let changes = rungs.iter().any(|rung| !rung.steps.is_empty());
-    let mut all = rungs.iter().flat_map(|rung| &rung.steps);
-    let stages = all.any(|step| matches!(step.action, Action::Stage { .. }));
-    let declared = input.cluster.sealed();
-    let any = survey.serving().next().map(|(_, etcd)| etcd);
-    let estimate = estimate::total(rungs.iter().flat_map(|rung| &rung.steps));
-    let mut checks = findings.checks;
-    checks.sort_by_key(|check| check.outcome != model::CheckOutcome::Passed);
-    Plan {
-        format: PLAN_FORMAT,
-        made_by: env!("CARGO_PKG_VERSION").to_owned(),
-        kind: match way.direction {
-            _ if !changes => Kind::NothingToDo,
-            Direction::Up => Kind::Upgrade,
-            Direction::Down => Kind::Downgrade,
-        },
-        cluster: input.cluster.name.clone(),
-        state_dir: input.state_dir.to_owned(),
-        modules_dir: input.modules_dir.map(Path::to_owned),
-        declared,
-        basis: basis::from_inventory(input.inventory),
-        summary: Summary {
-            from: Some(way.from.clone()),
-            to: way.to.clone(),
-            members: survey.members.len(),
-            leader: survey.leader().cloned(),
-            db_size: survey.serving().filter_map(|(_, etcd)| etcd.db_size).max(),
-            v2_keys: any.and_then(|etcd| etcd.v2_keys),
-            v3_keys: any.and_then(|etcd| etcd.v3_keys),
-            revision: survey.serving().filter_map(|(_, etcd)| etcd.revision).max(),
-            estimate,
-        },
-        releases: if stages { input.releases.to_vec() } else { Vec::new() },
-        rungs,
-        given: Vec::new(),
-        untold: Vec::new(),
-        spec_dir: None,
-        later: Vec::new(),
-        checks,
-        warnings: findings.warnings,
-    }
+/// Builds the plan of a rolling pass. `kind` is `None` if the pass brings the cluster to the declared version.
+fn assemble(
+    kind: Option<Kind>,
+    (input, survey, path): (&Input<'_>, &Survey<'_>, &Transition),
+    findings: Findings,
+    rung: Option<Rung>,
+) -> Plan {
+    let steps = || rung.iter().flat_map(|rung| &rung.steps);
+    let stages = kind.is_some() || steps().any(|step| matches!(step.action, Action::Stage { .. }));
+    let kind = kind.unwrap_or(match path.direction {
+        _ if steps().next().is_none() => Kind::NothingToDo,
+        Direction::Up => Kind::Upgrade,
+        Direction::Down => Kind::Downgrade,
+    });
+    let releases = if stages { input.releases } else { &[] };
+    Draft::new(kind, Some(&path.from), &path.to).rungs(rung).releases(releases).finish(input, survey, findings)
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::InvalidSetting as Slip;

@@ -2,11 +2,12 @@
 
 mod action;
 mod certificates;
+mod data_swap;
 mod gate;
+mod kind;
 mod maintenance;
 mod member;
 mod membership;
-mod replace;
 mod restore;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +15,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::inventory::ListedMembers;
+use crate::facts::inventory::ListedMembers;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, HoldPoint};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, Revision, Sha256, Span, Version};
@@ -24,13 +25,14 @@ pub use action::{
     V2Backup, V2KeysInSnapshot, V3Backup,
 };
 pub use certificates::{CertificateAction, CertificateChange, CertificateFile};
+pub use data_swap::{
+    DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
+};
 pub use gate::Gate;
+pub use kind::Kind;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
 pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
-pub use replace::{
-    DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
-};
 
 pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 
@@ -99,11 +101,9 @@ impl Plan {
     /// Drops the rungs after `minor`, or all rungs if the cluster is already at `minor`. Returns `false` if no rung
     /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
-        let reached = self
-            .summary
-            .from
-            .clone()
-            .filter(|from| from.minor() == minor && !matches!(self.kind, Kind::Membership | Kind::Certificates));
+        let reached = self.summary.from.clone().filter(|from| {
+            from.minor() == minor && !self.kind.only_changes_members() && !self.kind.changes_certificates()
+        });
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
         let continues = self.summary.to.minor() != minor || only_restarts;
@@ -134,6 +134,23 @@ impl Plan {
 
     pub fn is_empty(&self) -> bool {
         self.rungs.iter().all(|rung| rung.steps.is_empty())
+    }
+
+    /// Returns all rungs as the forecast of another plan, and adds the warnings that this plan does not have yet.
+    pub(crate) fn into_forecast(self, warnings: &mut Vec<Note>) -> Vec<Foreseen> {
+        for warning in self.warnings {
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
+        }
+        let Summary { from, to, estimate, .. } = self.summary;
+        let from = from.unwrap_or_else(|| to.clone());
+        let rungs = self.rungs.into_iter().filter(|rung| !rung.steps.is_empty());
+        rungs.map(|rung| Foreseen { from: from.clone(), to: to.clone(), rung, estimate }).chain(self.later).collect()
+    }
+
+    pub(crate) fn creates_members(&self) -> bool {
+        self.steps().any(|step| matches!(step.action, Action::CreateMember(_)))
     }
 
     /// Returns whether the steps run even while a NOSPACE alarm is active.
@@ -232,17 +249,6 @@ impl Plan {
 
     /// Returns the `quorate` arguments that finish an interrupted run of this plan.
     pub fn finished_by(&self) -> Vec<String> {
-        let command = match self.kind {
-            Kind::Restart => "restart",
-            Kind::Defrag => "defrag",
-            Kind::Destroy => "destroy",
-            Kind::NothingToDo | Kind::Create | Kind::Upgrade | Kind::Downgrade => "apply",
-            Kind::Backup => "backup",
-            Kind::Rollback => "rollback",
-            Kind::Restore => "restore",
-            Kind::Membership | Kind::Certificates => "apply",
-            Kind::Recover => "recover",
-        };
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
             let in_backup_dir = backup.path == self.declared.backup.dir.join(&backup.id);
@@ -251,7 +257,7 @@ impl Plan {
         let bump = self.restored_from().and_then(|backup| backup.bump_revision);
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
-        std::iter::once(command.to_owned())
+        std::iter::once(self.kind.command().to_owned())
             .chain(skips_backup.then(|| "-skip-backup".to_owned()))
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
@@ -268,7 +274,7 @@ impl Plan {
         let loses_writes = self.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
         if self.steps().any(cancels) {
             args.push("-cancel".to_owned());
-        } else if self.kind == Kind::Rollback && loses_writes {
+        } else if self.kind.rolls_back() && loses_writes {
             args.push("-points".to_owned());
         }
         args
@@ -297,42 +303,6 @@ impl Plan {
             Action::Member(action) => action.readds(),
             _ => None,
         })
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(rename_all = "kebab-case")]
-pub enum Kind {
-    /// A rolling restart that changes nothing.
-    Restart,
-    /// A defragmentation of every member.
-    Defrag,
-    NothingToDo,
-    Create,
-    Upgrade,
-    /// A downgrade by one minor version, through etcd's downgrade API.
-    Downgrade,
-    /// A backup only.
-    Backup,
-    /// A rollback to the members' previous version.
-    Rollback,
-    /// A restore of the whole cluster from a backup.
-    Restore,
-    /// All members are stopped and moved aside.
-    Destroy,
-    /// Certificates are renewed, or the trusted CAs change.
-    Certificates,
-    /// Members are added, removed or replaced.
-    Membership,
-    /// A cluster without quorum is rebuilt from one of its members.
-    Recover,
-}
-
-impl Kind {
-    /// Returns whether the plan may stop all members at once, which the user must have requested explicitly.
-    pub fn may_stop_all(self) -> bool {
-        matches!(self, Self::Certificates | Self::Destroy | Self::Rollback | Self::Restore)
     }
 }
 
@@ -452,6 +422,12 @@ pub struct Rung {
     pub advisories: Vec<Note>,
 }
 
+impl Rung {
+    pub(crate) fn new(from: Option<Minor>, to: Minor, steps: Vec<Step>) -> Self {
+        Self { from, to, steps, no_return: None, clients: Vec::new(), advisories: Vec::new() }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NoReturn {
@@ -557,6 +533,13 @@ pub struct Note {
     pub member: Option<MemberName>,
     pub text: String,
     pub source: Option<String>,
+}
+
+impl Note {
+    /// Returns a note about the whole cluster.
+    pub(crate) fn new(rule: PlanRule, text: impl Into<String>) -> Self {
+        Self { rule: rule.name().to_owned(), member: None, text: text.into(), source: None }
+    }
 }
 
 /// One reason why a plan was refused. There may be several.

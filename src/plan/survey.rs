@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::observe::inventory::{
+use crate::facts::inventory::{
     EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
     Observed,
 };
@@ -45,7 +45,7 @@ pub enum MemberState<'a> {
 #[derive(Debug, Clone, Copy)]
 pub struct SurveyedMember<'a> {
     pub view: &'a MemberView,
-    pub standing: MemberState<'a>,
+    pub status: MemberState<'a>,
 }
 
 /// The state of all declared members, in spec order.
@@ -65,7 +65,7 @@ pub struct Survey<'a> {
 impl<'a> Survey<'a> {
     pub fn from_inventory(inventory: &'a Inventory) -> Self {
         let members: Vec<_> =
-            inventory.members.iter().map(|view| SurveyedMember { view, standing: standing(view) }).collect();
+            inventory.members.iter().map(|view| SurveyedMember { view, status: status(view) }).collect();
         let by_name = members.iter().enumerate().map(|(index, member)| (&member.view.name, index)).collect();
         let mut survey = Self { members, cluster: None, voters: 0, leader: None, by_name, by_id: BTreeMap::new() };
         survey.cluster = survey.declared_cluster();
@@ -93,7 +93,7 @@ impl<'a> Survey<'a> {
     }
 
     pub fn serving(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
-        self.members.iter().filter_map(|member| match member.standing {
+        self.members.iter().filter_map(|member| match member.status {
             MemberState::Serving { etcd, .. } => Some((member.view, etcd)),
             _ => None,
         })
@@ -227,7 +227,7 @@ impl<'a> Survey<'a> {
     /// Returns the number of voters that could not be queried: they are undeclared, their host is unreachable, or they
     /// denied access.
     pub fn unobserved_voters(&self) -> usize {
-        let observed = self.members.iter().filter(|member| match member.standing {
+        let observed = self.members.iter().filter(|member| match member.status {
             MemberState::HostUnknown { .. } => false,
             MemberState::Silent { kind, .. } => kind.is_unresponsive(),
             _ => true,
@@ -238,7 +238,7 @@ impl<'a> Survey<'a> {
 
     /// Returns the members that have data but no process.
     pub fn stopped(&self) -> impl Iterator<Item = SurveyedMember<'a>> {
-        self.members.iter().copied().filter(|member| matches!(member.standing, MemberState::Stopped { .. }))
+        self.members.iter().copied().filter(|member| matches!(member.status, MemberState::Stopped { .. }))
     }
 
     /// Returns the stopped members that the cluster lists as voters.
@@ -301,7 +301,7 @@ struct Claim {
 impl<'a> SurveyedMember<'a> {
     /// The error and its hints, if the member denied a request.
     pub fn denial(&self) -> Option<(&'a str, &'a [String])> {
-        match self.standing {
+        match self.status {
             MemberState::Silent { kind: FailureKind::Denied { error }, .. } => Some((error, &self.view.failure.hints)),
             MemberState::Serving { etcd, .. } => Some((etcd.denied.as_ref()?, &etcd.denied_hints)),
             _ => None,
@@ -318,7 +318,7 @@ impl<'a> SurveyedMember<'a> {
     }
 
     pub fn has_process(&self) -> bool {
-        matches!(self.standing, MemberState::Serving { .. } | MemberState::Silent { .. })
+        matches!(self.status, MemberState::Serving { .. } | MemberState::Silent { .. })
     }
 
     /// Returns a key that distinguishes the member's process from processes on other hosts.
@@ -329,7 +329,7 @@ impl<'a> SurveyedMember<'a> {
     }
 
     pub fn facts(&self) -> Option<&'a MemberFacts> {
-        match self.standing {
+        match self.status {
             MemberState::NeverStarted { facts }
             | MemberState::Stopped { facts }
             | MemberState::Silent { facts, .. }
@@ -339,7 +339,7 @@ impl<'a> SurveyedMember<'a> {
     }
 
     pub fn etcd(&self) -> Option<&'a EtcdFacts> {
-        match self.standing {
+        match self.status {
             MemberState::Serving { etcd, .. } => Some(etcd),
             _ => None,
         }
@@ -373,7 +373,7 @@ impl<'a> SurveyedMember<'a> {
 
     /// Returns the digest of the running binary.
     pub fn running_sha256(&self) -> Option<Sha256> {
-        match self.standing {
+        match self.status {
             MemberState::Serving { running, .. } => running.and_then(|process| process.exe_sha256),
             _ => None,
         }
@@ -388,7 +388,7 @@ impl<'a> SurveyedMember<'a> {
     }
 }
 
-fn standing(view: &MemberView) -> MemberState<'_> {
+fn status(view: &MemberView) -> MemberState<'_> {
     let host = match &view.host {
         Observed::Unknown { why } => return MemberState::HostUnknown { why },
         Observed::Known(host) => host,

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{
+use crate::facts::inventory::{
     BinaryFacts, DataDirFacts, ListedMember, MemberFacts, OptionFact, OptionSource, SnapFile,
 };
+use crate::knowledge::Knowledge;
 use crate::plan::model::{PinnedBinary, ReleasePin};
 use crate::spec::model::Availability;
 use crate::spec::model::*;

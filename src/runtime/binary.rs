@@ -2,13 +2,10 @@
 
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::units::{Sha256, Version};
+use crate::runtime::prelude::*;
+use crate::units::Version;
 
-use super::error::RuntimeError;
-use super::response::{run_script, sanitize};
-use super::scripts;
-use super::site::check_path;
+use super::response::sanitize;
 
 /// The timeout for copying and hashing a binary on its host. It allows for copying, flushing and reading 50 MB on a
 /// slow disk.
@@ -44,7 +41,6 @@ pub struct Swap {
 
 impl Swap {
     /// Returns a swap from the old binary to a staged one.
-    #[must_use]
     pub fn to_staged(path: &str, staged: &str, old: Sha256, new: Sha256) -> Self {
         Self {
             path: path.to_owned(),
@@ -62,12 +58,6 @@ impl Swap {
     pub fn with_fingerprints(self, old_print: Option<&str>, source_print: Option<&str>) -> Self {
         let owned = |fingerprint: Option<&str>| fingerprint.unwrap_or_default().to_owned();
         Self { old_print: owned(old_print), source_print: owned(source_print), ..self }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `with_fingerprints`"]
-    pub fn knowing(self, old_print: Option<&str>, source_print: Option<&str>) -> Self {
-        self.with_fingerprints(old_print, source_print)
     }
 }
 

@@ -1,10 +1,7 @@
 //! Reads and replaces certificate files. A private key travels only on standard input or output.
 
-use super::RuntimeError;
-use super::response::{run_script, run_script_with_input};
-use super::scripts;
-use super::service::MARGIN;
-use crate::host::Host;
+use super::response::run_script_with_input;
+use crate::runtime::prelude::*;
 
 /// The PEM blocks of one kind in a file.
 pub(crate) struct PemFile {

@@ -4,64 +4,19 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::image::{ImageInstaller, ImageSite};
+use super::image::ImageInstaller;
 use super::response::{Response, run_script};
 use super::scripts::Text;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
-use super::site::{check_path, check_unit};
 use super::systemd::SystemdMember;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
-    Room, RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, log, scripts,
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, RuntimeError,
+    Site, StartOutcome, StopOutcome, Templates, log, scripts,
 };
-use crate::observe::DEFAULT_DATA_DIR;
-use crate::observe::inventory::Engine;
-use crate::observe::settings::SettingsKind;
-use crate::spec::model::Container;
-use crate::units::MemberName;
+use crate::site::ContainerSite;
 
 /// How long an engine may take to create the container and start its process.
 const START_TIMEOUT: Duration = Duration::from_secs(90);
-
-/// What is needed to stop and start a container. The site's `binary` is the file that names its image.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ContainerSite {
-    pub(super) image: ImageSite,
-    unit: Option<String>,
-    compose_file: Option<String>,
-    /// The container's name, or its Compose service.
-    name: Option<String>,
-}
-
-impl Layout for Container {
-    fn store_dir(&self) -> Result<String, RuntimeError> {
-        check_path("store_dir", &self.store_dir)
-    }
-
-    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
-        let store = Layout::store_dir(self)?;
-        let image = match known.container {
-            Some(facts) => ImageSite::new(store, facts),
-            None => ImageSite { engine: Engine::Docker, store, file_kind: SettingsKind::ContainerUnit, observed: None },
-        };
-        let container = ContainerSite {
-            image,
-            unit: self.unit.as_deref().map(check_unit).transpose()?.map(str::to_owned),
-            compose_file: self.compose_file.as_deref().map(|file| check_path("compose_file", file)).transpose()?,
-            name: known.container.and_then(|facts| facts.name.clone()).or_else(|| self.service.clone()),
-        };
-        Ok(Site {
-            service: Service::Container { container },
-            binary: check_path("file", known.binary.unwrap_or(&self.definition_path()))?,
-            data_dir: check_path("data directory", known.data_dir.unwrap_or(DEFAULT_DATA_DIR))?,
-            wal_dir: known.wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
-        })
-    }
-
-    fn working_dir(&self, _name: &MemberName) -> String {
-        "/".to_owned()
-    }
-}
 
 pub(super) struct ContainerMember<'a> {
     pub site: &'a Site,

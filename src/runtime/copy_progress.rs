@@ -3,11 +3,7 @@
 use std::future::Future;
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::units::Bytes;
-
-use super::response::run_script;
-use super::scripts;
+use crate::runtime::prelude::*;
 
 /// The interval between progress checks. A copy that finishes sooner is never checked or reported.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);

@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use super::error::RuntimeError;
-use super::response::run_script;
-use super::scripts;
-use super::site::Site;
-use crate::host::Host;
+use crate::runtime::prelude::*;
 
 /// The timeout for finding a member's database file.
 const FIND_DEADLINE: Duration = Duration::from_secs(60);

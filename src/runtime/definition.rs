@@ -6,14 +6,12 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use super::response::{run_script, sanitize};
-use super::service::MARGIN;
+use super::Refusal;
+use super::response::sanitize;
 use super::settings::apply_edit;
-use super::site::check_path;
-use super::{Refusal, RuntimeError, scripts};
-use crate::host::Host;
-use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
-use crate::units::{Sha256, image};
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
+use crate::runtime::prelude::*;
+use crate::units::image;
 
 /// The image that a binary in the store was copied from.
 pub(super) struct ImageRecord {

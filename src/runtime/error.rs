@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::host::HostError;
+use crate::site::SiteError;
 use crate::units::Hinted;
 
 #[derive(Debug, thiserror::Error)]
@@ -20,6 +21,15 @@ pub enum RuntimeError {
     Value { what: &'static str, value: String, rule: &'static str },
     #[error("template {name}: {reason}")]
     Template { name: String, reason: String },
+}
+
+impl From<SiteError> for RuntimeError {
+    fn from(error: SiteError) -> Self {
+        match error {
+            SiteError::Value { what, value, rule } => Self::Value { what, value, rule },
+            SiteError::Template { name, reason } => Self::Template { name, reason },
+        }
+    }
 }
 
 impl Hinted for RuntimeError {

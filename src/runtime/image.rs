@@ -10,36 +10,20 @@ use tonic::async_trait;
 
 use super::definition::Definition;
 use super::installer::StageProgress;
-use super::response::{run_script, sanitize};
-use super::site::check_path;
+use super::response::sanitize;
 use super::stage::parse_preflight;
 use super::{
-    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, RuntimeError, Site, Staged,
-    Swap, SwapBack, SwapState, SwapTarget, Trial, TrialOutcome, scripts,
+    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, Staged, Swap, SwapBack,
+    SwapState, SwapTarget, Trial, TrialOutcome,
 };
-use crate::host::{Command, Host};
-use crate::observe::inventory::{ContainerFacts, Engine};
-use crate::observe::settings::SettingsKind;
-use crate::units::{Bytes, Sha256, Version, image};
+use crate::facts::inventory::Engine;
+use crate::host::Command;
+use crate::runtime::prelude::*;
+use crate::site::ImageSite;
+use crate::units::{Version, image};
 
 const PULL_DEADLINE: Duration = Duration::from_secs(1800);
 const MAX_PROGRAM_SIZE: Bytes = Bytes::mebi(256);
-
-/// What is needed to change a member's image.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ImageSite {
-    pub(super) engine: Engine,
-    pub(super) store: String,
-    pub(super) file_kind: SettingsKind,
-    /// The image that the member's file named when it was observed.
-    pub(super) observed: Option<String>,
-}
-
-impl ImageSite {
-    pub(super) fn new(store: String, facts: &ContainerFacts) -> Self {
-        Self { engine: facts.engine, store, file_kind: facts.file_kind, observed: Some(facts.image.clone()) }
-    }
-}
 
 fn check_image(name: &str) -> Result<&str, RuntimeError> {
     let invalid = || RuntimeError::Value { what: "image", value: sanitize(name), rule: "is not a valid name" };

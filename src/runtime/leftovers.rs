@@ -3,13 +3,10 @@
 
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::units::{Bytes, Version};
+use crate::runtime::prelude::*;
+use crate::site::{Leftover, LeftoverKind};
 
-use super::error::RuntimeError;
-use super::response::{run_script, sanitize};
-use super::scripts;
-use super::site::Site;
+use super::response::sanitize;
 
 /// The timeout for measuring large directories on a slow disk.
 const LIST_TIMEOUT: Duration = Duration::from_secs(300);
@@ -22,37 +19,6 @@ const MAX_PATHS_PER_CALL: usize = 20;
 
 /// The maximum number of leftovers that are listed for one member.
 const MAX_LISTED: usize = 10_000;
-
-/// A file or directory that quorate has left on a host.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Leftover {
-    pub kind: LeftoverKind,
-    pub size: Bytes,
-    pub path: String,
-}
-
-/// `DATA` is the data directory, its WAL directory or, inside a mount point, its `member` subdirectory.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LeftoverKind {
-    /// `STORE/VERSION`: a staged release, or a saved old binary.
-    Release { version: Version },
-    /// A release directory from which a process is running.
-    UsedRelease,
-    /// `DATA.quorate-RUN-vVERSION`, with its marker file.
-    RollbackPoint { run: String, version: Version },
-    /// `DATA.quorate-replaced-RUN`: the data that a rollback or restore moved aside.
-    Replaced { run: String },
-    /// `DATA.quorate-in-RUN` or `DATA.quorate-restoring-RUN`: data that was staged to replace the member's.
-    Incoming { run: String },
-    /// `DATA.quorate-replacing`: the marker file of a data replacement that is in progress or was interrupted.
-    Note,
-    /// The partial result of an interrupted copy, transfer, swap or backup.
-    Part,
-    /// A name with quorate's prefix that matches no known pattern.
-    Unknown,
-    /// `DATA.quorate-trial-ID`: the scratch directory of an interrupted trial start.
-    Trial,
-}
 
 /// The result of a removal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -147,6 +113,7 @@ fn classify_sibling(path: &str) -> LeftoverKind {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::Version;
 
     #[test]
     fn names_next_to_the_data_directory_are_classified() {

@@ -3,12 +3,10 @@
 
 use std::time::Duration;
 
-use crate::host::Host;
-
-use super::error::RuntimeError;
-use super::response::{run_script, sanitize};
+use super::member_runtime;
+use super::response::sanitize;
 use super::scripts::Text;
-use super::{Site, member_runtime};
+use crate::runtime::prelude::*;
 
 /// The timeout for reading a member's log.
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);

@@ -3,207 +3,99 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use tonic::async_trait;
 
 use super::{
     Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, PortState, RaftSnapshot, Replaced,
-    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore, Trial, TrialOutcome,
-    TrialProgram,
+    RestoreRequest, RollbackPoint, SettingsState, StagedCopy, StagedRestore, Trial, TrialOutcome, TrialProgram,
 };
-use crate::host::Host;
-use crate::observe::inventory::V2Entries;
-use crate::observe::settings::FileEdit;
+use crate::facts::inventory::V2Entries;
+use crate::facts::settings::FileEdit;
 use crate::observe::wal::{self, WalTail};
-use crate::units::Bytes;
+use crate::runtime::prelude::*;
+use crate::units::interface;
 
-/// Operations on settings files, data directories and rollback points. Each method is documented at the function of the same name
-/// in this module or on [`Host`].
-#[async_trait]
-pub(crate) trait MemberHost: Send + Sync {
-    fn label(&self) -> &str;
-    fn answers_within(&self) -> Duration;
-    fn be_ready(&self);
-    async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
-    async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
-    async fn restore_settings(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError>;
-    async fn copy_data_dir(
-        &self,
-        site: &Site,
-        request: &CopyRequest,
-        deadline: Duration,
-        progress: CopyProgress<'_>,
-    ) -> Result<RollbackPoint, RuntimeError>;
-    /// The future borrows nothing, so that it can run in the background. It does nothing until it is polled.
-    fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>>;
-    /// Returns the same kind of future as [`Self::flush_rollback_point`].
-    fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>>;
-    async fn abandon_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError>;
-    async fn stage_rollback_point(
-        &self,
-        to: DataPaths<'_>,
-        id: &str,
-        point: DataPaths<'_>,
-        deadline: Duration,
-        progress: CopyProgress<'_>,
-    ) -> Result<StagedCopy, RuntimeError>;
-    async fn restore_beside(
-        &self,
-        site: &Site,
-        request: &RestoreRequest<'_>,
-        progress: CopyProgress<'_>,
-    ) -> Result<StagedRestore, RuntimeError>;
-    async fn mark_replacement(&self, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError>;
-    async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError>;
-    async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError>;
-    async fn inspect_data(&self, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError>;
-    async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError>;
-    async fn move_back(&self, site: &Site, from: Aside<'_>, id: &str) -> Result<(), RuntimeError>;
-    async fn try_program(
-        &self,
-        site: &Site,
-        trial: (&Trial, &TrialProgram),
-        timeout: Duration,
-    ) -> Result<TrialOutcome, RuntimeError>;
-    async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError>;
-    async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>;
-    /// See [`wal::v2_entries`].
-    async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries>;
-
-    /// Tries a TCP connection from this host.
-    async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError>;
-    /// Listens on a port for a short time, with the program `etcd`. Returns `None` if that is not possible.
-    async fn listen(&self, _etcd: &str, _address: &str, _port: &str) -> Result<Option<Listener>, RuntimeError> {
-        Ok(None)
-    }
-    async fn stop_listening(&self, _listener: Listener) -> Result<(), RuntimeError> {
-        Ok(())
-    }
-}
-
-#[async_trait]
-impl MemberHost for Host {
-    fn label(&self) -> &str {
-        Host::label(self)
-    }
-
-    fn answers_within(&self) -> Duration {
-        Host::response_timeout(self)
-    }
-
-    fn be_ready(&self) {
-        Host::prepare_script_session(self);
-    }
-
-    async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
-        super::stage_settings(self, edit, keep).await
-    }
-
-    async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
-        super::place_settings(self, edit, keep).await
-    }
-
-    async fn restore_settings(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
-        super::restore_settings(self, back, kept).await
-    }
-
-    async fn copy_data_dir(
-        &self,
-        site: &Site,
-        request: &CopyRequest,
-        deadline: Duration,
-        progress: CopyProgress<'_>,
-    ) -> Result<RollbackPoint, RuntimeError> {
-        super::copy_data_dir(self, site, request, deadline, progress).await
-    }
-
-    fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> {
-        let (host, point) = (self.clone(), point.clone());
-        Box::pin(async move { super::flush_rollback_point(&host, &point).await })
-    }
-
-    fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> {
-        let (host, point) = (self.clone(), point.clone());
-        Box::pin(async move { super::seal_rollback_point(&host, &point).await })
-    }
-
-    async fn abandon_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError> {
-        super::abandon_points(self, run, points).await
-    }
-
-    async fn stage_rollback_point(
-        &self,
-        to: DataPaths<'_>,
-        id: &str,
-        point: DataPaths<'_>,
-        deadline: Duration,
-        progress: CopyProgress<'_>,
-    ) -> Result<StagedCopy, RuntimeError> {
-        super::stage_rollback_point(self, to, id, point, deadline, progress).await
-    }
-
-    async fn restore_beside(
-        &self,
-        site: &Site,
-        request: &RestoreRequest<'_>,
-        progress: CopyProgress<'_>,
-    ) -> Result<StagedRestore, RuntimeError> {
-        super::restore_beside(self, site, request, progress).await
-    }
-
-    async fn mark_replacement(&self, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError> {
-        super::mark_replacement(self, at, marker).await
-    }
-
-    async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
-        super::replace_data(self, at, id).await
-    }
-
-    async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError> {
-        super::unmark_replacement(self, at).await
-    }
-
-    async fn inspect_data(&self, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError> {
-        super::inspect_data(self, at, id).await
-    }
-
-    async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError> {
-        super::set_data_aside(self, at, id).await
-    }
-
-    async fn move_back(&self, site: &Site, from: Aside<'_>, id: &str) -> Result<(), RuntimeError> {
-        super::move_back::move_back(self, site, from, id).await
-    }
-
-    async fn try_program(
-        &self,
-        site: &Site,
-        trial: (&Trial, &TrialProgram),
-        timeout: Duration,
-    ) -> Result<TrialOutcome, RuntimeError> {
-        super::trial::try_program(self, site, trial, timeout).await
-    }
-
-    async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError> {
-        super::database_is_missing(self, site).await
-    }
-
-    async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError> {
-        super::newest_raft_snapshot(self, site).await
-    }
-
-    async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries> {
-        wal::v2_entries(self, tail, limit).await
-    }
-
-    async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError> {
-        super::peer_port::probe_port(self, address, port).await
-    }
-
-    async fn listen(&self, etcd: &str, address: &str, port: &str) -> Result<Option<Listener>, RuntimeError> {
-        super::peer_port::listen(self, etcd, address, port).await
-    }
-
-    async fn stop_listening(&self, listener: Listener) -> Result<(), RuntimeError> {
-        super::peer_port::stop_listening(self, listener).await
+interface! {
+    /// Operations on settings files, data directories and rollback points. Each method is documented at the function of the same name
+    /// in this module or on [`Host`].
+    trait MemberHost for Host {
+        fn label(&self) -> &str => Host::label(self);
+        fn answers_within(&self) -> Duration => Host::response_timeout(self);
+        fn be_ready(&self) => Host::prepare_script_session(self);
+        async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>
+            => super::stage_settings(self, edit, keep).await;
+        async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>
+            => super::place_settings(self, edit, keep).await;
+        async fn discard_settings(&self, edit: &FileEdit) -> Result<(), RuntimeError>
+            => super::discard_settings(self, edit).await;
+        async fn restore_settings(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError>
+            => super::restore_settings(self, back, kept).await;
+        async fn copy_data_dir(
+            &self,
+            site: &Site,
+            request: &CopyRequest,
+            deadline: Duration,
+            progress: CopyProgress<'_>,
+        ) -> Result<RollbackPoint, RuntimeError>
+            => super::copy_data_dir(self, site, request, deadline, progress).await;
+        /// The future borrows nothing, so that it can run in the background. It does nothing until it is polled.
+        fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> => {
+            let (host, point) = (self.clone(), point.clone());
+            Box::pin(async move { super::flush_rollback_point(&host, &point).await })
+        };
+        /// Returns the same kind of future as [`Self::flush_rollback_point`].
+        fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> => {
+            let (host, point) = (self.clone(), point.clone());
+            Box::pin(async move { super::seal_rollback_point(&host, &point).await })
+        };
+        async fn abandon_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError>
+            => super::abandon_points(self, run, points).await;
+        async fn stage_rollback_point(
+            &self,
+            to: DataPaths<'_>,
+            id: &str,
+            point: DataPaths<'_>,
+            deadline: Duration,
+            progress: CopyProgress<'_>,
+        ) -> Result<StagedCopy, RuntimeError>
+            => super::stage_rollback_point(self, to, id, point, deadline, progress).await;
+        async fn restore_beside(
+            &self,
+            site: &Site,
+            request: &RestoreRequest<'_>,
+            progress: CopyProgress<'_>,
+        ) -> Result<StagedRestore, RuntimeError> => super::restore_beside(self, site, request, progress).await;
+        async fn mark_replacement(&self, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError>
+            => super::mark_replacement(self, at, marker).await;
+        async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError>
+            => super::replace_data(self, at, id).await;
+        async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError>
+            => super::unmark_replacement(self, at).await;
+        async fn inspect_data(&self, at: DataPaths<'_>, id: &str) -> Result<DataState, RuntimeError>
+            => super::inspect_data(self, at, id).await;
+        async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError>
+            => super::set_data_aside(self, at, id).await;
+        async fn move_back(&self, site: &Site, from: Aside<'_>, id: &str) -> Result<(), RuntimeError>
+            => super::move_back::move_back(self, site, from, id).await;
+        async fn try_program(
+            &self,
+            site: &Site,
+            trial: (&Trial, &TrialProgram),
+            timeout: Duration,
+        ) -> Result<TrialOutcome, RuntimeError> => super::trial::try_program(self, site, trial, timeout).await;
+        async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError>
+            => super::database_is_missing(self, site).await;
+        async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>
+            => super::newest_raft_snapshot(self, site).await;
+        /// See [`wal::v2_entries`].
+        async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries>
+            => wal::v2_entries(self, tail, limit).await;
+        /// Tries a TCP connection from this host.
+        async fn probe_port(&self, address: &str, port: &str) -> Result<PortState, RuntimeError>
+            => super::peer_port::probe_port(self, address, port).await;
+        /// Listens on a port for a short time, with the program `etcd`. Returns `None` if that is not possible.
+        async fn listen(&self, etcd: &str, address: &str, port: &str) -> Result<Option<Listener>, RuntimeError>
+            => super::peer_port::listen(self, etcd, address, port).await;
+        async fn stop_listening(&self, listener: Listener) -> Result<(), RuntimeError>
+            => super::peer_port::stop_listening(self, listener).await;
     }
 }

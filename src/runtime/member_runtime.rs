@@ -10,13 +10,10 @@ use super::process::ProcessMember;
 use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, RuntimeError, Service, Site,
-    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome,
+    CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, Service, StartOutcome, StopOutcome,
+    Templates, Trial, TrialOutcome,
 };
-use crate::host::Host;
-use crate::observe::inventory::ContainerFacts;
-use crate::spec::model::Runtime;
-use crate::units::MemberName;
+use crate::runtime::prelude::*;
 
 /// The life cycle of one member. A method without a comment is documented at the function of the same name in this module.
 #[async_trait]
@@ -93,23 +90,6 @@ pub(crate) enum RetiredService {
     Reused,
 }
 
-/// The paths of a member that were observed or declared. The runtime supplies defaults for the others.
-#[derive(Clone, Copy)]
-pub(crate) struct KnownPaths<'a> {
-    pub binary: Option<&'a str>,
-    pub data_dir: Option<&'a str>,
-    pub wal_dir: Option<&'a str>,
-    pub container: Option<&'a ContainerFacts>,
-}
-
-/// Where a declared runtime keeps things on a host. No I/O.
-pub(crate) trait Layout {
-    fn store_dir(&self) -> Result<String, RuntimeError>;
-    fn site(&self, name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError>;
-    /// The directory against which etcd resolves relative paths.
-    fn working_dir(&self, name: &MemberName) -> String;
-}
-
 /// The runtime of the member at `site`.
 pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn MemberRuntime + 'a> {
     match &site.service {
@@ -119,14 +99,5 @@ pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn Memb
         Service::Container { container } => {
             Box::new(ContainerMember { site, container, installer: ImageInstaller { host, image: &container.image } })
         }
-    }
-}
-
-pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
-    match runtime {
-        Runtime::Systemd(systemd) => systemd,
-        Runtime::Process(process) => process,
-        Runtime::StaticPod(pod) => pod,
-        Runtime::Container(container) => container,
     }
 }

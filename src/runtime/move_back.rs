@@ -2,11 +2,8 @@
 
 use std::time::Duration;
 
-use super::replace::check_id;
-use super::response::run_script;
-use super::service::MARGIN;
-use super::{RuntimeError, Site, scripts};
-use crate::host::Host;
+use super::data_swap::check_id;
+use crate::runtime::prelude::*;
 use crate::units::Version;
 
 /// The timeout of a script that may copy a whole data directory.

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use super::response::{run_script, sanitize};
-use super::{RuntimeError, scripts};
-use crate::host::Host;
-use crate::observe::inventory::{OwningPackage, PackageManager};
+use super::response::sanitize;
+use crate::facts::inventory::{OwningPackage, PackageManager};
+use crate::runtime::prelude::*;
 
 /// Returns the package that installs `path`, if there is one.
 pub(crate) async fn owning_package(

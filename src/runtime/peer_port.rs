@@ -1,10 +1,6 @@
 //! Checks whether a host can reach a peer port.
 
-use super::RuntimeError;
-use super::response::run_script;
-use super::scripts;
-use super::service::MARGIN;
-use crate::host::Host;
+use crate::runtime::prelude::*;
 
 /// The result of one connection attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

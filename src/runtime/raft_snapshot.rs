@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use super::error::RuntimeError;
-use super::response::run_script;
-use super::scripts;
-use super::site::Site;
-use crate::host::Host;
+use crate::runtime::prelude::*;
 use crate::units::RaftIndex;
 
 /// The timeout for listing one directory and scanning one file in it.

@@ -4,13 +4,9 @@
 
 use std::time::Duration;
 
-use crate::host::Host;
-
-use super::error::RuntimeError;
-use super::replace::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data};
-use super::response::run_script;
-use super::scripts;
-use super::{Site, StartOutcome, member_runtime};
+use super::data_swap::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data};
+use super::{StartOutcome, member_runtime};
+use crate::runtime::prelude::*;
 
 /// The state of a member's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,13 +4,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::units::{Bytes, MemberName, Sha256};
-
-use super::error::RuntimeError;
-use super::response::run_script;
-use super::scripts;
-use super::site::{Site, check_path};
+use crate::runtime::prelude::*;
+use crate::site::room_for_restore;
+use crate::units::MemberName;
 
 /// The timeout for checking the current state.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
@@ -18,9 +14,6 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 /// The base timeout of a restore, and the rate at which its size adds to that.
 const BASE_TIMEOUT: Duration = Duration::from_secs(120);
 const BYTES_PER_SECOND: u64 = 4 * 1024 * 1024;
-
-/// The disk space that etcd allocates at its first start, whatever the data: the current WAL file and the next one.
-pub const FIRST_LOG: Bytes = Bytes::mebi(2 * 64);
 
 /// A request to restore one member's data.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,7 +74,7 @@ pub async fn restore_beside(
     let id = check_id(request.id)?;
     let user = request.user.unwrap_or_default();
     let wal = site.wal_dir.as_deref().unwrap_or_default();
-    let need = (needed(request.size).0 / 1024).to_string();
+    let need = (room_for_restore(request.size).0 / 1024).to_string();
     let room = run_script(host, scripts::RESTORE_ROOM, &[&site.data_dir, wal, id, &need, user], CHECK_TIMEOUT).await?;
     if room.require("state")? != "already" {
         let dir = check_path("directory", room.require("room")?)?;
@@ -113,13 +106,6 @@ pub async fn restore_beside(
         left: response.texts("left"),
         already: response.require("state")? == "already",
     })
-}
-
-/// Returns the disk space that a restore of this size needs next to the data directory: the file that is sent, the
-/// restored data, and what etcd allocates at startup.
-#[must_use]
-pub fn needed(size: Bytes) -> Bytes {
-    Bytes(size.0.saturating_mul(2).saturating_add(FIRST_LOG.0))
 }
 
 impl Identity<'_> {

@@ -5,15 +5,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Version};
+use crate::runtime::prelude::*;
+use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, Version};
 
 use super::copy_progress::{CopyProgress, while_copying};
-use super::error::RuntimeError;
-use super::replace::{RENAME_DEADLINE, check_id};
-use super::response::run_script;
-use super::scripts;
-use super::site::{Site, check_path};
+use super::data_swap::{RENAME_DEADLINE, check_id};
 
 /// The timeout for flushing a large copy to a slow disk.
 pub const FLUSH_DEADLINE: Duration = Duration::from_secs(1800);

@@ -2,13 +2,9 @@
 
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::units::Sha256;
-
-use super::error::RuntimeError;
 use super::member_runtime;
 use super::response::{Response, sanitize};
-use super::site::Site;
+use crate::runtime::prelude::*;
 
 /// The extra time that a script may take beyond what it waits for.
 pub(super) const MARGIN: Duration = Duration::from_secs(30);
@@ -33,7 +29,6 @@ pub enum Exit {
 impl Exit {
     /// Returns whether this is a clean stop. etcd re-raises the signal that stopped it. As PID 1 it exits with 0, and
     /// under a wrapper with 143.
-    #[must_use]
     pub fn is_clean(self) -> bool {
         matches!(self, Self::Code(0 | 143) | Self::Signal(SIGTERM))
     }

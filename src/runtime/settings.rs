@@ -4,14 +4,10 @@
 
 use std::time::Duration;
 
-use crate::host::Host;
-use crate::observe::settings::{FileEdit, SettingsKind};
+use crate::facts::settings::{FileEdit, SettingsKind};
+use crate::runtime::prelude::*;
 
 use super::definition::Definition;
-use super::error::RuntimeError;
-use super::response::run_script;
-use super::scripts;
-use super::site::check_path;
 
 /// The timeout for reading and writing a small file on a slow disk, and for systemd to reload its units.
 const DEADLINE: Duration = Duration::from_secs(90);
@@ -44,6 +40,11 @@ pub async fn stage_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -
 /// Installs the new file, creating it first if it is not staged. Reloads systemd if the file is a unit.
 pub async fn place_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
     apply_edit(host, &unmasked(host, edit).await?, "place", Some(keep), None).await
+}
+
+/// Removes the file that [`stage_settings`] has staged.
+pub(crate) async fn discard_settings(host: &Host, edit: &FileEdit) -> Result<(), RuntimeError> {
+    if edit.kind.names_image() { Ok(()) } else { apply_edit(host, edit, "discard", None, None).await.map(drop) }
 }
 
 /// Rolls back a file by applying the reverse edit. `kept` is a copy of the old contents, which is used if the disk is

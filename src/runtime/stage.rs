@@ -4,13 +4,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::host::{Host, HostError, Sent, Stored};
-use crate::units::{Bytes, Sha256, Version};
+use crate::host::{HostError, Sent, Stored};
+use crate::runtime::prelude::*;
+use crate::units::Version;
 
-use super::error::RuntimeError;
-use super::response::{Response, run_script, sanitize};
-use super::scripts;
-use super::site::{check_path, staged_path};
+use super::response::{Response, sanitize};
+use crate::site::staged_path;
 
 /// The timeout for reading three binaries on a slow disk.
 pub const PREFLIGHT_DEADLINE: Duration = Duration::from_secs(300);

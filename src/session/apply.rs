@@ -1,12 +1,11 @@
 //! The path of every change to a cluster: plan, approve, execute.
 
 use crate::execute::StopSignal;
-use crate::journal::Ending;
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::Kind;
 use crate::session::frontend::{ApplyError, Approval, Approver, Completed, Frontend, Progress};
+use crate::session::prelude::*;
 use crate::session::upgrade_path::stop_at;
-use crate::session::{Events, Live, Planned, Session};
-use crate::units::MemberName;
+use crate::session::{Live, Planned};
 
 impl Session {
     /// Plans what the spec declares, asks for approval once, and executes the plan and its later rungs.
@@ -39,7 +38,7 @@ impl Session {
         replace: &[MemberName],
         frontend: &F,
     ) -> Result<Planned, F::Error> {
-        frontend.show_planning(async |events| self.plan_replacing(replace, events).await).await
+        frontend.show_planning(async |events| self.plan_apply(replace, events).await).await
     }
 
     async fn obtain_approval<A: Approver>(

@@ -5,15 +5,10 @@ use std::sync::Mutex;
 use serde::Serialize;
 
 use crate::execute::StopSignal;
-use crate::execute::event::Event;
-use crate::journal::{Detail, EffectResult, Ending, Entry};
-use crate::plan::model::Plan;
-use crate::plan::{Creation, Input, PlannedBackup, plan_backup};
-use crate::session::plan::Live;
-use crate::session::releases::{FetchedReleases, get};
-use crate::session::{Events, Session, SessionError};
-use crate::spec::model::Toggle;
-use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
+use crate::journal::{Detail, EffectResult};
+use crate::plan::steps::backup;
+use crate::session::prelude::*;
+use crate::units::{Bytes, Revision};
 
 /// A summary of a backup's manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -37,12 +32,8 @@ impl Session {
     /// Observes the cluster, takes a backup, and verifies it as the spec requires.
     pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
         let mut live = self.observe(Toggle::Off).await?;
-        live.count_hidden_v2_keys().await;
-        let wanted = self.plan_backup(&live, &FetchedReleases::default())?.wanted;
-        live.found = get(self, &live, wanted, events).await?;
-        let missing = || SessionError::NoTools { missing: live.found.missing.clone() };
-        let mut plan = self.plan_backup(&live, &live.found)?.plan.ok_or_else(missing)?;
-        self.add_test_restore_releases(&mut plan, &mut live, events).await?;
+        let plan = self.decide(&mut live, events, backup::decide).await?;
+        let plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
         let taken = Mutex::new(None);
         let watch = |event: Event| {
             if let Some(summary) = summary(&plan, &event)
@@ -60,15 +51,6 @@ impl Session {
             (Ending::Interrupted { signal }, _) => Err(SessionError::BackupStopped { signal }),
             _ => Err(SessionError::BackupMissing),
         }
-    }
-
-    fn plan_backup(&self, live: &Live, found: &FetchedReleases) -> Result<PlannedBackup, SessionError> {
-        plan_backup(&Input {
-            releases: &found.pins(),
-            missing_releases: &found.missing,
-            ..self.input(live, Creation::NotKnown)
-        })
-        .map_err(SessionError::Refused)
     }
 }
 

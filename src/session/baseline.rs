@@ -1,22 +1,13 @@
 //! The drift baseline: the options and units that members had when the user last approved them.
 
 use crate::drift::Baseline;
-use crate::observe::inventory::Inventory;
-use crate::session::Session;
-use crate::session::plan::Live;
+use crate::session::prelude::*;
 use crate::session::records::changing_runs;
-use crate::units::MemberName;
 
 impl Session {
     /// Records the members' current startup options as the baseline. Returns the members whose options changed.
     pub fn accept_baseline(&self, live: &Live) -> Vec<MemberName> {
         self.approve(&live.observation.inventory)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `accept_baseline`"]
-    pub fn approve_of(&self, live: &Live) -> Vec<MemberName> {
-        self.accept_baseline(live)
     }
 
     pub(super) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {

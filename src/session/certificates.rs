@@ -1,4 +1,4 @@
-//! Loads the declared CA, observes the members' certificates, and orders their plan among the other changes.
+//! Loads the declared CA, observes the members' certificates, and gives a run both.
 
 use std::collections::BTreeMap;
 
@@ -8,137 +8,19 @@ use time::OffsetDateTime;
 use crate::etcd::{TlsAccess, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::world::{World, facts_of};
-use crate::observe::kubeadm::KubeadmPaths;
-use crate::observe::tls_files::{Side, TlsFile, tls_files};
+use crate::facts::kubeadm::KubeadmPaths;
+use crate::facts::tls_files::{Side, TlsFile};
+use crate::observe::tls_files;
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, to_pem};
-use crate::plan::certificates::{self, KubeadmFiles, Observed, refusal};
-use crate::plan::model::{Action, Foreseen, Kind, Note, Plan};
-use crate::plan::rules::PlanRule;
-use crate::plan::{Input, maintenance};
+use crate::plan::certificates::{self, KubeadmFiles, Observed, in_block};
 use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::connect::Hosts;
-use crate::session::membership::Scope;
-use crate::session::plan::Live;
-use crate::session::releases::get;
-use crate::session::{Events, Session, SessionError};
-use crate::spec::model::{Certificates, DeclaredCa, Pem, Toggle};
-use crate::units::{Age, MemberName};
+use crate::session::prelude::*;
+use crate::spec::model::{Certificates, DeclaredCa, Pem};
+use crate::units::Age;
 
 impl Session {
-    /// Plans a cluster with a `certificates` block. The order is: expired certificates, members, other certificate
-    /// changes, and then the version and settings.
-    pub(super) async fn plan_with_certificates(
-        &self,
-        policy: &Certificates,
-        live: &mut Live,
-        replace: &[MemberName],
-        events: Events<'_>,
-    ) -> Result<Plan, SessionError> {
-        let authorities = self.authorities(policy, &live.hosts).await?;
-        let observed = self.observe_certificates(policy, &authorities, live, replace).await?;
-        certificates::check_block(&self.input(live, self.creation()), &observed).map_err(SessionError::Refused)?;
-        let pending = certificates::pending(&self.input(live, self.creation()), &observed);
-        let mut plan = if pending.repair {
-            self.drop_absent(live);
-            self.plan_certificates(&observed, live, events).await?
-        } else {
-            match self.plan_observed(live, replace, events).await {
-                Ok(plan) if pending.distrusts_ca && plan.kind == Kind::Membership && creates_members(&plan) => {
-                    return Err(SessionError::Refused(refusal(
-                        PlanRule::CaRotation,
-                        "a member is to be added, but the others do not trust ca_cert yet".to_owned(),
-                        "the members must accept the new member's certificate",
-                        "change the members and the CA in separate applies",
-                    )));
-                }
-                other if !pending.any => other?,
-                Ok(plan) if matches!(plan.kind, Kind::Create | Kind::Membership) => postpone_certificates(plan),
-                Err(error) if live.scope == Scope::Membership || observed.files.len() < self.cluster.members.len() => {
-                    return Err(error);
-                }
-                rest => self.plan_before(rest, &observed, live, events).await?,
-            }
-        };
-        let peer = authorities.peer.as_ref().map(|peer| (Side::Peer, peer));
-        for (side, authority) in [(Side::Client, &authorities.client)].into_iter().chain(peer) {
-            let expiry = authority.certificate.not_after;
-            if expiry <= observed.now + policy.renew_before.duration() {
-                let text = format!("ca_cert expires on {}, and its certificates with it: rotate the CA", expiry.date());
-                warn(&mut plan, PlanRule::CaUsable, in_block(side, &text));
-            }
-        }
-        Ok(plan)
-    }
-
-    /// Plans the certificate changes, with `rest` as the forecast of what follows.
-    async fn plan_before(
-        &self,
-        rest: Result<Plan, SessionError>,
-        observed: &Observed<'_>,
-        live: &mut Live,
-        events: Events<'_>,
-    ) -> Result<Plan, SessionError> {
-        let for_rest = std::mem::take(&mut live.found);
-        match (self.plan_certificates(observed, live, events).await, rest) {
-            // Members are not restarted in the middle of a version change.
-            (Err(SessionError::Refused(refusals)), Ok(rest))
-                if !rest.is_empty() && refusals.iter().any(|refusal| refusal.is(PlanRule::OneRelease)) =>
-            {
-                live.found = for_rest;
-                Ok(postpone_certificates(rest))
-            }
-            (Err(error), _) => Err(error),
-            (Ok(mut plan), Ok(rest)) => {
-                let (to, estimate) = (rest.summary.to, rest.summary.estimate);
-                let from = rest.summary.from.unwrap_or_else(|| to.clone());
-                // Stopped members are started by the certificate plan, if it restarts any.
-                let is_covered = from == to && plan.releases_needed() && rest.releases.is_empty();
-                let rungs = rest.rungs.into_iter().filter(|rung| !is_covered && !rung.steps.is_empty());
-                let next = rungs.map(|rung| Foreseen { from: from.clone(), to: to.clone(), rung, estimate });
-                plan.later = next.chain(rest.later).collect();
-                let new: Vec<Note> = rest.warnings.into_iter().filter(|it| !plan.warnings.contains(it)).collect();
-                plan.warnings.extend(new);
-                Ok(plan)
-            }
-            (Ok(mut plan), Err(SessionError::Refused(refusals))) => {
-                for refusal in refusals {
-                    let text = format!("only certificates change, because the rest would be refused: {}", refusal.seen);
-                    warn(&mut plan, PlanRule::CertificatesManaged, text);
-                }
-                Ok(plan)
-            }
-            (Ok(_), Err(error)) => Err(error),
-        }
-    }
-
-    async fn plan_certificates(
-        &self,
-        observed: &Observed<'_>,
-        live: &mut Live,
-        events: Events<'_>,
-    ) -> Result<Plan, SessionError> {
-        let creation = self.creation();
-        let decide = |live: &Live| {
-            let (releases, missing_releases) = (&live.found.pins(), &live.found.missing);
-            certificates::plan(&Input { releases, missing_releases, ..self.input(live, creation) }, observed)
-        };
-        // Only a rolling restart needs the running release.
-        let mut refusals = match decide(live) {
-            Ok(plan) if !plan.releases_needed() => return Ok(plan),
-            other => other.err().unwrap_or_default(),
-        };
-        refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
-        if !refusals.is_empty() {
-            return Err(SessionError::Refused(refusals));
-        }
-        live.found = get(self, live, maintenance::wanted_releases(&live.observation.inventory), events).await?;
-        live.count_hidden_v2_keys().await;
-        let mut plan = decide(live).map_err(SessionError::Refused)?;
-        self.add_test_restore_releases(&mut plan, live, events).await?;
-        Ok(plan)
-    }
-
-    async fn observe_certificates<'a>(
+    pub(super) async fn observe_certificates<'a>(
         &self,
         policy: &'a Certificates,
         authorities: &'a Authorities,
@@ -164,7 +46,7 @@ impl Session {
         Ok(Observed { policy, authorities, files, kubeadm, client, now: OffsetDateTime::now_utc() })
     }
 
-    async fn authorities(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authorities, SessionError> {
+    pub(super) async fn authorities(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authorities, SessionError> {
         let client = self.authority((Side::Client, &policy.client_ca()), policy.validity, hosts).await?;
         let peer = match &policy.peer {
             Some(declared) => Some(self.authority((Side::Peer, declared), policy.validity, hosts).await?),
@@ -215,14 +97,14 @@ impl Session {
         let Some(policy) = &self.cluster.certificates else { return Ok(()) };
         let accesses = || world.members.values().filter_map(|member| member.client.tls());
         let lacks_identity = accesses().any(|access| access.cert_pem.is_none());
-        if plan.kind != Kind::Certificates && !creates_members(plan) && !lacks_identity {
+        if !plan.kind.changes_certificates() && !plan.creates_members() && !lacks_identity {
             return Ok(());
         }
         let authorities = self.authorities(policy, &live.hosts).await?;
         // These are planned without the block, but the members that they create get its CAs.
-        if matches!(plan.kind, Kind::Recover | Kind::Restore) && creates_members(plan) {
+        if (plan.kind.recovers() || plan.kind.restores()) && plan.creates_members() {
             let observed = self.observe_certificates(policy, &authorities, live, &[]).await?;
-            certificates::check_block(&self.input(live, self.creation()), &observed).map_err(SessionError::Refused)?;
+            certificates::check_block(&self.cluster, &observed).map_err(SessionError::Refused)?;
         }
         let (authority, now) = (&authorities.client, OffsetDateTime::now_utc());
         // A new member is reached under an existing member's name, which may be an etcd user.
@@ -233,7 +115,7 @@ impl Session {
                 (new.certificate, new.key)
             }
         };
-        let may_renew = plan.kind == Kind::Certificates && self.cluster.client.cert.is_none();
+        let may_renew = plan.kind.changes_certificates() && self.cluster.client.cert.is_none();
         let adapt = |access: &mut TlsAccess| {
             access.also_trust(&to_pem(&authority.declared));
             if access.cert_pem.is_none() {
@@ -332,32 +214,6 @@ async fn observe_kubeadm(
     Ok(Some(KubeadmFiles { paths, has_other_key, clients }))
 }
 
-fn creates_members(plan: &Plan) -> bool {
-    plan.steps().any(|step| matches!(step.action, Action::CreateMember(_)))
-}
-
-/// Ends a plan after its first rung, because the next plan would be a certificate change that was not approved.
-fn postpone_certificates(mut plan: Plan) -> Plan {
-    plan.later.clear();
-    let text = "the existing members' certificates also need changes; apply again after this run".to_owned();
-    warn(&mut plan, PlanRule::CertificatesManaged, text);
-    plan
-}
-
-fn warn(plan: &mut Plan, rule: PlanRule, text: String) {
-    plan.warnings.push(Note { rule: rule.name().to_owned(), member: None, text, source: None });
-}
-
-/// Marks a text about `ca_cert`, `ca_key` or `trust` if it means those of the `peer` block.
-fn in_block(side: Side, text: &str) -> String {
-    if side == Side::Peer { format!("in the `peer` block, {text}") } else { text.to_owned() }
-}
-
 fn unusable_ca(problem: impl ToString) -> SessionError {
-    SessionError::Refused(refusal(
-        PlanRule::CaUsable,
-        problem.to_string(),
-        "certificates are issued only by a valid CA with its key",
-        "correct the `certificates` block. `quorate cert init` creates a CA",
-    ))
+    SessionError::Refused(certificates::unusable_ca(problem.to_string()))
 }

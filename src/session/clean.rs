@@ -8,15 +8,13 @@ use futures_util::future::join_all;
 
 use crate::backup;
 use crate::execute::world::{facts_of, site};
+use crate::facts::inventory::EtcdProcess;
 use crate::host::Host;
-use crate::observe::inventory::EtcdProcess;
 use crate::plan::leftovers::{CleanupFacts, Extent, why_kept};
 use crate::runtime::{Leftover, LeftoverKind, Site, leftovers, remove_leftovers};
-use crate::session::plan::Live;
+use crate::session::prelude::*;
 use crate::session::records::needed_runs_of;
-use crate::session::{Session, SessionError};
-use crate::spec::model::Toggle;
-use crate::units::{Bytes, Hinted, MemberName, Version};
+use crate::units::Bytes;
 
 /// The location of a leftover.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,7 +55,7 @@ impl Session {
     /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
         let live = self.observe(Toggle::Off).await?;
-        let mut unseen = live.locks.missing.clone();
+        let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
         let mut sites = BTreeMap::new();
         for member in &self.cluster.members {
             let facts = facts_of(&live.observation.inventory, &member.name);
@@ -212,12 +210,6 @@ impl Session {
 impl Cleaning {
     pub fn removable(&self) -> impl Iterator<Item = &FoundLeftover> {
         self.found.iter().filter(|found| found.kept.is_none())
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `removable`"]
-    pub fn to_go(&self) -> impl Iterator<Item = &FoundLeftover> {
-        self.removable()
     }
 
     pub async fn close(self) {

@@ -7,10 +7,10 @@ use futures_util::future::try_join_all;
 
 use crate::host::Host;
 use crate::spec::model::{Cluster, Connection};
-use crate::units::{Hinted, MemberName};
+use crate::units::{Advised, Hinted, MemberName};
 
 /// Each member's connection, or the reason that it failed. An unreachable host is a fact, not an error.
-pub type Hosts = BTreeMap<MemberName, Result<Host, String>>;
+pub type Hosts = BTreeMap<MemberName, Result<Host, Advised>>;
 
 /// Opens each distinct connection, and calls `then` on it as soon as it is open. Returns the results for the
 /// connections that opened. The first error from `then` cancels the rest.
@@ -27,7 +27,7 @@ pub async fn connect_each<T, E>(
     }
     let each = distinct.iter().map(async |connection| match Host::connect(connection, socket_dir).await {
         Ok(host) => then(connection, &host).await.map(|done| (Ok(host), Some(done))),
-        Err(error) => Ok((Err(error.advised().pack()), None)),
+        Err(error) => Ok((Err(error.advised()), None)),
     });
     let (opened, done): (Vec<_>, Vec<_>) = try_join_all(each).await?.into_iter().unzip();
     let host_of = |connection: &Connection| {
@@ -36,7 +36,7 @@ pub async fn connect_each<T, E>(
             .position(|other| *other == connection)
             .and_then(|at| opened.get(at))
             .cloned()
-            .unwrap_or_else(|| Err("no connection was attempted".to_owned()))
+            .unwrap_or_else(|| Err("no connection was attempted".to_owned().into()))
     };
     let hosts = cluster.members.iter().map(|member| (member.name.clone(), host_of(&member.connection))).collect();
     Ok((hosts, done.into_iter().flatten().collect()))

@@ -7,12 +7,12 @@ use time::OffsetDateTime;
 use crate::artifact::{Platform, in_cache};
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
+use crate::facts::inventory::Inventory;
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::Purpose;
-use crate::observe::inventory::Inventory;
 use crate::plan::declared_releases;
 use crate::plan::model::ReleasePin;
-use crate::session::membership::Scope;
+use crate::session::observe::Scope;
 use crate::session::records::changing_runs;
 use crate::session::releases::pin;
 use crate::session::{Session, SessionError, run_under_way};
@@ -33,14 +33,7 @@ impl Session {
         Self { etcd_timeout: STATUS_TIMEOUT, ..self }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `with_short_timeout`"]
-    pub fn in_a_hurry(self) -> Self {
-        self.with_short_timeout()
-    }
-
     /// Describes the timeouts of an observation, for a progress message.
-    #[must_use]
     pub fn describe_timeouts(&self) -> String {
         let connect = self.cluster.members.iter().filter_map(|member| match &member.connection {
             Connection::Ssh(ssh) => Some(ssh.connect_timeout),
@@ -52,12 +45,6 @@ impl Session {
             }
             None => format!("up to {} for an unresponsive member", self.etcd_timeout),
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `describe_timeouts`"]
-    pub fn patience(&self) -> String {
-        self.describe_timeouts()
     }
 
     /// Returns the status of each member.
@@ -138,7 +125,9 @@ impl Session {
             Ok(run) => (Ok(run), None),
             Err(error) => (Err(error.explain().seen), Some(error)),
         };
-        (Memory { last_run, newest_backup, as_left }, error)
+        let backup_hints = newest_backup.as_ref().err().map(|error| error.advice.clone()).unwrap_or_default();
+        let newest_backup = newest_backup.map_err(|error| error.seen);
+        (Memory { last_run, newest_backup, backup_hints, as_left }, error)
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.

@@ -1,11 +1,13 @@
 //! The errors that a session can return.
 
+use std::collections::BTreeSet;
+
 use super::rules::CommandRule;
 use crate::backup::BackupError;
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
 use crate::host::HostError;
-use crate::import::ImportError;
+use crate::import::{ImportError, Obstacles};
 use crate::knowledge::KnowledgeError;
 use crate::plan::model::Refusal;
 use crate::runtime::RuntimeError;
@@ -66,6 +68,9 @@ pub enum SessionError {
     HostsNotLocked { missing: Vec<String> },
     #[error("this is a bug in quorate: a run tried to start without the state lock")]
     NotLocked,
+    /// Another error, with the hints of its cause, which that error holds only as text.
+    #[error("{error}")]
+    WithHints { error: Box<SessionError>, hints: Vec<String> },
 }
 
 /// An error message for the user, with at least one hint.
@@ -83,15 +88,29 @@ impl Hinted for SessionError {
             Self::Execute(error) => error.hints(),
             Self::Import(error) => error.hints(),
             Self::Backup(error) | Self::NotRestorable(error) => error.hints(),
-            Self::BackupFailed { todo, .. } => todo.clone(),
+            Self::BackupFailed { todo: hints, .. } | Self::WithHints { hints, .. } => hints.clone(),
             _ => Vec::new(),
         }
     }
 }
 
+impl From<Obstacles> for SessionError {
+    fn from(Obstacles(causes): Obstacles) -> Self {
+        Self::from_causes(&causes, |reasons| Self::Import(ImportError(reasons)))
+    }
+}
+
 impl SessionError {
+    /// Builds an error from the messages of its causes, and keeps their hints.
+    pub(super) fn from_causes(causes: &[Advised], error: impl FnOnce(Vec<String>) -> Self) -> Self {
+        let error = error(causes.iter().map(|cause| cause.seen.clone()).collect());
+        let mut known = BTreeSet::new();
+        let hints: Vec<String> =
+            causes.iter().flat_map(|it| &it.advice).filter(|it| known.insert(*it)).cloned().collect();
+        if hints.is_empty() { error } else { Self::WithHints { error: Box::new(error), hints } }
+    }
+
     /// Returns the message with the error's own hints, or otherwise with the default hint for its kind.
-    #[must_use]
     pub fn explain(&self) -> Explanation {
         let Advised { seen, advice: mut todo } = self.advised();
         if todo.is_empty() {
@@ -100,15 +119,8 @@ impl SessionError {
         Explanation { seen, todo }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `explain`"]
-    pub fn told(&self) -> Explanation {
-        self.explain()
-    }
-
     /// Returns the rule that `explain` describes. Spec errors and refusals carry their own rules, so they return
     /// `None`.
-    #[must_use]
     pub fn rule(&self) -> Option<CommandRule> {
         super::rules::rule_for(self)
     }
@@ -150,6 +162,7 @@ impl SessionError {
             Self::HostsNotLocked { .. } => {
                 "check that every host is reachable and its lock can be created, then try again"
             }
+            Self::WithHints { error, .. } => error.advice(),
             Self::NotLocked => "report the bug, with the command that you ran",
             Self::BackupMissing => "check the run's journal under runs/ in the state directory, then try again",
         }
@@ -234,9 +247,11 @@ fn host_hint(_: &HostError) -> &'static str {
 
 fn etcd_hint(error: &EtcdError) -> &'static str {
     match error {
-        EtcdError::Dial { .. } | EtcdError::Deadline { .. } | EtcdError::Stalled { .. } | EtcdError::Broken { .. } => {
-            "check that the member is running, and read its log; then try again"
-        }
+        EtcdError::Dial { .. }
+        | EtcdError::Tunnel { .. }
+        | EtcdError::Deadline { .. }
+        | EtcdError::Stalled { .. }
+        | EtcdError::Broken { .. } => "check that the member is running, and read its log; then try again",
         EtcdError::NoQuorum { .. } => "run `quorate plan` to see which members are down, and start them",
         EtcdError::Tls { .. } | EtcdError::Denied { .. } => "check the `client` block of the spec",
         EtcdError::Sink { .. } => "check that the controller has free disk space, then try again",
@@ -320,7 +335,7 @@ mod tests {
             SessionError::NothingSeen { cluster: "prod".parse().unwrap(), why: vec!["m1: no route".to_owned()] },
             SessionError::Import(crate::import::ImportError(vec!["m1: no route".to_owned()])),
             SessionError::Scratch { reason: io() },
-            SessionError::NotConnected { member: member(), why: "no route\n  do: start it".to_owned() },
+            SessionError::NotConnected { member: member(), why: "no route".to_owned() },
             SessionError::NoClient { member: member(), why: "not checked".to_owned() },
             SessionError::NoTools { missing: vec!["404".to_owned()] },
             SessionError::BackupFailed { reason: "it differs".to_owned(), todo: Vec::new() },
@@ -349,10 +364,11 @@ mod tests {
 
     #[test]
     fn an_error_keeps_its_own_hints() {
-        let error = SessionError::NotConnected {
-            member: "m1".parse().unwrap(),
-            why: "no route\n  do: start the host\n  do: or use another".to_owned(),
-        };
+        let advice = vec!["start the host".to_owned(), "or use another".to_owned()];
+        let error = SessionError::from_causes(&[Advised { seen: "no route".to_owned(), advice }], |why| {
+            SessionError::NotConnected { member: "m1".parse().unwrap(), why: why.concat() }
+        });
+        assert_eq!(error.rule(), Some(CommandRule::MemberReached));
         let expected = Explanation {
             seen: "m1: no route".to_owned(),
             todo: vec!["start the host".to_owned(), "or use another".to_owned()],

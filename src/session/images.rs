@@ -5,13 +5,11 @@ use std::path::Path;
 use futures_util::future::join_all;
 
 use crate::artifact::{Image, Platform, Release};
+use crate::facts::inventory::{Engine, HostFacts};
 use crate::host::Host;
-use crate::observe::inventory::{Engine, HostFacts};
 use crate::plan::images_for;
 use crate::runtime::{ImageDownload, RuntimeError, download_programs, pull_image};
-use crate::session::Session;
-use crate::session::plan::Live;
-use crate::units::{Hinted, Version};
+use crate::session::prelude::*;
 
 /// A reachable host of a declared member.
 struct Target<'a> {

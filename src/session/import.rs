@@ -3,12 +3,10 @@
 use std::path::Path;
 
 use crate::drift::Baseline;
-use crate::import::{ImportError, ImportRequest, Target, draft, follow, missing_permissions, spec_text};
+use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, next_request, write_spec};
 use crate::observe::Purpose;
-use crate::session::{Session, SessionError};
+use crate::session::prelude::*;
 use crate::spec::Inputs;
-use crate::spec::model::Toggle;
-use crate::units::Version;
 
 /// One observation for the units, one for the members' names and unlisted members, one for their units, one that finds
 /// nothing new, and one spare.
@@ -45,11 +43,11 @@ pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported
     for _ in 0..MAX_OBSERVATIONS {
         let session = open(scratch.path(), &draft(&request, &state), inputs)?;
         let inventory = session.observe_once(Purpose::Plan, Toggle::Off).await?;
-        if let Some(next) = follow(&request, &inventory)? {
+        if let Some(next) = next_request(&request, &inventory)? {
             request = next;
             continue;
         }
-        let text = spec_text(&request, &inventory, &session.modules.knowledge)?;
+        let text = write_spec(&request, &inventory, &session.modules.knowledge)?;
         let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text).await?;
         imported.problems.extend(missing_permissions(&inventory));
         return Ok(imported);

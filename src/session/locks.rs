@@ -4,18 +4,18 @@
 use crate::execute::locks::Locks;
 use crate::host::{Host, HostLock, LockError, LockPlace, LockRequest};
 use crate::session::connect::{Hosts, connect_each};
+use crate::session::prelude::*;
 use crate::session::run::controller;
-use crate::session::{Session, SessionError};
-use crate::spec::model::{Cluster, Connection};
+use crate::spec::model::Connection;
 use crate::state::{Holder, State};
-use crate::units::Hinted;
+use crate::units::Advised;
 
 /// The host locks that are held, and those that could not be taken.
 #[derive(Debug, Default)]
 pub struct HostLocks {
     pub held: Locks,
     /// One message for each lock that could not be taken.
-    pub missing: Vec<String>,
+    pub missing: Vec<Advised>,
 }
 
 impl Session {
@@ -71,7 +71,7 @@ impl Session {
                 // The host has two names, and this run already holds its lock.
                 Err(LockError::Taken { record, .. }) if record == wanted.record => Ok(None),
                 Err(error @ LockError::Taken { .. }) => Err(lock_error(error)),
-                Err(error) => Ok(Some(Err(error.advised().pack()))),
+                Err(error) => Ok(Some(Err(error.advised()))),
             }
         };
         let each = async |connection: &Connection, host: &Host| {
@@ -79,7 +79,7 @@ impl Session {
         };
         // An unreachable host is a fact for the planner to evaluate, not an error.
         let (hosts, results) = connect_each(cluster, &self.state.socket_dir(), each).await?;
-        let (mut held, mut missing, mut done): (Vec<HostLock>, Vec<String>, Vec<T>) = Default::default();
+        let (mut held, mut missing, mut done): (Vec<HostLock>, Vec<Advised>, Vec<T>) = Default::default();
         for (lock, then) in results {
             match lock {
                 Some(Ok(lock)) => held.push(lock),
@@ -113,7 +113,7 @@ pub fn run_under_way(state: &State) -> Result<Option<String>, SessionError> {
 
 fn lock_error(error: LockError) -> SessionError {
     let LockError::Taken { host, path, record } = error else {
-        return SessionError::HostsNotLocked { missing: vec![error.advised().pack()] };
+        return SessionError::from_causes(&[error.advised()], |missing| SessionError::HostsNotLocked { missing });
     };
     // The record comes from a host, so show it only if it parses.
     let holder = Holder::read(&record).map_or_else(|| "unknown holder".to_owned(), |holder| holder.to_string());

@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use crate::backup::{BackupError, Repository};
-use crate::session::{Records, SessionError, this_process};
+use crate::session::prelude::*;
+use crate::session::{Records, this_process};
 use crate::spec::default_backup_dir;
-use crate::spec::model::Cluster;
 use crate::state::State;
-use crate::units::ClusterName;
 
 const COMMAND: &str = "state migrate";
 

@@ -10,6 +10,7 @@ mod baseline;
 mod certificates;
 mod choose;
 mod clean;
+mod compat;
 mod connect;
 mod destroy;
 mod drift;
@@ -20,13 +21,14 @@ mod history;
 mod images;
 mod import;
 mod locks;
-mod maintenance;
-mod membership;
 mod migrate;
+mod needs;
 mod newest_backups;
+mod observe;
 mod packages;
 mod passwords;
 mod plan;
+mod prelude;
 mod records;
 mod recover;
 pub(crate) mod rehearse;
@@ -50,6 +52,7 @@ use crate::state::{State, StateLock};
 use crate::units::{ClusterName, Minor, Span};
 pub use backup::BackupSummary;
 use choose::choose_cluster;
+pub use compat::*;
 
 pub use clean::{Cleaned, Cleaning, Place};
 pub use error::SessionError;
@@ -58,7 +61,8 @@ pub(crate) use history::outcome_after;
 pub use import::{Imported, import};
 pub use locks::{is_here, run_under_way, this_process};
 pub(crate) use migrate::Migrated;
-pub use plan::{Live, Planned};
+pub use observe::Live;
+pub use plan::Planned;
 pub use records::{Backups, BrokenBackup, Recorded, kept_backups, restored_at, rungs_before, unexpected_lines};
 pub use rollback::RollbackPlanned;
 #[cfg(any(test, feature = "sim"))]
@@ -131,12 +135,6 @@ impl Session {
         self.until = minor;
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `stop_at_minor`"]
-    pub fn go_until(&mut self, minor: Option<Minor>) {
-        self.stop_at_minor(minor)
-    }
-
     /// Loads the spec and selects the named cluster, or the only one.
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
         let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
@@ -147,19 +145,7 @@ impl Session {
         let drift = loaded.spec.drift.get(&cluster.name).cloned().unwrap_or_default();
         let mut sensitive = loaded.sensitive;
         sensitive.extend(possibly_secret_variables(&inputs.given, &cluster));
-        Ok(Self {
-            cluster,
-            warnings: loaded.warnings,
-            sensitive,
-            drift,
-            modules,
-            state,
-            lock: None,
-            etcd_timeout: plan::ETCD_DEADLINE,
-            until: None,
-            newest_backups: None,
-            identity_files: Vec::new(),
-        })
+        Ok(Self { warnings: loaded.warnings, sensitive, drift, ..Self::new(cluster, modules, state) })
     }
 
     /// Opens a session for a saved plan, using the plan's declared cluster instead of the spec.
@@ -170,19 +156,23 @@ impl Session {
         let here = default_state_dir(&std::env::current_dir().unwrap_or_default());
         let state = State::new(if is_elsewhere { &here } else { &plan.state_dir }, shared).for_one_of(&plan.cluster, 1);
         let modules = Arc::new(Modules::load(plan.modules_dir.as_deref())?);
-        Ok(Self {
-            cluster: plan.declared.clone(),
+        Ok(Self::new(plan.declared.clone(), modules, state))
+    }
+
+    fn new(cluster: Cluster, modules: Arc<Modules>, state: State) -> Self {
+        Self {
+            cluster,
             warnings: Vec::new(),
             sensitive: Vec::new(),
             drift: DriftPolicy::default(),
             modules,
             state,
             lock: None,
-            etcd_timeout: plan::ETCD_DEADLINE,
+            etcd_timeout: observe::ETCD_DEADLINE,
             until: None,
             newest_backups: None,
             identity_files: Vec::new(),
-        })
+        }
     }
 }
 
@@ -278,10 +268,6 @@ fn choose(clusters: Vec<Cluster>, wanted: Option<&str>) -> Result<Cluster, Sessi
     // Always found, because the name came from this list.
     found.ok_or_else(|| SessionError::Cluster("the spec declares no cluster".to_owned()))
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::StoredIds as Shelves;
 
 #[cfg(test)]
 mod tests {

@@ -9,12 +9,8 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 use crate::etcd::{Client, EtcdError};
-use crate::execute::event::Event;
 use crate::knowledge::Check;
-use crate::plan::model::{Kind, Plan};
-use crate::session::plan::Live;
-use crate::session::{Events, Session};
-use crate::units::{Hinted, MemberName};
+use crate::session::prelude::*;
 
 /// Each login takes a member about a tenth of a second.
 const MAX_USERS: usize = 200;
@@ -22,7 +18,7 @@ const MAX_USERS: usize = 200;
 impl Session {
     /// Reports the users that a member authenticates without a password.
     pub(super) async fn report_lost_passwords(&self, plan: &Plan, live: &Live, events: Events<'_>) {
-        if plan.kind != Kind::Upgrade || self.cluster.client.login.is_none() || !self.requires_frozen_auth(plan) {
+        if !plan.kind.upgrades() || self.cluster.client.login.is_none() || !self.requires_frozen_auth(plan) {
             return;
         }
         let clients = &live.observation.clients;

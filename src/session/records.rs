@@ -5,14 +5,12 @@ use std::path::Path;
 
 use crate::backup::{self, BackupError, Manifest, Pruning, Repository, StoredBackup};
 use crate::execute::event::UnexpectedLines;
-use crate::journal::{Detail, EffectResult, Ending, Entry};
+use crate::journal::{Detail, EffectResult};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
-use crate::plan::model::Kind;
 use crate::plan::restore;
-use crate::session::{Records, Session, SessionError, knowledge_of};
-use crate::spec::model::Cluster;
+use crate::session::prelude::*;
+use crate::session::{Records, knowledge_of};
 use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
-use crate::units::{ClusterName, Version};
 
 /// A stored run, or the reason that it cannot be read.
 pub struct Recorded {
@@ -226,7 +224,7 @@ pub(super) fn changing_runs<'a>(
     cluster: &'a ClusterName,
 ) -> Result<impl Iterator<Item = (String, Result<StoredRun, StateError>)> + 'a, StateError> {
     let may_have_changed =
-        |id: &String| state.run_head(id).is_none_or(|head| head.cluster == *cluster && head.kind != Kind::Backup);
+        |id: &String| state.run_head(id).is_none_or(|head| head.cluster == *cluster && !head.kind.only_reads());
     let read = |id: String| {
         let run = state.run(&id);
         let is_other = run.as_ref().ok().and_then(cluster_of).is_some_and(|name| name != *cluster);

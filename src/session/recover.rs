@@ -5,25 +5,19 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
-use crate::execute::event::Event;
 use crate::execute::world::{facts_of, site};
 use crate::host::Host;
-use crate::journal::{Effect, Entry, FailureCause, Line};
+use crate::journal::{Effect, FailureCause, Line};
 use crate::knowledge::fatal_message;
 use crate::observe::data_check::{self, ReadError};
 use crate::observe::{Purpose, wal};
-use crate::plan::Input;
-use crate::plan::membership::recover::{self, Decision, Proof, Request, Verdict};
-use crate::plan::model::{Kind, MembershipOperation, StepId};
-use crate::plan::rules::PlanRule;
+use crate::plan::membership::recover::{self, Proof, Request, Verdict};
+use crate::plan::model::{MembershipOperation, StepId};
 use crate::runtime::{Refusal, RuntimeError, Site, TrialOutcome, find_retired, member_runtime};
-use crate::session::membership::Scope;
-use crate::session::plan::{Live, Planned};
+use crate::session::observe::Scope;
+use crate::session::plan::Planned;
+use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
-use crate::session::releases::get;
-use crate::session::{Events, Session, SessionError};
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
 
 impl Session {
     /// Observes the cluster and the logs of its members, proves a survivor, fetches its release, and plans.
@@ -38,44 +32,13 @@ impl Session {
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
-        let mut request = Request {
-            from,
-            lost,
-            logs,
-            forced: self.forced_member(),
-            verdicts: BTreeMap::new(),
-            retired,
-            has_moved_back,
-        };
-        let (creation, mut is_fetched) = (self.creation(), false);
-        loop {
-            let (releases, missing_releases) = (&live.found.pins(), &live.found.missing);
-            let input = Input { releases, missing_releases, ..self.input(&live, creation) };
-            match recover::plan(&input, &request) {
-                Ok(Decision::Prove(name, proof)) => {
-                    let verdict = self.prove(&live, &name, &proof, events).await?;
-                    request.verdicts.insert(name, verdict);
-                }
-                Ok(Decision::Plan(mut plan)) if is_fetched || plan.moves_back().is_some() => {
-                    self.add_test_restore_releases(&mut plan, &mut live, events).await?;
-                    return Ok(Planned { plan: *plan, live });
-                }
-                Err(refusals) if is_fetched => return Err(SessionError::Refused(refusals)),
-                first => {
-                    // Download nothing for a plan that would be refused for other reasons.
-                    let mut refusals = first.err().unwrap_or_default();
-                    refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
-                    if !refusals.is_empty() {
-                        return Err(SessionError::Refused(refusals));
-                    }
-                    let wanted = recover::wanted_releases(&input, &request);
-                    (live.found, is_fetched) = (get(self, &live, wanted, events).await?, true);
-                }
-            }
-        }
+        let (forced, verdicts) = (self.forced_member(), BTreeMap::new());
+        let request = Request { from, lost, logs, forced, verdicts, retired, has_moved_back };
+        let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
+        Ok(Planned { plan, live })
     }
 
-    async fn prove(
+    pub(super) async fn prove(
         &self,
         live: &Live,
         name: &MemberName,
@@ -134,7 +97,7 @@ impl Session {
         let runs = changing_runs(&self.state, &self.cluster.name).ok()?.filter_map(|(_, run)| run.ok());
         let unfinished = runs
             .filter(|run| !run.journal.lines.is_empty())
-            .take_while(|run| !has_succeeded(run) && run.plan.as_ref().is_ok_and(|plan| plan.kind == Kind::Recover));
+            .take_while(|run| !has_succeeded(run) && run.plan.as_ref().is_ok_and(|plan| plan.kind.recovers()));
         let forced = |line: &Line| match &line.entry {
             Entry::Intent { effect: Effect::Membership { member, operation: MembershipOperation::Force }, .. } => {
                 Some(member.clone())

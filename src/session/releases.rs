@@ -6,35 +6,19 @@ use std::sync::Mutex;
 use futures_util::future::join_all;
 
 use crate::artifact::{Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
-use crate::execute::event::Event;
-use crate::execute::wait::millis;
-use crate::plan::model::{PinnedBinary, Plan, ReleasePin, StepId};
-use crate::plan::{Creation, Input, pin_test_restore_releases, test_restore_releases};
-use crate::session::plan::Live;
-use crate::session::{Events, Session, SessionError};
-use crate::units::Version;
+use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
+use crate::plan::path::releases::MissingRelease;
+use crate::session::prelude::*;
 
-/// The releases that were fetched, and why the others could not be.
-#[derive(Default)]
-pub struct FetchedReleases {
-    pub releases: Vec<Release>,
-    pub missing: Vec<String>,
-}
-
-impl FetchedReleases {
-    pub fn pins(&self) -> Vec<ReleasePin> {
-        self.releases.iter().map(pin).collect()
-    }
-}
-
+/// Returns the releases that were fetched, and why the others could not be.
 pub async fn get(
     session: &Session,
     live: &Live,
-    wanted: impl IntoIterator<Item = (Version, String)>,
+    wanted: Vec<(Version, String)>,
     events: Events<'_>,
-) -> Result<FetchedReleases, SessionError> {
+) -> Result<(Vec<Release>, Vec<MissingRelease>), SessionError> {
     let cache = session.state.make_cache_dir()?;
-    let each = wanted.into_iter().map(|(version, arch)| {
+    let each = wanted.iter().cloned().map(|(version, arch)| {
         let cache = cache.clone();
         async move {
             if let Some(from_image) = super::images::get(session, live, (&version, &arch), &cache).await {
@@ -48,16 +32,7 @@ pub async fn get(
                     *reported_mib = fetched.done.0 >> 20;
                     let what = format!("etcd {version} for linux-{arch}");
                     let (done, total) = (fetched.done, fetched.total);
-                    let stall_ms = Some(millis(FETCH_STALL));
-                    events(Event::Progress {
-                        step: StepId(0),
-                        member: None,
-                        what,
-                        done,
-                        total,
-                        bound_ms: None,
-                        stall_ms,
-                    });
+                    events(Event::transfer((StepId(0), None), what, (done, total), Some(FETCH_STALL)));
                 }
             };
             let platform = Platform::linux(&arch);
@@ -65,32 +40,14 @@ pub async fn get(
             resolve(sources, &version, &platform, &cache, |_| None, &progress).await.map_err(|error| error.to_string())
         }
     });
-    let mut found = FetchedReleases::default();
-    for release in join_all(each).await {
+    let (mut found, mut missing) = (Vec::new(), Vec::new());
+    for (release, (version, arch)) in join_all(each).await.into_iter().zip(wanted) {
         match release {
-            Ok(release) => found.releases.push(release),
-            Err(error) => found.missing.push(one_line(&error)),
+            Ok(release) => found.push(release),
+            Err(error) => missing.push(MissingRelease { version, arch, reason: one_line(&error) }),
         }
     }
-    Ok(found)
-}
-
-impl Session {
-    /// A test restore runs on the controller. If no host has its architecture, that release is fetched and pinned as well.
-    pub(super) async fn add_test_restore_releases(
-        &self,
-        plan: &mut Plan,
-        live: &mut Live,
-        events: Events<'_>,
-    ) -> Result<(), SessionError> {
-        let arch = Platform::of_controller().arch;
-        let found = get(self, live, test_restore_releases(plan, &arch), events).await?;
-        let input =
-            Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
-        pin_test_restore_releases(&input, plan, &arch).map_err(SessionError::Refused)?;
-        live.found.releases.extend(found.releases);
-        Ok(())
-    }
+    Ok((found, missing))
 }
 
 fn one_line(error: &str) -> String {

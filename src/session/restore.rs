@@ -8,21 +8,15 @@ use crate::backup::{
 };
 use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
-use crate::execute::event::Event;
 use crate::execute::world::RestoreWorld;
-use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::login;
-use crate::plan::model::{Kind, Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId};
-use crate::plan::restore::{Begin, RestoreInput, plan};
-use crate::plan::rules::PlanRule;
-use crate::plan::{Creation, Input, declared_releases};
-use crate::session::plan::{Live, Planned};
-use crate::session::releases::{FetchedReleases, get};
+use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId};
+use crate::plan::restore::{self, Begin, RestoreInput};
+use crate::session::plan::Planned;
+use crate::session::prelude::*;
 use crate::session::run::Ran;
-use crate::session::{Events, Session, SessionError};
-use crate::spec::model::{Toggle, Verify};
-use crate::units::{Hinted, Version};
+use crate::spec::model::Verify;
 
 impl Session {
     /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
@@ -50,31 +44,13 @@ impl Session {
             ..self.restore_source(&opened, examined, proof, kubernetes)
         };
         let mut live = self.observe(Toggle::Off).await?;
-        live.count_hidden_v2_keys().await;
         // Skip the download and the test restore if the plan would be refused for other reasons.
-        let from_manifest = Examined::by_manifest(&opened.kept.manifest);
-        if let Err(refusals) = self.decide_restore(
-            &live,
-            &FetchedReleases::default(),
-            &source(&from_manifest, Proof::Manifest),
-            start_mode,
-        ) {
-            let refusals: Vec<Refusal> =
-                refusals.into_iter().filter(|refusal| !refusal.is(PlanRule::ReleaseAvailable)).collect();
-            if !refusals.is_empty() {
-                return Err(SessionError::Refused(refusals));
-            }
+        let mut examined = Examined::by_manifest(&opened.kept.manifest);
+        let mut plan = self.decide_restore(&mut live, &source(&examined, Proof::Manifest), start_mode, events).await?;
+        if self.cluster.backup.verify == Verify::Restore {
+            examined = self.examine(&opened, &live).await?;
+            plan = self.decide_restore(&mut live, &source(&examined, Proof::Trial), start_mode, events).await?;
         }
-        let mut wanted = declared_releases(&self.cluster, &live.observation.inventory);
-        wanted.insert((self.cluster.version.clone(), crate::artifact::Platform::of_controller().arch));
-        live.found = get(self, &live, wanted, events).await?;
-        let (examined, proof) = match self.cluster.backup.verify {
-            Verify::Restore => (self.examine(&opened, &live).await?, Proof::Trial),
-            Verify::Hash => (from_manifest, Proof::Manifest),
-        };
-        let plan = self
-            .decide_restore(&live, &live.found, &source(&examined, proof), start_mode)
-            .map_err(SessionError::Refused)?;
         live.restore =
             Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
         Ok(Planned { plan, live })
@@ -93,7 +69,7 @@ impl Session {
             Err(error) => SessionError::NotRestorable(error),
         };
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
-            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && head.kind != Kind::Backup)?;
+            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;
             let plan = self.state.run(run).ok()?.plan.ok()?;
             let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
             let is_elsewhere = backup.path != policy.dir.join(backup_ref);
@@ -125,15 +101,7 @@ impl Session {
         let total = Some(backup.manifest.size());
         let progress = |done| {
             let what = "reading the backup".to_owned();
-            events(Event::Progress {
-                step: StepId(0),
-                member: None,
-                what,
-                done,
-                total,
-                bound_ms: None,
-                stall_ms: None,
-            });
+            events(Event::transfer((StepId(0), None), what, (done, total), None));
         };
         from.open(backup, &identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
     }
@@ -189,34 +157,28 @@ impl Session {
         restored.map_or(Ok(()), |kept| self.repository_of(kept)?.end_restore(kept))
     }
 
-    fn decide_restore(
+    async fn decide_restore(
         &self,
-        live: &Live,
-        found: &FetchedReleases,
+        live: &mut Live,
         backup: &RestoreSource,
-        start_mode: Begin,
-    ) -> Result<Plan, Vec<Refusal>> {
+        begin: Begin,
+        events: Events<'_>,
+    ) -> Result<Plan, SessionError> {
         let dir = self.state.restores_dir(&self.cluster.name).ok();
         let packed =
             |run: &str| dir.as_ref().is_some_and(|dir| packed_set::load(dir, run).is_ok_and(|set| set.is_some()));
-        plan(&RestoreInput {
-            input: Input {
-                releases: &found.pins(),
-                missing_releases: &found.missing,
-                ..self.input(live, Creation::NotKnown)
-            },
-            backup,
-            begin: start_mode,
-            packed: &packed,
+        self.decide(live, events, |input, gathered| {
+            restore::decide(&RestoreInput { input: *input, backup, begin, packed: &packed }, gathered)
         })
+        .await
     }
 
     async fn examine(&self, opened: &Opened, live: &Live) -> Result<Examined, SessionError> {
         let version = &self.cluster.version;
         let own = crate::artifact::Platform::of_controller().arch;
-        let release = live.found.releases.iter().find(|release| release.platform.arch == own);
-        let release = release.or(live.found.releases.first());
-        let Some(release) = release else { return Err(SessionError::NoTools { missing: live.found.missing.clone() }) };
+        let release = live.releases.iter().find(|release| release.platform.arch == own);
+        let release = release.or(live.releases.first());
+        let Some(release) = release else { return Err(SessionError::NoTools { missing: live.missing_releases() }) };
         let tools = Tools {
             version,
             host_etcdctl: None,

@@ -6,16 +6,10 @@ use std::path::Path;
 
 use crate::backup::{Manifest, Repository, has_manifest};
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
-use crate::plan::model::{Action, Kind, MemberAction, Operation, Plan, Refusal};
-use crate::plan::rollback::{
-    BackupTaken, Choices, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, is_declared, plan,
-    wanted_releases,
-};
-use crate::plan::rules::PlanRule;
-use crate::plan::{Creation, Input};
-use crate::session::plan::{Live, Planned};
+use crate::plan::model::{Action, MemberAction, Operation, Plan};
+use crate::plan::rollback::{self, BackupTaken, Choices, LastRun, PastChanges, Rollback, RollbackRequest};
+use crate::session::plan::Planned;
 use crate::session::records::changing_runs;
-use crate::session::releases::get;
 use crate::session::{Events, Session, SessionError};
 use crate::state::{StateError, StoredRun};
 use crate::units::{ClusterName, MemberName, Sha256, Version};
@@ -35,69 +29,21 @@ impl Session {
         events: Events<'_>,
     ) -> Result<RollbackPlanned, SessionError> {
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
-        match self.decide(&mut live, request, events).await? {
-            Ok(Rollback::Plan(plan)) => Ok(RollbackPlanned::Plan(Box::new(Planned { plan: *plan, live }))),
-            Ok(Rollback::Nothing(why)) => {
-                live.close().await;
-                Ok(RollbackPlanned::Nothing { why })
-            }
-            Ok(Rollback::Choices(choices)) => {
-                live.close().await;
-                Ok(RollbackPlanned::Choices(choices))
-            }
-            Err(refusals) => {
-                live.close().await;
-                Err(SessionError::Refused(refusals))
-            }
-        }
-    }
-
-    /// Plans a rollback to the declared version, if the members are split between it and another version and no data
-    /// would be lost.
-    pub(super) async fn back_to_declared(
-        &self,
-        live: &mut Live,
-        events: Events<'_>,
-    ) -> Result<Option<Plan>, SessionError> {
-        if !is_declared(&self.input(live, Creation::NotKnown)) {
-            return Ok(None);
-        }
-        let request = RollbackRequest { to: Some(self.cluster.version.clone()), by: RollbackMethod::Swap };
-        match self.decide(live, &request, events).await? {
-            Ok(Rollback::Plan(plan)) => Ok(Some(*plan)),
-            // The caller's earlier refusals explain the problem better.
-            Ok(Rollback::Nothing(_) | Rollback::Choices(_)) | Err(_) => Ok(None),
-        }
-    }
-
-    /// Plans the rollback. Fetches releases only if the old binaries were not kept.
-    async fn decide(
-        &self,
-        live: &mut Live,
-        request: &RollbackRequest,
-        events: Events<'_>,
-    ) -> Result<Result<Rollback, Vec<Refusal>>, SessionError> {
-        let (runs, backups) = (&self.changes(request.to.as_ref())?, &self.backups_by_version());
-        let is_unverified = self.rollback_was_interrupted();
-        let input = RollbackInput {
-            input: self.input(live, Creation::NotKnown),
-            runs,
-            backups,
-            asked: request,
-            is_unproved: is_unverified,
+        let decided =
+            self.decide(&mut live, events, |input, gathered| rollback::decide(input, request, gathered)).await;
+        let no_plan = match decided {
+            Ok(Rollback::Plan(plan)) => return Ok(RollbackPlanned::Plan(Box::new(Planned { plan: *plan, live }))),
+            Ok(Rollback::Nothing(why)) => Ok(RollbackPlanned::Nothing { why }),
+            Ok(Rollback::Choices(choices)) => Ok(RollbackPlanned::Choices(choices)),
+            Err(error) => Err(error),
         };
-        let (first, wanted) = (plan(&input), wanted_releases(&input));
-        let only_lacks_binary =
-            |refusals: &Vec<Refusal>| refusals.iter().all(|refusal| refusal.is(PlanRule::OldBinaryKept));
-        if wanted.is_empty() || !first.as_ref().is_err_and(only_lacks_binary) {
-            return Ok(first);
-        }
-        let found = get(self, live, wanted, events).await?;
-        let input =
-            Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
-        let decided = plan(&RollbackInput { input, runs, backups, asked: request, is_unproved: is_unverified });
-        live.found = found;
-        Ok(decided)
+        live.close().await;
+        no_plan
+    }
+
+    pub(super) fn past_changes(&self, to: Option<&Version>) -> Result<PastChanges, SessionError> {
+        let (runs, backups) = (self.changes(to)?, self.backups_by_version());
+        Ok(PastChanges { runs, backups, is_unverified: self.rollback_was_interrupted() })
     }
 
     /// Returns the runs that changed member binaries, newest first, back to the one that moved away from the version
@@ -145,10 +91,7 @@ pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
     let mut changes: Vec<LastRun> = Vec::new();
     for (id, plan, lines) in newest_first {
         let (plan, lines): (&Plan, &[Line]) = (plan.borrow(), lines.borrow());
-        if plan.cluster != *cluster
-            || !matches!(plan.kind, Kind::Upgrade | Kind::Downgrade)
-            || !started_version_change(plan, lines)
-        {
+        if plan.cluster != *cluster || !plan.kind.moves_to_declared_version() || !started_version_change(plan, lines) {
             continue;
         }
         let Some(found) = change_record(&id, plan, lines) else { continue };
@@ -200,7 +143,7 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     let binaries: BTreeMap<MemberName, Sha256> =
         changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect();
     let from = changed.iter().map(|action| &action.from);
-    let from = if plan.kind == Kind::Downgrade { from.max() } else { from.min() };
+    let from = if plan.kind.downgrades() { from.max() } else { from.min() };
     Some(LastRun {
         run: run.to_owned(),
         from: from?.clone(),

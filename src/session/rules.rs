@@ -113,6 +113,7 @@ rules! {
 pub(super) fn rule_for(error: &SessionError) -> Option<CommandRule> {
     Some(match error {
         SessionError::Spec(_) | SessionError::Refused(_) => return None,
+        SessionError::WithHints { error, .. } => return rule_for(error),
         SessionError::Stale(_) => CommandRule::SavedPlanHolds,
         SessionError::Cluster(_) => CommandRule::ClusterChosen,
         SessionError::State(error) | SessionError::Execute(ExecuteError::State(error)) => state_rule(error),

@@ -8,17 +8,15 @@ use tokio::sync::Notify;
 use crate::artifact::Release;
 use crate::etcd::Client;
 use crate::execute::availability::Quiet;
-use crate::execute::event::Event;
 use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{Controller, ExecuteError, StopSignal, execute};
-use crate::journal::{Ending, Entry, Line};
+use crate::journal::Line;
 use crate::observe::Purpose;
-use crate::observe::inventory::Inventory;
-use crate::plan::model::{Action, Kind, Plan, StepId};
-use crate::session::plan::Live;
-use crate::session::{Events, Session, SessionError, records};
+use crate::plan::model::{Action, StepId};
+use crate::session::prelude::*;
+use crate::session::records;
 use crate::state::Run;
-use crate::units::{Advised, MemberName};
+use crate::units::Advised;
 
 /// A finished run.
 pub struct Ran {
@@ -38,7 +36,9 @@ impl Session {
         tracing::debug!("starting the run");
         let lock = self.lock.as_ref().ok_or(SessionError::NotLocked)?;
         if !live.locks.missing.is_empty() {
-            return Err(SessionError::HostsNotLocked { missing: live.locks.missing.clone() });
+            return Err(SessionError::from_causes(&live.locks.missing, |missing| SessionError::HostsNotLocked {
+                missing,
+            }));
         }
         // Do this before creating the run, so that a failure to start leaves no record.
         let mut world = self.world(plan, live)?;
@@ -106,7 +106,8 @@ impl Session {
     /// Returns the members as the run has left them. A membership change leaves most of them as the plan found them.
     async fn observe_after(&self, plan: &Plan, live: &Live) -> Inventory {
         let mut hosts = live.hosts.clone();
-        hosts.retain(|name, _| plan.kind != Kind::Membership || plan.adds(name) || plan.edits_initial_cluster(name));
+        hosts
+            .retain(|name, _| !plan.kind.only_changes_members() || plan.adds(name) || plan.edits_initial_cluster(name));
         let mut inventory = self.observe_again(Purpose::Check, &self.cluster, &hosts).await.inventory;
         let is_unchanged = |name: &MemberName| !hosts.contains_key(name) && !plan.removes(name);
         let unchanged = live.observation.inventory.members.iter().filter(|view| is_unchanged(&view.name));
@@ -118,7 +119,7 @@ impl Session {
         let mut members = BTreeMap::new();
         for declared in &self.cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
-            if plan.kind == Kind::Recover && host.is_none() {
+            if plan.kind.recovers() && host.is_none() {
                 continue;
             }
             let mut member = self.member_world(live, &declared.name)?;
@@ -140,7 +141,7 @@ impl Session {
             cluster: self.cluster.clone(),
             knowledge: self.modules.knowledge.clone(),
             members,
-            release_dirs: live.found.releases.iter().map(by_version).collect(),
+            release_dirs: live.releases.iter().map(by_version).collect(),
             scratch_dir: self.state.scratch_dir()?,
             authority: None,
             restore: live.restore.clone(),
@@ -158,7 +159,8 @@ impl Session {
         let host = match live.hosts.get(name) {
             Some(Ok(host)) => host.clone(),
             Some(Err(why)) => {
-                return Err(SessionError::NotConnected { member: name.clone(), why: why.clone() });
+                let error = |why: Vec<String>| SessionError::NotConnected { member: name.clone(), why: why.concat() };
+                return Err(SessionError::from_causes(std::slice::from_ref(why), error));
             }
             None => return Err(ExecuteError::UnknownMember { member: name.clone() }.into()),
         };
@@ -182,7 +184,8 @@ fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
         let view = live.observation.inventory.member(name);
         let seen = view.and_then(|view| view.etcd.why()).unwrap_or("not observed").to_owned();
         let advice = view.map(|view| view.failure.hints.clone()).unwrap_or_default();
-        SessionError::NoClient { member: name.clone(), why: Advised { seen, advice }.pack() }
+        let error = |why: Vec<String>| SessionError::NoClient { member: name.clone(), why: why.concat() };
+        SessionError::from_causes(&[Advised { seen, advice }], error)
     })
 }
 
@@ -190,7 +193,7 @@ fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
 /// comparisons follow it, or the comparison that ends a membership change.
 fn last_to_change_hosts(plan: &Plan) -> Option<StepId> {
     let mut steps: Vec<_> = plan.steps().collect();
-    if plan.kind == Kind::Membership {
+    if plan.kind.only_changes_members() {
         return steps.last().filter(|step| matches!(step.action, Action::CompareData { .. })).map(|step| step.id);
     }
     while steps.pop_if(|step| matches!(step.action, Action::CompareData { .. })).is_some() {}

@@ -2,10 +2,9 @@
 
 use std::time::Instant;
 
-use crate::journal::Ending;
-use crate::plan::model::Plan;
+use crate::session::Planned;
 use crate::session::frontend::{ApplyError, Completed, Frontend, Progress};
-use crate::session::{Planned, Session};
+use crate::session::prelude::*;
 use crate::units::Minor;
 
 impl Session {

@@ -1,7 +1,7 @@
 //! Rewrites options in the words of a command line.
 
+use crate::formats::options::flags;
 use crate::knowledge::Knowledge;
-use crate::observe::options::flags;
 use crate::settings::decide::{Decision, Setting};
 
 /// The change to one word.

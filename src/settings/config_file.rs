@@ -1,8 +1,8 @@
 //! Rewrites options in etcd's config file. Only the keys and values that change are touched, so comments, order and
 //! quoting are preserved. The result is parsed again, and returned only if it has exactly the intended options.
 
+use crate::formats::config_file::{Entry, Location, options, parse, parse_with_locations};
 use crate::knowledge::{ConfigRuleKind, Knowledge};
-use crate::observe::config_file::{Entry, Location, options, parse, parse_with_locations};
 use crate::settings::config_value::{self, is_of_wrong_type, section_and_leaf};
 use crate::settings::decide::{Decision, Setting, is_same};
 use crate::units::Version;

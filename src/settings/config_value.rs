@@ -1,8 +1,8 @@
 //! The key and YAML type that a version expects for an option in a config file. etcd silently ignores a wrong key and
 //! exits on a wrong type, and its flag parser detects neither in advance.
 
+use crate::formats::config_file::Entry;
 use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, Knowledge, YamlType};
-use crate::observe::config_file::Entry;
 use crate::units::{GoDuration, Version};
 
 /// Returns the key under which a version reads an option, with levels joined by dots.
@@ -68,7 +68,6 @@ pub fn is_of_wrong_type(entry: &Entry, to: &Version, knowledge: &Knowledge) -> b
 
 /// Describes the type that an option needs in a config file, if the actual type of its value is not accepted. Keys with
 /// a rule of their own are left to that rule.
-#[must_use]
 pub fn type_wanted(flag: &Flag, actual: &str, to: &Version, knowledge: &Knowledge) -> Option<&'static str> {
     let (fits, wanted) = match flag.kind {
         FlagKind::Bool => (actual == "bool", "true or false, without quotes"),

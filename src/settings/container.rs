@@ -4,12 +4,12 @@
 
 use std::ops::Range;
 
-use crate::observe::run_command::{RunCommand, etcd_arguments_at};
-use crate::observe::settings::{SettingsFile, SettingsKind};
-use crate::observe::shell_script;
-use crate::observe::yaml::{self, Node, Scalar};
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::formats::run_command::{RunCommand, etcd_arguments_at};
+use crate::formats::shell_script;
 use crate::settings::environment::{Changes, Variable};
 use crate::settings::unit::{self, Token, is_safe};
+use crate::yaml::{self, Node, Scalar};
 
 const NEEDS_QUOTES: &str = "the new value has characters that would need quotes";
 
@@ -48,7 +48,9 @@ impl<'f> ContainerFile<'f> {
             Self { file, service, command: Vec::new(), skipped: 0, takes_arguments: false, variables: Vec::new() };
         let text = &file.text;
         let is_read = match file.kind {
-            SettingsKind::Compose => read.read_service(Node::parse(text)?.get("services").get(service)),
+            SettingsKind::Compose => {
+                read.read_service(Node::parse(text).map_err(|error| error.to_string())?.get("services").get(service))
+            }
             SettingsKind::ContainerScript => shell_script::commands(text).iter().any(|command| {
                 let token = |at: &Range<usize>| Token { raw: text[at.clone()].to_owned(), at: at.clone() };
                 read.read_run_command(&shell_script::from_program(text, command).iter().map(token).collect::<Vec<_>>())
@@ -97,12 +99,10 @@ impl<'f> ContainerFile<'f> {
         self.skipped = at + usize::from(!entrypoint.is_empty());
         self.command = entrypoint.into_iter().chain(command).collect();
         self.takes_arguments = !self.command.is_empty();
-        self.variables = match service.get("environment") {
-            Node::Map(entries) => {
-                entries.iter().filter_map(|(name, value)| entry(text, name, value.scalar()?)).collect()
-            }
-            list => list.items().iter().filter_map(Node::scalar).filter(|it| it.text.contains('=')).map(item).collect(),
-        };
+        let environment = service.get("environment");
+        let entries = environment.entries().filter_map(|(name, value)| entry(text, name, value.scalar()?));
+        let items = environment.items().filter_map(Node::scalar).filter(|it| it.text.contains('=')).map(item);
+        self.variables = entries.chain(items).collect();
         true
     }
 
@@ -233,7 +233,7 @@ fn entry(text: &str, name: &str, value: &Scalar) -> Option<Word> {
 
 /// The words of a Compose command, which is a list or one string. Returns none if the string is not written as it is read.
 fn yaml_words(text: &str, node: &Node) -> Vec<Word> {
-    let Some(scalar) = node.scalar() else { return node.items().iter().filter_map(Node::scalar).map(item).collect() };
+    let Some(scalar) = node.scalar() else { return node.items().filter_map(Node::scalar).map(item).collect() };
     let mut from = scalar.span.start;
     let locate = |token: Token| {
         let start = from + text.get(from..scalar.span.end)?.find(&token.raw)?;

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::inventory::MemberFacts;
 use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, FlagState, Knowledge, Replacement};
-use crate::observe::inventory::MemberFacts;
 use crate::units::{GoDuration, Version, without_secrets};
 
 /// The option that enables and disables features by name.
@@ -187,7 +187,6 @@ fn with_declared_value(name: String, value: String, context: &Context<'_>) -> (S
 
 /// Returns a member's value for an option, also under its earlier or later name. `feature-gates` is only found under
 /// its own name.
-#[must_use]
 pub fn live<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Option<&'f str> {
     let is_older = |flag: &&Flag| matches!(&flag.replacement, Some(Replacement::Renamed { to }) if to == name);
     let older = || knowledge.flags().iter().filter(is_older).find_map(|flag| facts.option(&flag.name));
@@ -285,7 +284,6 @@ pub fn is_same(one: &str, other: &str) -> bool {
 }
 
 /// Whether an option has the value that the spec declares.
-#[must_use]
 pub fn is_as_declared(name: &str, live: Option<&str>, declared: &str) -> bool {
     live.is_some_and(|live| as_declared(name, live, declared) == live)
 }

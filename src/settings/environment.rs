@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::environment_file::{Assignment, assignments};
+use crate::formats::environment_file::{Assignment, assignments};
 use crate::settings::unit::{self, Token, is_safe};
 
 /// Why a file is not edited.

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::facts::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
+use crate::formats::config_file as yaml;
+use crate::formats::manifest::Manifest;
+use crate::formats::options::Sources;
 use crate::knowledge::{ConfigRule, ConfigRuleKind, FlagState, Knowledge};
-use crate::observe::config_file as yaml;
-use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::observe::manifest::Manifest;
-use crate::observe::options::Sources;
-use crate::observe::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
 use crate::settings::container::ContainerFile;
 use crate::settings::decide::{Context, Decision, Setting, by_live_names, decide};
 use crate::settings::environment::{Changes, Variable};

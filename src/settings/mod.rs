@@ -9,6 +9,7 @@
 //! replacements are data. Each edited file is parsed again, and returned only if it has exactly the intended options.
 
 mod command_line;
+mod compat;
 mod config_file;
 mod config_value;
 mod container;
@@ -24,12 +25,9 @@ mod tests;
 mod unit;
 mod unit_variables;
 
+pub use compat::*;
 pub use config_value::{line_to_write, type_wanted};
 pub(crate) use decide::substitute_value;
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
 pub use member::{RequiredOptions, Rewrite, UnrewritableOption, rewrite};
 pub(crate) use probes::adapted as adapted_probes;
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{RequiredOptions as Wanted, UnrewritableOption as Unfit};

@@ -1,7 +1,7 @@
 //! Reads and edits the variables that a unit sets itself (`Environment=`), in its file or a drop-in, following
 //! systemd.exec(5). A variable is identified by its position in its file.
 
-use crate::observe::systemd::unquoted;
+use crate::formats::systemd::unquoted;
 use crate::settings::drop_in;
 use crate::settings::environment::{Changes, Variable, quoted};
 use crate::settings::unit::{Directive, Token, directives, remove};

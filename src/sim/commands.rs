@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::observe::inventory::Inventory;
+use crate::facts::inventory::Inventory;
 use crate::plan::membership::recover;
 use crate::plan::model::{Plan, Refusal};
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome, needs};
 use crate::plan::restore::{Begin, RestoreInput};
 use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
-use crate::plan::{Creation, Input, membership, plan, restore, rollback};
+use crate::plan::{Creation, Input, apply, restore, rollback};
 use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::scenario::KNOWLEDGE;
@@ -43,36 +44,54 @@ impl Sim {
         }
     }
 
-    /// Plans as a session does: first for the member list, and otherwise without the absent members.
+    /// Calls a planner until it has what it needs, as a session does. The inventory already has every fact.
+    fn gather(&self, input: &Input<'_>, planner: impl Fn(&Input<'_>, &Gathered) -> Outcome) -> Decision {
+        let pins = &self.scenario.pins;
+        let releases = pins.iter().map(|pin| (pin.version.clone(), pin.arch.clone())).collect();
+        let mut gathered = Gathered {
+            controller_arch: pins[0].arch.clone(),
+            met: needs(&releases, &[Lookup::Packages, Lookup::PeerNames, Lookup::NewMembers, Lookup::HiddenV2Keys]),
+            releases: pins.clone(),
+            ..Gathered::default()
+        };
+        loop {
+            let needs = match planner(&Input { releases: &[], ..*input }, &gathered) {
+                Ok(plan) if plan.is_empty() => return Decision::Nothing,
+                Ok(plan) => return Decision::Plan(Box::new(plan)),
+                Err(NoPlan::Refused(refusals)) => return Decision::Refused(refusals),
+                Err(NoPlan::Needs(needs)) => needs,
+            };
+            for need in needs {
+                assert!(!gathered.met.contains(&need), "the planner asks for {need:?} again");
+                match &need {
+                    Need::Proof(name, proof) => drop(gathered.verdicts.insert(name.clone(), self.prove(name, proof))),
+                    Need::PastChanges(_) => gathered.past.runs.extend(self.past.last(&self.scenario.cluster.name)),
+                    Need::Release(..) | Need::Lookup(_) => {}
+                }
+                gathered.met.push(need);
+            }
+        }
+    }
+
+    /// Plans a command. Unless members change, it also drops the absent members from the inventory.
     pub(super) fn decide(&self, command: Command, replace: &[MemberName], inventory: &mut Inventory) -> Decision {
         let templates = Templates::default();
-        if command == Command::Apply {
-            let history = self.past.membership_history(&self.scenario.cluster);
-            let input = Input { cut_off: history.is_interrupted, ..self.input(inventory, &templates) };
-            if let Some(planned) = membership::plan(&input, &history.split_done(replace, inventory).1) {
-                return planned.map_or_else(Decision::Refused, |plan| Decision::Plan(Box::new(plan)));
-            }
+        if matches!(command, Command::Rollback(_) | Command::Restore(_)) {
+            self.drop_absent(inventory);
         }
-        if command == Command::Recover {
-            let mut request = self.recovery_request(inventory);
-            loop {
-                match recover::plan(&self.input(inventory, &templates), &request) {
-                    Ok(recover::Decision::Plan(plan)) => return Decision::Plan(plan),
-                    Ok(recover::Decision::Prove(name, proof)) => {
-                        request.verdicts.insert(name.clone(), self.prove(&name, &proof));
-                    }
-                    Err(refusals) => return Decision::Refused(refusals),
-                }
-            }
-        }
-        self.drop_absent(inventory);
+        let recovery = if command == Command::Recover { self.recovery_request(inventory) } else { Default::default() };
         let input = self.input(inventory, &templates);
         match command {
-            Command::Apply | Command::Recover => match plan(&input) {
-                Ok(plan) if plan.is_empty() => Decision::Nothing,
-                Ok(plan) => Decision::Plan(Box::new(plan)),
-                Err(refusals) => Decision::Refused(refusals),
-            },
+            Command::Apply => {
+                let history = &self.past.membership_history(&self.scenario.cluster);
+                let request = apply::Request { replace, history, is_partly_destroyed: false, certificates: None };
+                let decision = self.gather(&input, |input, gathered| apply::plan(input, &request, gathered));
+                if matches!(&decision, Decision::Plan(plan) if !plan.kind.changes_members()) {
+                    self.drop_absent(inventory);
+                }
+                decision
+            }
+            Command::Recover => self.gather(&input, |input, gathered| recover::decide(input, &recovery, gathered)),
             Command::Rollback(by) => {
                 let last = self.past.last(&self.scenario.cluster.name);
                 let asked = RollbackRequest { to: None, by };

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::inventory::Inventory;
 use crate::journal::Ending;
-use crate::observe::inventory::Inventory;
 use crate::plan::model::{Action, Kind, Plan, Refusal};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::RollbackMethod;
-use crate::plan::{Held, basis, replacing};
+use crate::plan::{Held, basis, data_swap};
 use crate::sim::backups::Saved;
 use crate::sim::commands::Decision;
 use crate::sim::invariants::CurrentRun;
@@ -272,7 +272,7 @@ impl Sim {
             if !matches!(plan.kind, Kind::Membership | Kind::Recover) {
                 self.drop_absent(&mut inventory);
             }
-            let differs = replacing::differs(&plan, &inventory).is_some();
+            let differs = data_swap::differs(&plan, &inventory).is_some();
             if differs || !basis::differences(&plan.basis, &basis::from_inventory(&inventory)).is_empty() {
                 self.world.log(|_| "the plan is stale".to_owned());
                 return Ok((Applied::Stale, false));

@@ -1,7 +1,7 @@
 //! The downgrade trial. A lower version is declared for a fully upgraded cluster. Faults occur, controllers die, and
 //! the operator may reverse the declaration halfway, more than once.
 
-use crate::observe::settings::SettingsChange;
+use crate::facts::settings::SettingsChange;
 use crate::sim::controller::{Applied, Halt, Sim};
 use crate::sim::settings::will_accept_cluster_version;
 use crate::sim::world::{MemberNo, ReleaseNo, TICK, World};

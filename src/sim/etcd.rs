@@ -11,8 +11,8 @@ use crate::etcd::{
 use crate::execute::ExecuteError;
 use crate::execute::environment::Observer;
 use crate::execute::gates::GateObservation;
+use crate::facts::inventory::{EtcdFacts, Observed};
 use crate::observe::QuickOptions;
-use crate::observe::inventory::{EtcdFacts, Observed};
 use crate::sim::bridge::{ActiveRun, Bridge, SimMember};
 use crate::sim::host::CONNECT_TIMEOUT;
 use crate::sim::member_list::{ListChange, peer_url};
@@ -255,12 +255,8 @@ impl EtcdAdmin for SimMember<'_> {
         Ok(MemberList { cluster_id: facts.cluster_id, member_id: facts.member_id, members: facts.members.to_vec() })
     }
 
-    async fn add_member(&self, _peer_urls: &[String]) -> Result<(), EtcdError> {
-        self.unmodeled("MemberAdd")
-    }
-
-    async fn remove_member(&self, _member: MemberId) -> Result<(), EtcdError> {
-        self.unmodeled("MemberRemove")
+    async fn v2_change_members(&self, _request: MemberRequest<'_>) -> Result<(), EtcdError> {
+        self.unmodeled("a v2 change of the member list")
     }
 
     async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> {

@@ -5,15 +5,15 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use tonic::async_trait;
 
+use crate::facts::inventory::V2Entries;
+use crate::facts::settings::FileEdit;
 use crate::knowledge::RestoreMeans;
-use crate::observe::inventory::V2Entries;
-use crate::observe::settings::FileEdit;
 use crate::observe::wal::WalTail;
 use crate::plan::model::Action;
 use crate::runtime::{
-    Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, MemberHost, PortState, RaftSnapshot, Refusal,
-    Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy, StagedRestore, Trial,
-    TrialOutcome, TrialProgram,
+    Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, MemberHost, PortState,
+    RaftSnapshot, Refusal, Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
+    StagedRestore, Trial, TrialOutcome, TrialProgram,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
@@ -124,6 +124,19 @@ impl<'a> SimMember<'a> {
 
 #[async_trait]
 impl MemberHost for SimMember<'_> {
+    /// The model does not keep staged files.
+    async fn discard_settings(&self, _edit: &FileEdit) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    async fn listen(&self, _etcd: &str, _address: &str, _port: &str) -> Result<Option<Listener>, RuntimeError> {
+        Ok(None)
+    }
+
+    async fn stop_listening(&self, _listener: Listener) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
     fn label(&self) -> &str {
         self.label
     }

@@ -2,10 +2,10 @@
 //! every tick, before every stop, at the first start of a new minor version, and when a run ends.
 
 use crate::execute::gates::QUORUM_LAG;
-use crate::observe::settings::SettingsChange;
+use crate::facts::settings::SettingsChange;
 use crate::sim::controller::Command;
+use crate::sim::data_swap_invariants::Replacing;
 use crate::sim::raft::{FRESH, UNDECIDED};
-use crate::sim::replace_invariants::Replacing;
 use crate::sim::settings::will_accept_cluster_version;
 use crate::sim::truth::Truth;
 use crate::sim::world::{MAX_MEMBERS, MemberNo, ReleaseNo, World};

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::execute::engine::Directive;
+use crate::facts::inventory::{DataDirFacts, Inventory, Observed};
 use crate::journal::{Effect, EffectResult, Ending, Entry};
-use crate::observe::inventory::{DataDirFacts, Inventory, Observed};
 use crate::plan::model::{
     Action, Gate, HandOver, MembershipChange, MembershipOperation, Operation, Plan, ReplacementPhase, Step, StepId,
 };

@@ -1,8 +1,8 @@
 //! The recovery trial. A majority of members fails. Then faults occur, controllers die, and the operator repeats
 //! `recover`.
 
+use crate::facts::inventory::{Inventory, Observed};
 use crate::journal::{Effect, Ending, Entry, FailureCause};
-use crate::observe::inventory::{Inventory, Observed};
 use crate::plan::membership::recover::{Proof, Request, Verdict};
 use crate::plan::model::{Kind, MembershipOperation, Plan};
 use crate::runtime::TrialOutcome;

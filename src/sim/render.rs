@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::observe::inventory::{
+use crate::facts::inventory::{
     Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
     ListedMember, ListedMembers, MemberFacts, MemberView, NextStart, Observed, RollbackPointFacts, SnapFile, UnitFacts,
 };
-use crate::observe::wal::LogEnd;
+use crate::facts::log_end::LogEnd;
 use crate::sim::member::{Declared, Member, Point};
 use crate::sim::member_list::{Roster, address, member_id};
 use crate::sim::raft::UNDECIDED;
@@ -187,7 +187,7 @@ impl Renderer {
             MemberView {
                 name: member.name.clone(),
                 host_label: format!("host of {}", member.name),
-                failure: crate::observe::inventory::Failure::default(),
+                failure: crate::facts::inventory::Failure::default(),
                 host,
                 etcd,
             }

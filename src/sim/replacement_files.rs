@@ -1,5 +1,5 @@
 //! The files next to a member's data directory while the cluster's data is being replaced, and the renames that the
-//! host scripts perform there (`stage-point.sh`, `replace-data.sh`, `unmark-replacement.sh`).
+//! host scripts perform there (`stage-point.sh`, `swap-data.sh`, `unmark-replacement.sh`).
 
 use crate::plan::model::Replacement;
 use crate::runtime::Refusal;

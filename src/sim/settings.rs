@@ -1,11 +1,11 @@
 //! The model of the file that sets a member's options: how `execute/settings.rs` rewrites it, and how a binary reacts
 //! to it.
 
+use crate::facts::inventory::OptionFact;
+use crate::facts::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
+use crate::formats::config_file::{self, Entry};
+use crate::formats::options::Sources;
 use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
-use crate::observe::config_file::{self, Entry};
-use crate::observe::inventory::OptionFact;
-use crate::observe::options::Sources;
-use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
 use crate::runtime::{KeepSettings, Refusal, SettingsState};
 use crate::settings::FEATURE_GATES;
 use crate::sim::rng::Rng;

@@ -11,7 +11,6 @@ pub const DEFAULT_DATA_DIR: &str = "/var/lib/etcd";
 
 impl Runtime {
     /// Returns the host directory for staged releases and old binaries.
-    #[must_use]
     pub fn store(&self) -> String {
         match self {
             Self::Systemd(systemd) => systemd.store_dir.clone(),
@@ -24,7 +23,6 @@ impl Runtime {
     /// Returns the directory and name of the host lock that a run holds. The lock belongs to the resource that it
     /// protects from concurrent runs: the unit (in which case a reboot clears it), or the directory that contains all
     /// members of the process runtime.
-    #[must_use]
     pub fn lock(&self) -> (String, String) {
         match self {
             Self::Systemd(systemd) => ("/run/quorate".to_owned(), systemd.unit.clone()),
@@ -40,7 +38,6 @@ impl Runtime {
     }
 
     /// Returns whether quorate creates the members, as opposed to adopting them.
-    #[must_use]
     pub fn is_managed(&self) -> bool {
         match self {
             Self::Systemd(systemd) => systemd.ownership == Ownership::Managed,

@@ -3,16 +3,13 @@
 use std::collections::BTreeSet;
 
 use hcl_edit::Ident;
-use hcl_edit::expr::{Expression, ForIntro, FuncCall};
+use hcl_edit::expr::{ForIntro, FuncCall};
 use hcl_edit::template::ForTemplateExpr;
 use hcl_edit::visit::{Visit, visit_expr, visit_for_intro, visit_for_template_expr};
 
-use super::diagnostic::{Failed, Reports};
-use super::eval::{Cx, Outcome, site_of};
-use super::rule::SpecRule;
-use super::source::{Shown, Site, Sources};
-use super::text;
-use super::value::Value;
+use super::eval::site_of;
+use super::source::Shown;
+use crate::spec::prelude::*;
 
 const NOT_CONSTANT: &str = "A variable value cannot contain references or function calls. Use a local value instead.";
 const HIDDEN_REASON: &str = "Strings must be quoted, and references and function calls are not allowed. The value is not shown because the \

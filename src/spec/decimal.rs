@@ -26,7 +26,6 @@ impl Decimal {
     }
 
     /// Rounds to `count` significant digits, ties to even.
-    #[must_use]
     pub fn rounded(&self, count: i64) -> Self {
         let Ok(length) = usize::try_from(count) else { return Self::default() };
         let Some((kept, dropped)) = self.digits.split_at_checked(length) else { return self.clone() };

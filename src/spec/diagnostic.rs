@@ -6,10 +6,8 @@ use std::ops::Range;
 
 use serde::Serialize;
 
-use super::rule::SpecRule;
 use super::sensitive;
-use super::source::{Site, Sources};
-use super::text;
+use crate::spec::prelude::*;
 
 /// Errors beyond this limit are counted but not shown.
 const MAX_SHOWN: usize = 100;

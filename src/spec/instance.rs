@@ -4,20 +4,17 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::structure::{Block, Structure};
+use hcl_edit::structure::Structure;
 
 use super::blocks::for_each::{self, Repeated};
 use super::blocks::{self, DecodedCluster, MAX_CLUSTERS, output};
-use super::eval::{Cx, Each, site_of};
+use super::eval::{Each, site_of};
 use super::load::{Blocks, Names};
 use super::locals::{self, Node};
 use super::model::ToolSettings;
 use super::module_files::call_site;
-use super::rule::SpecRule;
-use super::section::Section;
-use super::source::{FileId, Site};
-use super::value::Value;
 use super::variables::{self, Argument, Declaration};
+use crate::spec::prelude::*;
 
 /// All other arguments of a `module` block set the module's variables.
 const META_ARGUMENTS: [&str; 2] = ["source", "for_each"];

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::mismatch::Step;
-use super::number::Number;
-use super::value::Value;
+use crate::spec::prelude::*;
 
 /// Decodes text that `serde_json` has accepted. It works on the text itself so that numbers keep their full precision.
 pub fn decode(text: &str) -> Value {

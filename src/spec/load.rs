@@ -3,21 +3,19 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::{Block, Structure};
+use hcl_edit::structure::Structure;
 
 use super::blocks::{self, output::OutputValue};
-use super::diagnostic::{Diagnostic, Diagnostics, Reports, Severity};
-use super::eval::{Cx, site_of};
+use super::diagnostic::{Diagnostic, Diagnostics, Severity};
+use super::eval::site_of;
 use super::instance::Evaluation;
 use super::model::Spec;
 use super::module_files::{self, Directory};
 use super::parse;
-use super::rule::SpecRule;
-use super::source::{self, FileId, Shown, Sources};
+use super::source::{self, Shown};
 use super::takes::OptionName;
-use super::text;
-use super::value::Value;
 use super::variables::{self, Unset};
+use crate::spec::prelude::*;
 use crate::units::{Minor, Version, has_extension};
 
 /// The maximum number of spec files in one directory.
@@ -103,7 +101,6 @@ pub fn check(dir: &Path, inputs: &Inputs) -> Result<Vec<Diagnostic>, Diagnostics
 }
 
 /// Returns the sorted names of the clusters that are known without any variable values, even if the spec has errors.
-#[must_use]
 pub fn cluster_names(dir: &Path) -> Vec<String> {
     declared_clusters(dir, &Inputs::default()).names
 }
@@ -140,7 +137,6 @@ pub(crate) fn outputs(dir: &Path, inputs: &Inputs) -> Result<BTreeMap<String, Ou
 
 /// Returns the variables that have no value, in declaration order. Returns none if the spec or a variable file has
 /// errors, because those must be fixed first.
-#[must_use]
 pub fn unset_variables(dir: &Path, inputs: &Inputs) -> Vec<Unset> {
     let find = |blocks: &[Blocks], files: &variables::Files, _: &SpecFiles, cx: &mut Cx| {
         let declared = variables::declarations(blocks[0].of_type("variable"), cx);

@@ -3,15 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
-use hcl_edit::structure::{Block, Structure};
+use hcl_edit::expr::{Traversal, TraversalOperator};
+use hcl_edit::structure::Structure;
 use hcl_edit::visit::{Visit, visit_traversal};
 
-use super::diagnostic::Failed;
-use super::eval::{Cx, site_of};
-use super::rule::SpecRule;
-use super::source::{FileId, Site};
-use super::text;
+use super::eval::site_of;
+use crate::spec::prelude::*;
 
 /// The maximum number of locals to start a cycle search from. Each search can visit all locals.
 const MAX_CYCLE_SEARCHES: usize = 200;

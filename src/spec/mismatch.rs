@@ -4,12 +4,10 @@
 use std::fmt;
 
 use hcl_edit::Ident;
-use hcl_edit::expr::Expression;
 
 use super::eval::site_of;
 use super::json;
-use super::source::Site;
-use super::text;
+use crate::spec::prelude::*;
 
 /// The maximum number of type errors reported for one value.
 const MAX_REPORTED: usize = 20;

@@ -12,6 +12,7 @@
 
 mod blocks;
 pub(crate) mod capabilities;
+mod compat;
 mod constant;
 mod decimal;
 mod diagnostic;
@@ -29,6 +30,7 @@ mod module_files;
 mod names;
 mod number;
 mod parse;
+mod prelude;
 mod rule;
 mod scan;
 pub mod schemes;
@@ -42,13 +44,13 @@ mod types;
 mod unify;
 mod value;
 mod variables;
-pub(crate) mod yaml;
 
 #[cfg(test)]
 mod tests;
 
 pub(crate) use blocks::output::OutputValue;
 pub use blocks::{default_backup_dir, default_state_dir, is_reserved_option};
+pub use compat::*;
 pub use diagnostic::{Diagnostic, Diagnostics, Place, Severity};
 pub use format::{format, text_of};
 pub use load::{Inputs, Loaded, Names, UnfitSetting, VarArgument, check, cluster_names, load, unset_variables};
@@ -59,7 +61,3 @@ pub(crate) use source::read_data;
 pub use source::read_pipe;
 pub use takes::{OptionName, Takes};
 pub use text::{did_you_mean, listed, quoted};
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{VarArgument as GivenOnLine, is_reserved_option as is_said_elsewhere};

@@ -163,7 +163,6 @@ pub struct Systemd {
 }
 
 /// Returns the default store directory, `/usr/local/lib/quorate`.
-#[must_use]
 pub fn store_dir() -> String {
     "/usr/local/lib/quorate".to_owned()
 }
@@ -281,7 +280,6 @@ impl UrlSource {
     }
 
     /// Returns the placeholder for a name that is filled in per release, not when the spec is loaded.
-    #[must_use]
     pub fn placeholder(name: &str) -> String {
         format!("\u{1}{name}\u{2}")
     }
@@ -298,7 +296,6 @@ impl UrlSource {
     }
 
     /// Fills in a URL template for one release.
-    #[must_use]
     pub fn expand(template: &str, version: &Version, arch: &str, os: &str) -> String {
         template
             .replace(&Self::placeholder("version"), &version.to_string())
@@ -320,7 +317,6 @@ fn without_secrets(url: &str) -> String {
 impl Cluster {
     /// Returns the cluster's runtime with the member's overrides applied. Use this instead of `runtime` for anything
     /// that concerns a single member.
-    #[must_use]
     pub fn runtime_of(&self, name: &MemberName) -> Runtime {
         let own_unit = self
             .members
@@ -345,21 +341,18 @@ impl Cluster {
     }
 
     /// Returns a member's client URL based on the spec alone.
-    #[must_use]
     pub fn client_url(&self, member: &Member) -> String {
         let scheme = if self.settings.contains_key("cert-file") { "https" } else { "http" };
         member.client_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2379", bracketed(&member.address)))
     }
 
     /// Returns a member's peer URL based on the spec alone.
-    #[must_use]
     pub fn peer_url(&self, member: &Member) -> String {
         let scheme = if self.settings.contains_key("peer-cert-file") { "https" } else { "http" };
         member.peer_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2380", bracketed(&member.address)))
     }
 
     /// Returns whether a secret was removed when the plan was saved. If so, the spec must be loaded again.
-    #[must_use]
     pub fn has_sealed(&self) -> bool {
         let is_sealed = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
         self.client.has_sealed()
@@ -368,7 +361,6 @@ impl Cluster {
     }
 
     /// Returns a copy without secrets, for storing in a plan.
-    #[must_use]
     pub fn sealed(&self) -> Self {
         let seal = |source: &ReleaseSource| match source {
             ReleaseSource::Upstream | ReleaseSource::Image(_) => source.clone(),
@@ -525,7 +517,6 @@ pub enum Pem {
 
 impl Pem {
     /// Returns a copy that is safe to store, with inline text replaced by its digest.
-    #[must_use]
     pub fn sealed(&self) -> Self {
         match self {
             Self::Inline(text) => Self::Sealed(Sha256::of(text.as_bytes())),
@@ -613,7 +604,6 @@ impl Availability {
     }
 
     /// Returns the interval between two probes of one member.
-    #[must_use]
     pub fn pause(&self) -> Duration {
         Duration::from_secs(1) / self.rate.max(1)
     }

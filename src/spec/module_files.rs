@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::{Block, Body};
+use hcl_edit::structure::Body;
 
-use super::diagnostic::Reports;
 use super::eval::site_of;
 use super::load::{MAX_FILES, spec_files};
 use super::parse;
-use super::rule::SpecRule;
-use super::source::{self, FileId, Shown, Site, Sources};
-use super::text;
+use super::source::{self, Shown};
+use crate::spec::prelude::*;
 
 /// How deeply modules can call each other.
 const MAX_DEPTH: usize = 16;

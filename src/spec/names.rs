@@ -1,9 +1,7 @@
 //! Hints for unsupported arguments and blocks: what the user probably meant, and where it belongs.
 
 use super::blocks;
-use super::eval::Cx;
-use super::section::Schema;
-use super::text;
+use crate::spec::prelude::*;
 
 /// The names that other tools, such as etcdctl, use for our arguments.
 const ALIASES: [(&str, &str); 19] = [

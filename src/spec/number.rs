@@ -115,7 +115,6 @@ impl Number {
         self.checked_sub(&other.checked_mul(&truncated)?)
     }
 
-    #[must_use]
     pub fn negated(&self) -> Self {
         Self { mantissa: -&self.mantissa, exponent: self.exponent }
     }

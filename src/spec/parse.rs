@@ -4,11 +4,10 @@ use std::ops::Range;
 
 use hcl_edit::structure::Body;
 
-use super::diagnostic::{Diagnostic, Reports, Severity};
-use super::rule::SpecRule;
+use super::diagnostic::{Diagnostic, Severity};
 use super::scan::{self, Kind, Token};
-use super::source::{self, FileId, Site, Sources};
-use super::text;
+use super::source;
+use crate::spec::prelude::*;
 
 /// The stack size for parsing and evaluation. Both have a depth limit, and this is several times what they need.
 const STACK_BYTES: usize = 32 * 1024 * 1024;

@@ -6,8 +6,7 @@ use std::ops::Range;
 
 use hcl_edit::Ident;
 
-use super::rule::SpecRule;
-use super::text;
+use crate::spec::prelude::*;
 
 /// The maximum nesting depth of brackets, blocks and templates. The parser's own limit is 64.
 pub const MAX_NESTING: usize = 48;

@@ -13,7 +13,6 @@ pub enum Misfit {
 
 /// Returns the conflict between `url` and `settings`, if any. Set `is_peer` for the peer URL, which has separate TLS
 /// settings.
-#[must_use]
 pub fn misfit(url: &str, is_peer: bool, settings: &BTreeMap<String, String>) -> Option<Misfit> {
     let is_on = |name: &String| settings.get(name).is_some_and(|value| !value.is_empty() && value != "false");
     let option = |name: &str| if is_peer { format!("peer-{name}") } else { name.to_owned() };

@@ -5,17 +5,12 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use hcl_edit::Span as _;
-use hcl_edit::expr::Expression;
-use hcl_edit::structure::{Block, Body, Structure};
+use hcl_edit::structure::{Body, Structure};
 
-use super::diagnostic::Failed;
-use super::eval::{Cx, site_of};
+use super::eval::site_of;
 use super::mismatch::name_of;
 use super::names::{intended_name, suggestion, unknown_argument_hint};
-use super::rule::SpecRule;
-use super::source::{FileId, Site};
-use super::text;
-use super::value::Value;
+use crate::spec::prelude::*;
 
 /// A value with its source location.
 #[derive(Debug, Clone)]

@@ -8,9 +8,8 @@ use std::str::Utf8Error;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use super::diagnostic::{Place, Reports};
-use super::rule::SpecRule;
-use super::text;
+use super::diagnostic::Place;
+use crate::spec::prelude::*;
 
 /// The maximum size of a spec file or variable file.
 pub const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;

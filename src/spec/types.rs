@@ -4,16 +4,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use hcl_edit::Span as _;
-use hcl_edit::expr::{Expression, FuncCall, Object};
+use hcl_edit::expr::{FuncCall, Object};
 
-use super::diagnostic::Failed;
-use super::eval::{Cx, site_of};
+use super::eval::site_of;
 use super::mismatch::{Mismatch, Step, name_of};
-use super::rule::SpecRule;
-use super::source::{FileId, Site};
-use super::text;
 use super::unify::type_of;
-use super::value::{Typing, Value};
+use super::value::Typing;
+use crate::spec::prelude::*;
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Type {

@@ -4,9 +4,8 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::diagnostic::REDACTED;
-use super::number::Number;
 use super::shared::{Entries, HEAD, Items, Summary};
-use super::text;
+use crate::spec::prelude::*;
 
 /// The maximum nesting depth of lists and maps in a value.
 pub const MAX_DEPTH: usize = 64;

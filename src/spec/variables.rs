@@ -6,23 +6,19 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use hcl_edit::Ident;
-use hcl_edit::expr::Expression;
-use hcl_edit::structure::{Block, Structure};
+use hcl_edit::structure::Structure;
 
 use super::constant;
-use super::diagnostic::{Failed, Reports};
-use super::eval::{Cx, site_of};
+use super::eval::site_of;
 use super::json;
 use super::load::VarArgument;
 use super::mismatch::{LocatedError, Mismatch, Step, TypeError};
 use super::parse;
-use super::rule::SpecRule;
 use super::scan;
-use super::section::{Schema, Section, check_prose};
-use super::source::{self, FileId, Shown, Site, Sources};
-use super::text;
+use super::section::check_prose;
+use super::source::{self, Shown};
 use super::types::Type;
-use super::value::Value;
+use crate::spec::prelude::*;
 use crate::units::has_extension;
 
 /// The prefix of environment variables that set input variables.

@@ -54,14 +54,12 @@ impl Holder {
     }
 
     /// Serializes the record as one line.
-    #[must_use]
     pub fn line(&self) -> String {
         // Strings and numbers always serialize.
         serde_json::to_string(self).unwrap_or_default()
     }
 
     /// Parses a record. Returns `None` if the text is not a valid one.
-    #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let line = text.lines().next()?;
         if line.len() > MAX_RECORD_BYTES {
@@ -71,25 +69,16 @@ impl Holder {
     }
 
     /// Returns whether the holder is a process on this machine.
-    #[must_use]
     pub fn is_of_machine(&self, controller: &str) -> bool {
         self.controller == controller && self.machine == this_machine()
     }
 
     /// Returns whether the process is still running. Only meaningful for a holder on this machine.
-    #[must_use]
     pub fn is_running(&self) -> bool {
         start_of(self.pid) == Some(self.started)
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_running`"]
-    pub fn lives(&self) -> bool {
-        self.is_running()
-    }
-
     /// Returns how long the lock has been held. This compares the clocks of two machines.
-    #[must_use]
     pub fn held_for(&self, now: OffsetDateTime) -> Option<Duration> {
         let since = OffsetDateTime::parse(&self.since, &Rfc3339).ok()?;
         Duration::try_from(now - since).ok()

@@ -74,12 +74,6 @@ impl State {
         Ok(locks)
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `lock_status`"]
-    pub fn look_at_lock(&self) -> Result<LockSeen, StateError> {
-        self.lock_status()
-    }
-
     /// Removes a stale holder's record. Returns false if the lock is now held, or the record has changed.
     pub fn clear_lock(&self, expected: &Holder) -> Result<bool, StateError> {
         self.store.clear_lock(expected)

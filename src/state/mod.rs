@@ -4,11 +4,13 @@
 //! that journals are appended and fsynced line by line. A shared state keeps the records and locks in an S3-compatible
 //! store, and only downloads and temporary files in the directory. Both implement `StateStore`.
 
+mod compat;
 mod holder;
 mod journal_file;
 mod local;
 mod lock;
 mod migrate;
+pub(crate) mod plan_file;
 mod runs;
 mod s3;
 mod store;
@@ -254,32 +256,14 @@ impl State {
         self.local.write_cached(&self.seen_files_name(), text);
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `save_seen_files`"]
-    pub fn keep_seen_files(&self, text: &[u8]) {
-        self.save_seen_files(text)
-    }
-
     /// Returns a cluster's drift baseline: its members' startup options as last approved. Empty if it cannot be read.
     pub fn baseline(&self, cluster: &ClusterName) -> Vec<u8> {
         self.store.read_baseline(&baseline_key(cluster))
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `baseline`"]
-    pub fn as_left(&self, cluster: &ClusterName) -> Vec<u8> {
-        self.baseline(cluster)
-    }
-
     /// Saves a cluster's drift baseline.
     pub fn save_baseline(&self, cluster: &ClusterName, text: &[u8]) {
         self.store.write_baseline(&baseline_key(cluster), text);
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `save_baseline`"]
-    pub fn keep_as_left(&self, cluster: &ClusterName, text: &[u8]) {
-        self.save_baseline(cluster, text)
     }
 
     /// Returns the directory for short-lived SSH sockets. The code that connects creates it.

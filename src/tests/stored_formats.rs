@@ -13,9 +13,9 @@ use crate::drift::Baseline;
 use crate::drift::sweep::ShardResult;
 use crate::execute::event::UnexpectedLines;
 use crate::observe::FileCache;
-use crate::plan::file::{self, is_subset};
 use crate::plan::model::Replacement;
 use crate::session::rehearse::Rehearsal;
+use crate::state::plan_file::{self, is_subset};
 use crate::state::{Holder, State};
 use crate::view::Again;
 use crate::view::testing::schema::Schema;
@@ -61,7 +61,7 @@ fn saved_plans_load() {
     let plans = files_in(&fixture("plans"));
     assert_eq!(plans.len(), 9);
     for path in plans {
-        let plan = file::load(&path).unwrap_or_else(|error| panic!("{error}"));
+        let plan = plan_file::load(&path).unwrap_or_else(|error| panic!("{error}"));
         assert_lossless(&json(&path)["plan"], &plan);
     }
 }
@@ -70,8 +70,8 @@ fn saved_plans_load() {
 fn the_files_of_replacements_fleets_shards_and_rehearsals_load() {
     let fixture = |name: &str| Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/ed257fed").join(name);
     let (replace, fleet) = (fixture("replace.plan"), fixture("fleet.plan"));
-    assert_lossless(&json(&replace)["plan"], &file::load(&replace).unwrap());
-    let file::Saved::Fleet(plan) = file::load_any(&fleet).unwrap() else { panic!("it is not a fleet plan") };
+    assert_lossless(&json(&replace)["plan"], &plan_file::load(&replace).unwrap());
+    let plan_file::Saved::Fleet(plan) = plan_file::load_any(&fleet).unwrap() else { panic!("it is not a fleet plan") };
     assert_lossless(&json(&fleet)["plan"], &plan);
     assert_loads::<ShardResult>(&fixture("shard.json"));
     assert_loads::<Rehearsal>(&fixture("rehearsal.json"));
@@ -126,7 +126,7 @@ fn marker_files_on_hosts_load() {
     assert_loads::<Replacement>(&fixture("host/rollback.replacing"));
     assert_loads::<Replacement>(&fixture("host/restore.replacing"));
     let (settings, lock) = (fixture("host/settings.json"), fixture("host/holder.lock"));
-    assert_lossless(&json(&settings), &crate::observe::settings::parse_marker(&fs::read(&settings).unwrap()).unwrap());
+    assert_lossless(&json(&settings), &crate::facts::settings::parse_marker(&fs::read(&settings).unwrap()).unwrap());
     assert_lossless(&json(&lock), &Holder::read(&fs::read_to_string(&lock).unwrap()).unwrap());
 }
 

@@ -2,19 +2,14 @@
 
 use std::fmt::Display;
 
-use crate::legacy::HINT_SEPARATOR;
-
 /// An error that may know what to do about it.
 pub trait Hinted: Display {
     /// The hints of this error itself, or of the error that it wraps.
     fn hints(&self) -> Vec<String>;
 
-    /// The message on one line, with all hints. These include any that a `String` field holds in
-    /// [packed](Advised::pack) form.
+    /// The message on one line, with its hints.
     fn advised(&self) -> Advised {
-        let mut advised = Advised::of(&self.to_string());
-        advised.advice.extend(self.hints());
-        advised
+        Advised { seen: one_line(&self.to_string()), advice: self.hints() }
     }
 
     /// The message with its hints in parentheses, for a notice that has no separate place for them.
@@ -26,7 +21,8 @@ pub trait Hinted: Display {
 }
 
 /// A message and its hints.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{seen}")]
 pub struct Advised {
     /// The message, on one line.
     pub seen: String,
@@ -38,16 +34,11 @@ impl Advised {
     pub(crate) fn new(message: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { seen: message.into(), advice: vec![hint.into()] }
     }
+}
 
-    /// Encodes both in one string, for an exported field or an `io::Error` that can hold nothing else.
-    pub(crate) fn pack(&self) -> String {
-        self.advice.iter().fold(self.seen.clone(), |packed, hint| packed + HINT_SEPARATOR + hint)
-    }
-
-    /// Decodes a packed string. Any other text is a message without hints.
-    pub fn of(text: &str) -> Self {
-        let mut parts = text.split(HINT_SEPARATOR).map(one_line);
-        Self { seen: parts.next().unwrap_or_default(), advice: parts.collect() }
+impl From<String> for Advised {
+    fn from(message: String) -> Self {
+        Self { seen: message, advice: Vec::new() }
     }
 }
 
@@ -58,7 +49,6 @@ pub(crate) fn one_line(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::etcd::EtcdError;
     use crate::execute::ExecuteError;
     use crate::host::HostError;
     use crate::runtime::RuntimeError;
@@ -76,13 +66,5 @@ mod tests {
         let error = ExecuteError::Runtime(RuntimeError::Host(cause));
         assert!(!error.to_string().contains("start sshd"));
         assert_eq!(error.advised(), Advised::new(error.to_string(), "start sshd"));
-    }
-
-    #[test]
-    fn a_hint_that_passed_through_an_io_error_is_recovered() {
-        let reason = Advised::new("prohibited", "allow forwarding").pack();
-        let advised = EtcdError::Dial { endpoint: "m1".into(), reason }.advised();
-        assert!(advised.seen.contains("prohibited") && !advised.seen.contains("allow forwarding"));
-        assert_eq!(advised.advice, ["allow forwarding"]);
     }
 }

@@ -5,7 +5,6 @@
 //! truncates or drops text: every hidden character is written as an escape such as `\u{1b}`.
 
 /// Returns whether a character is invisible, reorders other characters, or controls the terminal.
-#[must_use]
 pub fn is_hidden(c: char) -> bool {
     c.is_control()
         || matches!(c,
@@ -29,7 +28,6 @@ pub fn is_hidden(c: char) -> bool {
 }
 
 /// Escapes text for a single line. Line breaks and tabs are escaped too.
-#[must_use]
 pub fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -39,7 +37,6 @@ pub fn escape(text: &str) -> String {
 }
 
 /// Like [`escape`], but for multi-line text: line breaks are kept (CRLF becomes LF), and tabs become four spaces.
-#[must_use]
 pub fn escape_lines(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();
@@ -57,7 +54,6 @@ pub fn escape_lines(text: &str) -> String {
 /// Makes JSON safe for a terminal by escaping hidden characters inside its strings as `\uXXXX`.
 ///
 /// `json` must be valid JSON whose only hidden characters outside strings are newlines, which are kept.
-#[must_use]
 pub fn escape_json(json: &str) -> String {
     use std::fmt::Write as _;
     let mut out = String::with_capacity(json.len());

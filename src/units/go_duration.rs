@@ -21,7 +21,6 @@ const UNITS: [(&str, i64); 8] = [
 impl GoDuration {
     /// Parses a duration. Returns `None` for input that Go rejects: a number without a unit, days, or more than 292
     /// years.
-    #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut rest = text.strip_prefix(['+', '-']).unwrap_or(text);
         if rest == "0" {

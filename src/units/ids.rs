@@ -1,5 +1,6 @@
 //! etcd's IDs and counters, and digests. As in etcd, IDs are shown in hexadecimal without leading zeros.
 
+use crate::units::stored_as_text;
 use std::fmt;
 use std::str::FromStr;
 
@@ -76,7 +77,6 @@ counter! {
 }
 impl RaftIndex {
     /// Parses the last index of a raft snapshot from its file name, `TERM-INDEX.snap` in hexadecimal.
-    #[must_use]
     pub fn of_snap_file(name: &str) -> Option<Self> {
         let (_, index) = name.strip_suffix(".snap")?.split_once('-')?;
         Some(Self(u64::from_str_radix(index, 16).ok()?))
@@ -95,14 +95,12 @@ pub struct Sha256(pub [u8; 32]);
 
 impl Sha256 {
     /// Computes the digest of `bytes`.
-    #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         use sha2::Digest as _;
         Self(sha2::Sha256::digest(bytes).into())
     }
 
     /// Returns the first eight hexadecimal digits, for display.
-    #[must_use]
     pub fn short(&self) -> String {
         hex::encode(&self.0[..4])
     }
@@ -130,19 +128,7 @@ impl FromStr for Sha256 {
     }
 }
 
-impl TryFrom<String> for Sha256 {
-    type Error = hex::FromHexError;
-
-    fn try_from(text: String) -> Result<Self, Self::Error> {
-        text.parse()
-    }
-}
-
-impl From<Sha256> for String {
-    fn from(digest: Sha256) -> Self {
-        digest.to_string()
-    }
-}
+stored_as_text!(Sha256);
 
 #[cfg(test)]
 mod tests {

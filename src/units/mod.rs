@@ -6,10 +6,14 @@
 //! `modules/etcd`.
 
 mod advice;
+mod as_text;
+mod compat;
 pub(crate) mod escape;
 mod go_duration;
+pub(crate) mod host_text;
 mod ids;
 pub(crate) mod image;
+mod interface;
 mod names;
 mod paths;
 mod quantity;
@@ -22,8 +26,11 @@ mod version;
 
 pub(crate) use advice::one_line;
 pub use advice::{Advised, Hinted};
+pub(crate) use as_text::stored_as_text;
+pub(crate) use compat::{renamed, renamed_methods};
 pub use go_duration::GoDuration;
 pub use ids::{ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
+pub(crate) use interface::interface;
 pub use names::{ClusterName, MemberName, NameError};
 pub(crate) use paths::has_extension;
 pub use paths::{absolute, is_below};

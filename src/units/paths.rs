@@ -3,7 +3,6 @@
 use std::path::Path;
 
 /// Resolves `path` against `base` and removes trailing slashes.
-#[must_use]
 pub fn absolute(path: &str, base: &str) -> String {
     let path = match path.starts_with('/') {
         true => path.to_owned(),
@@ -16,7 +15,6 @@ pub fn absolute(path: &str, base: &str) -> String {
 }
 
 /// Returns whether `path` is inside a directory, comparing only the text of the paths.
-#[must_use]
 pub fn is_below(path: &str, dir: &str) -> bool {
     path.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'))
 }

@@ -33,7 +33,6 @@ pub enum RuleKind {
 }
 
 /// Converts a rule's fix to the style of an error hint: lowercase first letter and no final period.
-#[must_use]
 pub fn as_advice(fix: &str) -> String {
     let mut letters = fix.trim_end_matches('.').chars();
     letters.next().map(|first| first.to_lowercase().chain(letters).collect()).unwrap_or_default()
@@ -58,7 +57,6 @@ macro_rules! rules {
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
             /// Returns the stable name, as accepted by `quorate explain`.
-            #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$variant => $name,)+
@@ -66,7 +64,6 @@ macro_rules! rules {
             }
 
             /// Returns the default hint, for errors that have no hint of their own.
-            #[must_use]
             pub fn advice(self) -> String {
                 let fix = match self {
                     $(Self::$variant => $fix,)+

@@ -10,14 +10,12 @@ use regex::Regex;
 pub const HIDDEN: &str = "(hidden)";
 
 /// Returns whether the name of a variable or option suggests a secret value.
-#[must_use]
 pub fn is_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     name.contains("password") || name.contains("secret")
 }
 
 /// Redacts the values of secret variables and options, and the passwords in URLs.
-#[must_use]
 pub fn without_secrets(text: &str) -> Cow<'_, str> {
     static SECRET: LazyLock<Regex> = LazyLock::new(|| {
         let name = "[0-9A-Za-z_-]*(?i-u:password|secret)[0-9A-Za-z_-]*";

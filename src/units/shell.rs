@@ -1,7 +1,6 @@
 //! Shell quoting for the commands that are suggested to the user.
 
 /// Quotes `text` unless a shell would already treat it as one literal word.
-#[must_use]
 pub fn shell_word(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=+:,@".contains(c);
     if !text.is_empty() && text.chars().all(is_plain) {
@@ -11,7 +10,6 @@ pub fn shell_word(text: &str) -> String {
 }
 
 /// Quotes `words` and joins them into a shell command.
-#[must_use]
 pub fn shell_words(words: &[String]) -> String {
     words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ")
 }

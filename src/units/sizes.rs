@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::quantity::Quantity;
+use crate::units::stored_as_text;
 
 /// A number of bytes. It is shown in binary units (KB = 1,024 bytes), as in etcd and `df -h`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
@@ -14,7 +15,6 @@ use super::quantity::Quantity;
 pub struct Bytes(pub u64);
 
 impl Bytes {
-    #[must_use]
     pub const fn mebi(count: u64) -> Self {
         Self(count * 1024 * 1024)
     }
@@ -72,22 +72,18 @@ pub enum SpanError {
 }
 
 impl Span {
-    #[must_use]
     pub const fn from_secs(seconds: u64) -> Self {
         Self(Duration::from_secs(seconds))
     }
 
-    #[must_use]
     pub const fn from_millis(milliseconds: u64) -> Self {
         Self(Duration::from_millis(milliseconds))
     }
 
-    #[must_use]
     pub const fn duration(self) -> Duration {
         self.0
     }
 
-    #[must_use]
     pub const fn is_zero(&self) -> bool {
         self.0.is_zero()
     }
@@ -172,12 +168,10 @@ pub enum AgeError {
 }
 
 impl Age {
-    #[must_use]
     pub const fn from_days(days: u64) -> Self {
         Self(Duration::from_secs(days * 24 * 3600))
     }
 
-    #[must_use]
     pub const fn duration(self) -> Duration {
         self.0
     }
@@ -192,20 +186,6 @@ impl FromStr for Age {
             ParseDurationError::TooLong(text) => AgeError::TooLong(text),
         })?;
         if age > MAX_AGE { Err(AgeError::TooLong(text.to_owned())) } else { Ok(Self(age)) }
-    }
-}
-
-impl From<Age> for String {
-    fn from(age: Age) -> Self {
-        age.to_string()
-    }
-}
-
-impl TryFrom<String> for Age {
-    type Error = AgeError;
-
-    fn try_from(text: String) -> Result<Self, AgeError> {
-        text.parse()
     }
 }
 
@@ -235,19 +215,7 @@ fn write_duration(time: Duration, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     Ok(())
 }
 
-impl TryFrom<String> for Span {
-    type Error = SpanError;
-
-    fn try_from(text: String) -> Result<Self, SpanError> {
-        text.parse()
-    }
-}
-
-impl From<Span> for String {
-    fn from(span: Span) -> Self {
-        span.to_string()
-    }
-}
+stored_as_text!(Age, Span);
 
 #[cfg(test)]
 mod tests {

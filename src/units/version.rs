@@ -1,5 +1,6 @@
 //! etcd versions: `MAJOR.MINOR.PATCH` for a release, and `MAJOR.MINOR` for a cluster version.
 
+use crate::units::stored_as_text;
 use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
@@ -42,40 +43,33 @@ pub enum VersionError {
 }
 
 impl Version {
-    #[must_use]
     pub const fn new(major: u16, minor: u16, patch: u32) -> Self {
         Self { minor: Minor { major, minor }, patch, pre: String::new() }
     }
 
-    #[must_use]
     pub const fn minor(&self) -> Minor {
         self.minor
     }
 
-    #[must_use]
     pub const fn patch(&self) -> u32 {
         self.patch
     }
 
     /// Returns the pre-release suffix, such as `rc.1` for `3.2.0-rc.1`, or `None` for a final release.
-    #[must_use]
     pub fn pre_release(&self) -> Option<&str> {
         (!self.pre.is_empty()).then_some(self.pre.as_str())
     }
 }
 
 impl Minor {
-    #[must_use]
     pub const fn new(major: u16, minor: u16) -> Self {
         Self { major, minor }
     }
 
-    #[must_use]
     pub const fn major(self) -> u16 {
         self.major
     }
 
-    #[must_use]
     pub const fn number(self) -> u16 {
         self.minor
     }
@@ -190,33 +184,7 @@ impl fmt::Display for Minor {
     }
 }
 
-impl TryFrom<String> for Version {
-    type Error = VersionError;
-
-    fn try_from(text: String) -> Result<Self, VersionError> {
-        text.parse()
-    }
-}
-
-impl From<Version> for String {
-    fn from(version: Version) -> Self {
-        version.to_string()
-    }
-}
-
-impl TryFrom<String> for Minor {
-    type Error = VersionError;
-
-    fn try_from(text: String) -> Result<Self, VersionError> {
-        text.parse()
-    }
-}
-
-impl From<Minor> for String {
-    fn from(minor: Minor) -> Self {
-        minor.to_string()
-    }
-}
+stored_as_text!(Version, Minor);
 
 #[cfg(test)]
 mod tests {

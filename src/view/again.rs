@@ -1,10 +1,9 @@
 //! Adds the user's options to suggested commands. Without them, the spec might not be found, or might declare a
 //! different version.
 
-use crate::units::escape::escape;
-use crate::units::{Version, shell_words};
+use crate::units::shell_words;
+use crate::view::prelude::*;
 use crate::view::suggested::{self, Needs, Part, SuggestedCommand};
-use crate::view::terminal::page::{Page, Tone};
 
 /// A suggested command.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -16,21 +15,13 @@ pub struct Again {
 
 impl Again {
     /// Returns the command, quoted for a shell.
-    #[must_use]
     pub fn command(&self) -> String {
         shell_words(&self.words)
     }
 
     /// Returns the command in backticks, for use inside a sentence.
-    #[must_use]
     pub fn inline(&self) -> String {
         format!("`{}`{}", self.command(), self.hidden_options_note())
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `inline`"]
-    pub fn in_words(&self) -> String {
-        self.inline()
     }
 
     /// Splits the words into the program with its `-chdir`, and the command with its arguments.
@@ -53,7 +44,6 @@ impl Again {
     }
 
     /// Returns a different command for the same spec, without the options specific to this one.
-    #[must_use]
     pub fn as_command(&self, name: &str) -> Self {
         Self { words: [self.parts().0, &[name.to_owned()], &self.spec_options()].concat(), untold: self.untold.clone() }
     }
@@ -74,7 +64,6 @@ impl Again {
     }
 
     /// Adds this command's options to the backticked commands in a hint. Their existing options are kept.
-    #[must_use]
     pub fn complete_hint(&self, advice: &str) -> String {
         let mut parts = suggested::parts(advice).into_iter().peekable();
         let mut completed_hint = String::new();
@@ -91,12 +80,6 @@ impl Again {
             }
         }
         completed_hint
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `complete_hint`"]
-    pub fn told_in(&self, advice: &str) -> String {
-        self.complete_hint(advice)
     }
 
     /// A suggested command in backticks, with the options that it needs.
@@ -121,18 +104,11 @@ impl Again {
     }
 
     /// Returns a parenthetical note about the options that are not shown.
-    #[must_use]
     pub fn hidden_options_note(&self) -> String {
         match self.untold.as_slice() {
             [] => String::new(),
             options => format!(" (and {} as before; possible secrets are not shown)", options.join(", ")),
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `hidden_options_note`"]
-    pub fn rest(&self) -> String {
-        self.hidden_options_note()
     }
 
     pub(super) fn write(&self, page: &mut Page) {

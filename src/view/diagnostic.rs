@@ -15,7 +15,6 @@ use crate::view::terminal::words::count;
 /// Renders all reports, followed by a count.
 ///
 /// The reports quote files, so they are rendered without color, escaped as a whole, and then colored line by line.
-#[must_use]
 pub fn diagnostics_text<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagnostic>, style: Style) -> String {
     let handler = GraphicalReportHandler::new_themed(GraphicalTheme::unicode_nocolor())
         .with_width(style.width.clamp(NARROWEST, WIDEST))
@@ -76,7 +75,6 @@ fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
 }
 
 /// Renders the diagnostics as JSON, in the shape of `terraform validate -json`.
-#[must_use]
 pub fn diagnostics_json<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagnostic>) -> Value {
     let diagnostics: Vec<&dyn Diagnostic> = diagnostics.into_iter().collect();
     let errors = diagnostics.iter().filter(|one| severity(**one) == Severity::Error).count();

@@ -30,7 +30,6 @@ pub fn all_rules() -> impl Iterator<Item = &'static Rule> {
     rules::RULES.iter().chain(drift::RULES).chain(spec::RULES).chain(session::RULES).chain(watch::RULES)
 }
 
-#[must_use]
 pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
     let mut page = Page::new(style);
     match explained {
@@ -75,7 +74,6 @@ fn grounds(rule: &Rule) -> Option<Grounds> {
     matches!(rule.kind, RuleKind::Check | RuleKind::Gate | RuleKind::Drift).then(|| grounds::for_rule(rule.name))
 }
 
-#[must_use]
 pub fn explain_json(explained: Explained<'_>) -> Value {
     let (name, grounds) = match explained {
         Explained::Rule(rule) => (rule.name, grounds(rule)),
@@ -86,7 +84,6 @@ pub fn explain_json(explained: Explained<'_>) -> Value {
 }
 
 /// Lists every name that can be explained, with its description.
-#[must_use]
 pub fn names_text(knowledge: &Knowledge, style: Style) -> String {
     let mut page = Page::new(style);
     let columns = all_names(knowledge).iter().map(|(name, _)| name.len()).max().unwrap_or_default() + 2;
@@ -96,7 +93,6 @@ pub fn names_text(knowledge: &Knowledge, style: Style) -> String {
     page.finish()
 }
 
-#[must_use]
 pub fn names_json(knowledge: &Knowledge) -> Value {
     let names = all_names(knowledge).into_iter().map(|(name, what)| NameEntry { name, what }).collect();
     Output::Names { names }.to_value()

@@ -6,11 +6,9 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::session::Imported;
-use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, listed};
+use crate::view::prelude::*;
+use crate::view::terminal::words::listed;
 
-#[must_use]
 pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
     Output::Import {
         file: file.display().to_string(),
@@ -34,7 +32,6 @@ pub(crate) fn ignored_variables_text(names: &BTreeSet<&str>, style: Style) -> St
 }
 
 /// `plan` is the command that plans the imported cluster.
-#[must_use]
 pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, style: Style) -> String {
     let mut page = Page::new(style);
     // All members are known to run this version only if the plan is empty.

@@ -12,7 +12,6 @@ use crate::view::output::Output;
 pub const JSON_FORMAT: u32 = 1;
 
 /// Renders a plan with a summary of its changes.
-#[must_use]
 pub fn plan_json(plan: &Plan) -> Value {
     rehearsed_plan_json(plan, None)
 }
@@ -30,7 +29,6 @@ pub(crate) fn rehearsed_plan_json(plan: &Plan, rehearsal: Option<&crate::session
 }
 
 /// Renders all reasons for refusing a plan, sorted.
-#[must_use]
 pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
     let mut reasons: Vec<&Refusal> = refusals.iter().collect();
     reasons.sort();
@@ -38,19 +36,16 @@ pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
 }
 
 /// Renders the differences that make a saved plan stale.
-#[must_use]
 pub fn stale_json(differences: &[String]) -> Value {
     Output::Stale { rule: crate::view::plans::refusal::STALE, count: differences.len(), differences }.to_value()
 }
 
 /// Renders any other error, with its rule if it has one.
-#[must_use]
 pub fn error_json(message: &str, todo: &[String], rule: Option<&str>) -> Value {
     Output::Error { cluster: None, rule, message, todo }.to_value()
 }
 
 /// Serializes a value as one terminal-safe line, including the newline.
-#[must_use]
 pub fn json_line(value: &impl Serialize) -> String {
     #[cfg(test)]
     tests::assert_matches_schema(value);

@@ -6,6 +6,7 @@
 //! pipe, a lost terminal), it stops printing.
 
 mod again;
+mod compat;
 mod diagnostic;
 mod explain;
 pub(crate) mod fleet;
@@ -16,6 +17,7 @@ mod notes;
 pub(crate) mod output;
 pub(crate) mod outputs;
 pub(crate) mod plans;
+mod prelude;
 pub(crate) mod progress;
 pub(crate) mod records;
 pub(crate) mod rehearsal;
@@ -33,6 +35,7 @@ pub use crate::session::BackupSummary;
 pub use crate::units::escape::{escape, escape_json, escape_lines, is_hidden};
 pub use crate::units::whole_second;
 pub use again::Again;
+pub use compat::*;
 pub use diagnostic::{diagnostics_json, diagnostics_text};
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
 pub use health::drift::{check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text};
@@ -75,10 +78,3 @@ pub use terminal::output::{Kind as TerminalKind, Output, Terminal};
 pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
 #[cfg(test)]
 pub(crate) use testing::strictness::accepted;
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{
-    AbortReport as LastWords, CompletedRungs as Climbed, ProgressFormat as Face, ReportInput as ReportOf,
-    active_run_text as under_way_text, check_log_text as look_text, stale_lock_text as left_by_text,
-};

@@ -4,19 +4,17 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::plan::model::{PLAN_FORMAT, Plan};
+use crate::plan::model::PLAN_FORMAT;
 use crate::session::BackupSummary;
-use crate::units::escape::{escape, escape_lines};
-use crate::view::again::Again;
-use crate::view::output::Output;
+use crate::units::escape::escape_lines;
 use crate::view::plans::plan::last_line;
-use crate::view::terminal::page::{Page, Style, Tone, paint};
+use crate::view::prelude::*;
+use crate::view::terminal::page::paint;
 
 /// Lines of context around each change in a diff.
 const CONTEXT_LINES: usize = 3;
 
 /// The footer of a plan: the command that applies it.
-#[must_use]
 pub fn saved_text(plan: &Plan, file: Option<&Path>, again: &Again, style: Style) -> String {
     let mut page = Page::new(style);
     match file {
@@ -40,7 +38,6 @@ pub fn saved_text(plan: &Plan, file: Option<&Path>, again: &Again, style: Style)
 }
 
 /// The first line of `apply` with a saved plan.
-#[must_use]
 pub fn applying_text(plan: &Plan, file: &Path, style: Style) -> String {
     let mut page = Page::new(style);
     page.text(
@@ -52,20 +49,17 @@ pub fn applying_text(plan: &Plan, file: &Path, style: Style) -> String {
 }
 
 /// The path of a run's report.
-#[must_use]
 pub fn report_text(path: &Path, style: Style) -> String {
     let mut page = Page::new(style);
     crate::view::progress::summary::row(&mut page, "report", &path.display().to_string());
     page.finish()
 }
 
-#[must_use]
 pub fn report_json(run: &str, path: &Path, bytes: usize) -> Value {
     Output::Report { run, path: path.display().to_string(), bytes }.to_value()
 }
 
 /// A warning that the report could not be written. The run's outcome is not affected.
-#[must_use]
 pub fn report_failed_text(why: &str, style: Style) -> String {
     let mut page = Page::new(style);
     let text = format!("Warning: could not write the run's report: {why}. To retry, run: quorate report");
@@ -74,7 +68,6 @@ pub fn report_failed_text(why: &str, style: Style) -> String {
 }
 
 /// The approval prompt. It does not end with a newline, so the answer is typed on the same line.
-#[must_use]
 pub fn question_text(question: &str, what: &str, style: Style) -> String {
     question_text_for(question, what, "yes", style)
 }
@@ -90,7 +83,6 @@ pub(crate) fn question_text_for(question: &str, what: &str, expected: &str, styl
 }
 
 /// The prompt for a variable that has no value.
-#[must_use]
 pub fn variable_text(name: &str, description: &str, style: Style) -> String {
     let mut page = Page::new(style);
     page.blank();
@@ -103,13 +95,11 @@ pub fn variable_text(name: &str, description: &str, style: Style) -> String {
 }
 
 /// The line that `fmt` prints for a file that it changed or would change.
-#[must_use]
 pub fn changed_file_text(name: &str) -> String {
     escape(name) + "\n"
 }
 
 /// A unified diff of one file.
-#[must_use]
 pub fn diff_text(name: &str, old: &str, new: &str, style: Style) -> String {
     let diff = similar::TextDiff::from_lines(old, new);
     let text = diff.unified_diff().context_radius(CONTEXT_LINES).header(name, name).to_string();
@@ -127,17 +117,14 @@ pub fn diff_text(name: &str, old: &str, new: &str, style: Style) -> String {
     out
 }
 
-#[must_use]
 pub fn backup_json(backup: &BackupSummary) -> Value {
     Output::Backup { backup }.to_value()
 }
 
-#[must_use]
 pub fn version_text() -> String {
     format!("quorate {}\n", env!("CARGO_PKG_VERSION"))
 }
 
-#[must_use]
 pub fn version_json() -> Value {
     Output::Version { version: env!("CARGO_PKG_VERSION"), plan_format: PLAN_FORMAT }.to_value()
 }

@@ -5,12 +5,9 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::plan::model::Plan;
 use crate::session::rehearse::{Phase, PhaseKind, Rehearsal};
-use crate::view::again::Again;
-use crate::view::output::Output;
+use crate::view::prelude::*;
 use crate::view::report::render;
-use crate::view::terminal::page::{Page, Style, Tone};
 use crate::view::terminal::words::milliseconds;
 
 const TEMPLATE: &str = include_str!("report/rehearsal.html.j2");

@@ -15,24 +15,22 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use serde_json::{Value, json};
 
-use crate::execute::event::{Event, UnexpectedLines};
-use crate::journal::{Ending, Line};
-use crate::plan::model::{Kind, NoReturn, Plan, Rung};
+use crate::execute::event::UnexpectedLines;
+use crate::journal::Ending;
+use crate::plan::model::{NoReturn, Rung};
 use crate::session::BackupSummary;
-use crate::units::Version;
-use crate::units::escape::{escape, escape_json, escape_lines};
-use crate::view::again::Again;
+use crate::units::escape::{escape_json, escape_lines};
 use crate::view::plans::phrases::verb;
 use crate::view::plans::plan::{
     FORECAST_NOTE, checks_total, head_facts, last_line, later_title, no_return_rows, no_return_title, note_sentences,
     outcome, rung_title, step_after_no_return, title, what_completes,
 };
 use crate::view::plans::step::{headline, rows};
+use crate::view::prelude::*;
 use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
-use crate::view::progress::summary::{RunSummary, ending_sentence, rollback_hint, runs_as_before, use_of_points};
+use crate::view::progress::summary::{ending_sentence, rollback_hint, runs_as_before, use_of_points};
 use crate::view::records::history::{RunRecord, summary};
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::{format_duration, grouped, milliseconds, sentence};
+use crate::view::terminal::words::{format_duration, milliseconds, sentence};
 
 const TEMPLATE: &str = include_str!("report/report.html.j2");
 const STYLE: &str = include_str!("report/style.css");
@@ -131,7 +129,7 @@ fn context(input: &ReportInput<'_>) -> Value {
         "points": summary.as_ref().map(points).unwrap_or_default(),
         "points_use": summary.as_ref().map(|summary| parts(&use_of_points(summary))),
         "go_back": input.again.clone().unwrap_or_else(|| bare_command(record)).as_command("rollback").command(),
-        "points_put_back": summary.as_ref().is_some_and(|summary| summary.kind != Kind::Downgrade),
+        "points_put_back": summary.as_ref().is_some_and(|summary| !summary.kind.downgrades()),
         "unexpected": input.unexpected,
         "plan": input.plan.map(plan_part),
         "basis": input.plan.map(basis),

@@ -26,6 +26,40 @@ pub(super) fn parts(mut hint: &str) -> Vec<Part<'_>> {
     parts
 }
 
+/// A paragraph of a hint, or a command on a line of its own.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Line {
+    Prose(String),
+    Command(String),
+}
+
+/// Sets the suggested commands apart. One that is only mentioned, in parentheses or as the subject of a clause, stays in
+/// its sentence.
+pub(super) fn lines(hint: &str) -> Vec<Line> {
+    let (mut lines, mut prose) = (Vec::new(), String::new());
+    let mut parts = parts(hint).into_iter().peekable();
+    while let Some(part) = parts.next() {
+        match part {
+            Part::Prose(text) if prose.is_empty() && !lines.is_empty() => {
+                prose.push_str(text.trim_start_matches([',', ';', ':', '.', ' ']));
+            }
+            Part::Prose(text) => prose.push_str(text),
+            Part::Command(SuggestedCommand { line, .. }) => {
+                let begins_clause = prose.is_empty() || prose.trim_end().ends_with(['.', ';']);
+                let has_verb = matches!(parts.peek(), Some(Part::Prose(text)) if text.starts_with(' '));
+                if (begins_clause && has_verb) || prose.matches('(').count() > prose.matches(')').count() {
+                    prose.push_str(&format!("{OPEN}{line}`"));
+                } else {
+                    lines.extend([Line::Prose(std::mem::take(&mut prose)), Line::Command(format!("quorate {line}"))]);
+                }
+            }
+        }
+    }
+    lines.push(Line::Prose(prose));
+    lines.retain(|line| !matches!(line, Line::Prose(text) if text.is_empty()) || hint.is_empty());
+    lines
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct SuggestedCommand<'a> {
     /// The command line after the program's name.
@@ -93,5 +127,15 @@ mod tests {
             parts("`etcdctl defrag`, `quorate plan`, `quorate apply"),
             [Part::Prose("`etcdctl defrag`, "), Part::Command(plan), Part::Prose(", `quorate apply")]
         );
+    }
+
+    #[test]
+    fn a_suggested_command_is_printed_on_its_own_line() {
+        let hint =
+            "see (`quorate runs`), then run `quorate -chdir=a apply -replace=m2`, or wait. `quorate clean` helps";
+        let text = crate::view::error_text("it failed", &[hint.to_owned()], crate::view::Style::plain(40));
+        let lines: Vec<&str> = text.lines().skip(2).map(str::trim).collect();
+        let command = "quorate -chdir=a apply -replace=m2";
+        assert_eq!(lines, ["Fix: see (`quorate runs`), then run", command, "or wait. `quorate clean` helps"]);
     }
 }

@@ -4,6 +4,7 @@
 //! Checks never overlap, and only the latest is kept, so memory use does not grow. Pure functions decide when to check
 //! and what to send ([`schedule`], [`change`]). This module knows nothing about hosts and changes nothing.
 
+mod compat;
 pub(crate) mod fleet;
 mod schedule;
 mod send;
@@ -29,6 +30,7 @@ use crate::drift::sweep::LastSweep;
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Hinted, Span};
 use change::NotificationState;
+pub use compat::*;
 use send::Sender;
 
 #[cfg(test)]
@@ -160,7 +162,3 @@ async fn check_loop(
         tokio::time::sleep(pause).await;
     }
 }
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::CheckResult as Look;

@@ -11,10 +11,10 @@ use crate::cli::fleet::driver::{Driver, RUNS};
 use crate::cli::fleet::{self, report};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::prelude::*;
-use crate::plan::file::{self, Saved};
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::Plan;
 use crate::session::{Planned, Session};
+use crate::state::plan_file::{self, Saved};
 use crate::units::{MemberName, Minor};
 use crate::view::fleet::{FleetCommand, Outcome, approval_scope};
 use crate::view::{applying_text, plan_json};
@@ -61,7 +61,7 @@ impl Command for ApplyArgs {
         };
         // A saved plan contains its variable values, so there are no prompts.
         let context = &invocation.context(&self.declared)?;
-        match file::load_any(path)? {
+        match plan_file::load_any(path)? {
             Saved::One(plan) => apply_saved(*plan, path, &self.fleet, context),
             Saved::Fleet(plan) => apply_saved_fleet(&plan, &self.fleet, context),
         }

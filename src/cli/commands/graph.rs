@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use crate::cli::prelude::*;
-use crate::plan::file;
 use crate::plan::model::Plan;
 use crate::session::Planned;
+use crate::state::plan_file as file;
 use crate::view::{GraphKind, plan_graph};
 
 /// Generate a graph of a plan's steps, rollbacks and point of no return.

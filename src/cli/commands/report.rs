@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use crate::cli::prelude::*;
 use crate::cli::records::{find_run, html, resume_command, save_report};
-use crate::plan::file;
 use crate::session::{CommandRule, Recorded};
+use crate::state::plan_file as file;
 use crate::view::{report_json, report_text};
 
 /// Write a self-contained HTML report of a recorded run.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use crate::cli::fleet;
 use crate::cli::prelude::*;
-use crate::plan::file::{self, Saved};
+use crate::state::plan_file::{self, Saved};
 use crate::view::plan_markdown;
 
 /// Show a saved plan.
@@ -31,7 +31,7 @@ impl Command for ShowArgs {
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
         let screen = &invocation.screen;
-        match file::load_any(&self.file)? {
+        match plan_file::load_any(&self.file)? {
             Saved::One(plan) if self.markdown => screen.out.write(&plan_markdown(&plan)),
             Saved::One(plan) => screen.show_plan(&plan),
             Saved::Fleet(plan) => fleet::plan::show(&plan, self.markdown, screen),

@@ -14,7 +14,7 @@ use crate::cli::{again, session};
 use crate::drift::status::Role;
 use crate::journal::Ending;
 use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::Plan;
 use crate::session::fleet::waves::{self, Verdict};
 use crate::session::{CommandRule, Planned, Session};
 use crate::view::fleet::{FleetCommand, Outcome, Row, resume_text};
@@ -83,7 +83,7 @@ fn run_one(
     });
     let verdict = match &ending {
         Ok(Ending::Succeeded) if !plan.leaves_changes() => Verdict::Done,
-        Ok(Ending::Failed { .. }) | Err(_) if has_begun && plan.kind != Kind::Create && !is_up(driver, &session) => {
+        Ok(Ending::Failed { .. }) | Err(_) if has_begun && !plan.kind.creates_cluster() && !is_up(driver, &session) => {
             Verdict::Disrupted
         }
         _ => Verdict::Unfinished,

@@ -4,9 +4,7 @@ mod process;
 mod static_pod;
 mod systemd;
 
-use crate::drift::judge::Judged;
-use crate::drift::{Check, Input};
-use crate::plan::survey::SurveyedMember;
+use crate::drift::prelude::*;
 use crate::spec::model::Runtime;
 
 /// The results for one member, in the order in which they are reported.

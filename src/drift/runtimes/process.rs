@@ -1,9 +1,7 @@
 //! Drift checks of a member that runs as a plain process.
 
-use crate::drift::Check;
 use crate::drift::host::{facts, no_response_reason};
-use crate::drift::judge::{FindingText, Judged, one};
-use crate::plan::survey::{MemberState, SurveyedMember};
+use crate::drift::prelude::*;
 
 pub(super) fn checks(member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![(Check::MemberInFolder, in_folder(member))]
@@ -11,7 +9,7 @@ pub(super) fn checks(member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
 
 fn in_folder(member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
-    let MemberState::Serving { running, .. } = member.standing else { return Err(no_response_reason(member)) };
+    let MemberState::Serving { running, .. } = member.status else { return Err(no_response_reason(member)) };
     one(running.is_none().then(|| {
         FindingText::new(
             format!("the member is run from {}", facts.binary.path),

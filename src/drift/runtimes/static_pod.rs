@@ -1,11 +1,10 @@
 //! Drift checks of a static pod's manifest, and of kubeadm's CA.
 
+use crate::drift::baseline;
 use crate::drift::host::{host, require_usable_baseline};
-use crate::drift::judge::{FindingText, Judged, one};
-use crate::drift::{Check, Input, baseline};
-use crate::observe::inventory::CaKeyState;
-use crate::observe::kubeadm::KubeadmPaths;
-use crate::plan::survey::SurveyedMember;
+use crate::drift::prelude::*;
+use crate::facts::inventory::CaKeyState;
+use crate::facts::kubeadm::KubeadmPaths;
 use crate::units::whole_second;
 
 pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {

@@ -1,10 +1,9 @@
 //! Drift checks of a member's systemd unit.
 
+use crate::drift::baseline;
 use crate::drift::host::{host, no_response_reason, require_usable_baseline};
-use crate::drift::judge::{FindingText, Judged, one};
-use crate::drift::{Check, Input, baseline};
-use crate::observe::inventory::UnitFacts;
-use crate::plan::survey::{MemberState, SurveyedMember};
+use crate::drift::prelude::*;
+use crate::facts::inventory::UnitFacts;
 use crate::spec::model::Systemd;
 use crate::units::whole_second;
 
@@ -56,7 +55,7 @@ fn unit_enabled(member: &SurveyedMember<'_>) -> Judged {
 fn in_unit(systemd: &Systemd, member: &SurveyedMember<'_>) -> Judged {
     // A unit that is declared by an alias runs under its real name.
     let own = unit(member)?.name.as_str();
-    let MemberState::Serving { running, .. } = member.standing else { return Err(no_response_reason(member)) };
+    let MemberState::Serving { running, .. } = member.status else { return Err(no_response_reason(member)) };
     let owning_unit = running.and_then(|process| process.unit.as_deref());
     if owning_unit.is_some_and(|unit| unit == systemd.unit || unit == own) {
         return Ok(Vec::new());

@@ -1,10 +1,9 @@
 //! Tests with members that serve another cluster. The cluster checks leave them out.
 
-use crate::drift::Check;
-use crate::drift::Outcome;
 use crate::drift::status::{Quorum, Role, Status};
 use crate::drift::tests::{scenario, status_of};
-use crate::observe::inventory::Alarm;
+use crate::drift::{Check, Outcome};
+use crate::facts::inventory::Alarm;
 use crate::plan::tests::builders::*;
 use crate::units::{ClusterId, MemberId, Revision};
 use crate::view::{Style, status_text};

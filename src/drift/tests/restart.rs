@@ -2,7 +2,7 @@
 
 use crate::drift::tests::{DriftScenario, scenario};
 use crate::drift::{Check, Outcome};
-use crate::observe::inventory::{DeniedFile, NextStart, OptionSource, Permission};
+use crate::facts::inventory::{DeniedFile, NextStart, OptionSource, Permission};
 use crate::plan::tests::builders::*;
 use crate::units::Bytes;
 

@@ -23,5 +23,6 @@ mod tests;
 
 pub use crate::journal::availability::{Answers, Causes, Measured, Strip};
 pub use quiet::{Away, Quiet};
+pub(crate) use record::Outcome;
 pub use record::{Cause, Record, Stalled};
 pub use strip::Mark;

@@ -9,17 +9,15 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, timeout};
 
-use crate::etcd::{Client, EtcdError};
+use crate::etcd::Client;
 use crate::execute::availability::record::Outcome;
 use crate::execute::availability::strip::LIVE_CELL;
 use crate::execute::availability::{Answers, Cause, Record, Stalled};
-use crate::execute::event::Event;
+use crate::execute::prelude::*;
 use crate::execute::world::World;
 use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
-use crate::plan::model::{Action, Gate, Kind, Plan, StepId};
 use crate::spec::model::{Availability, Probe};
-use crate::units::{Hinted, MemberName};
 
 /// The key that is read, or written if the spec asks for that. It need not exist.
 pub const KEY: &str = "quorate-availability";
@@ -96,7 +94,7 @@ fn is_rolling(plan: &Plan) -> bool {
     // A cluster without quorum, or with a CORRUPT alarm, is already down when the run starts.
     let starts_down = plan.survivor().is_some() || plan.disarms_corrupt();
     !starts_down
-        && plan.kind != Kind::Destroy
+        && !plan.kind.ends_cluster()
         && plan.steps().any(|step| affects_clients(&step.action))
         && !plan.steps().any(|step| stops_all(&step.action))
 }
@@ -167,12 +165,6 @@ impl Watcher {
         }
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `enter_step`"]
-    pub fn turn_to(&self, step: StepId) {
-        self.enter_step(step)
-    }
-
     /// Returns the statistics of a finished step.
     pub fn end_step(&self, step: StepId) -> Option<Answers> {
         let watched = self.watched.as_ref()?;
@@ -193,12 +185,6 @@ impl Watcher {
     /// Returns the reporter that sends live updates to the view.
     pub fn reporter(&self) -> Reporter {
         Reporter { shared: self.watched.as_ref().map(|watched| watched.shared.clone()) }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `reporter`"]
-    pub fn teller(&self) -> Reporter {
-        self.reporter()
     }
 
     /// Stops probing and removes the key that was written. The cleanup has a timeout, and a failure is reported as a
@@ -286,12 +272,6 @@ impl Reporter {
                 }
             }
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `report`"]
-    pub async fn tell(self, events: &(dyn Fn(Event) + Send + Sync)) -> Infallible {
-        self.report(events).await
     }
 }
 
@@ -405,7 +385,10 @@ impl ProbeError {
         match self {
             Self::Late => Cause::Late,
             Self::Etcd(error) => match error {
-                EtcdError::Dial { .. } | EtcdError::Tls { .. } | EtcdError::Broken { .. } => Cause::Unreachable,
+                EtcdError::Dial { .. }
+                | EtcdError::Tunnel { .. }
+                | EtcdError::Tls { .. }
+                | EtcdError::Broken { .. } => Cause::Unreachable,
                 EtcdError::Deadline { .. } | EtcdError::NoQuorum { .. } | EtcdError::Stalled { .. } => Cause::Late,
                 EtcdError::TooLarge { .. }
                 | EtcdError::Malformed { .. }
@@ -476,6 +459,4 @@ impl Requester {
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{FinalStats as Seen, Reporter as Teller};
+crate::units::renamed!(self: FinalStats as Seen, Reporter as Teller);

@@ -41,12 +41,6 @@ impl Quiet {
         }
         away
     }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `suspend`"]
-    pub async fn keep_away(&self) -> Away {
-        self.suspend().await
-    }
 }
 
 /// A guard that keeps the probe suspended.

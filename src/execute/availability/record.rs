@@ -8,10 +8,9 @@ use crate::execute::availability::histogram::Histogram;
 use crate::execute::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
 use crate::execute::availability::{Answers, Causes, Measured, Strip};
 use crate::execute::event::MemberStrip;
+use crate::execute::prelude::*;
 use crate::execute::wait::millis;
-use crate::plan::model::StepId;
 use crate::spec::model::Probe;
-use crate::units::MemberName;
 
 /// Time is recorded many times a second, so a longer gap than this means that the controller was suspended and sent no
 /// requests.
@@ -138,12 +137,6 @@ impl Record {
         self.step = Some(step);
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `enter_step`"]
-    pub fn turn_to(&mut self, step: StepId) {
-        self.enter_step(step)
-    }
-
     /// Measures only these members from now on.
     pub(super) fn restrict_to(&mut self, voters: &[MemberName]) {
         for (name, member) in &mut self.members {
@@ -177,12 +170,6 @@ impl Record {
             member.last = member.last.max(Some(now));
             member.took = Some(took);
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `record_attempt`"]
-    pub fn tried(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
-        self.record_attempt(name, outcome, took, now)
     }
 
     /// Advances the time, which extends ongoing stalls. Call it many times a second.

@@ -4,17 +4,16 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::execute::ExecuteError;
 use crate::execute::clock::Clock;
 use crate::execute::environment::MemberHandle;
 use crate::execute::member;
-use crate::execute::observer::Observer;
-use crate::journal::{Detail, EffectResult, FailureCause};
-use crate::plan::model::{Action, CreateAction, Step};
+use crate::execute::prelude::*;
+use crate::journal::FailureCause;
+use crate::plan::model::CreateAction;
 use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
-use crate::units::{MemberName, one_line};
+use crate::units::one_line;
 
-use super::{NONE_CAME_UP, Performer, done};
+use super::NONE_CAME_UP;
 
 /// How long newly created members are watched before the gates take over.
 const CREATED_START_WATCH: Duration = Duration::from_millis(300);
@@ -23,7 +22,7 @@ const CREATED_START_WATCH: Duration = Duration::from_millis(300);
 const MAX_SHUTDOWN_TIME: Duration = Duration::from_secs(15);
 
 impl Performer<'_> {
-    pub(super) async fn create(&self, action: &CreateAction) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn create(&self, action: &CreateAction) -> Performed {
         let member = self.world.member(&action.member)?;
         // The certificates come first, so that a member that exists can always be started.
         let is_provisioned = action.spec.joins && member.facts.is_none() && self.plan.tries(&action.member);
@@ -37,13 +36,9 @@ impl Performer<'_> {
     }
 
     /// Starts the members in parallel, because the members of a new cluster wait for each other.
-    pub(super) async fn start_together(
-        &self,
-        step: &Step,
-        observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn start_together(&self, step: &Step, observer: &mut Observer<'_>) -> Performed {
         let Action::StartTogether { members } = &step.action else {
-            return Err(ExecuteError::WrongStep { step: step.id });
+            return Err(step.mismatch());
         };
         for name in members {
             observer.forget(name);

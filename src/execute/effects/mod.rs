@@ -10,29 +10,20 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
-use crate::execute::ExecuteError;
 use crate::execute::clock::TaskHandle;
-use crate::execute::compare;
-use crate::execute::defrag;
-use crate::execute::downgrade;
-use crate::execute::environment::Environment;
-use crate::execute::event::Event;
 use crate::execute::logs::Logs;
-use crate::execute::member;
-use crate::execute::observer::Observer;
-use crate::execute::readd;
-use crate::execute::replace;
-use crate::execute::restore;
+use crate::execute::membership::readd::Readd;
+use crate::execute::prelude::*;
 use crate::execute::rollback::roll_back;
-use crate::execute::settings;
-use crate::execute::take_backup;
 use crate::execute::wait::millis;
-use crate::execute::{first_write, raft_snapshots, v2_keys};
-use crate::journal::{Detail, Effect, EffectResult};
-use crate::plan::model::{Action, MemberAction, Operation, Plan, Step, StepId};
+use crate::execute::{
+    compare, data_swap, defrag, downgrade, first_write, member, raft_snapshots, restore, settings, take_backup, v2_keys,
+};
+use crate::journal::Effect;
+use crate::plan::model::Operation;
 use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
 use crate::state::stamp_of;
-use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
+use crate::units::one_line;
 
 /// The prefix of the error when all members exited as they were started, so that none has served.
 pub const NONE_CAME_UP: &str = "no member came up: ";
@@ -132,16 +123,19 @@ impl<'a> Performer<'a> {
         }
     }
 
-    /// Removes the binaries that were staged for members whose turn never came. Call it at the end of a run.
+    /// Removes the binaries and settings files that were staged for members whose turn never came. Call it at the end of a
+    /// run.
     pub async fn clean_up(&mut self) {
         for name in std::mem::take(&mut self.prepared).into_keys() {
             let Ok(member) = self.world.member(&name) else { continue };
             if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
-                self.notice(format!(
-                    "cannot remove the new binary that was staged next to {}: {error}",
-                    member.site.binary,
-                    error = error.with_inline_hints()
-                ));
+                let (binary, error) = (&member.site.binary, error.with_inline_hints());
+                self.notice(format!("cannot remove the new binary that was staged next to {binary}: {error}"));
+            }
+            for edit in settings::changes(self.plan, &name).flat_map(|change| &change.files) {
+                if let Err(error) = member.host.discard_settings(edit).await {
+                    self.notice(format!("cannot remove the staged {}: {}", edit.path, error.with_inline_hints()));
+                }
             }
         }
     }
@@ -160,7 +154,7 @@ impl<'a> Performer<'a> {
                 (Action::Certificates(action), Some(files)) => {
                     files.apply(self.run, action).await.map(|()| done(Detail::Nothing))
                 }
-                _ => Err(ExecuteError::WrongStep { step: step.id }),
+                _ => Err(step.mismatch()),
             },
             Effect::DisarmNoSpace => defrag::disarm(self, step).await,
             Effect::Operate { member, operation: Operation::HandOver { how } }
@@ -182,28 +176,28 @@ impl<'a> Performer<'a> {
             Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
             Effect::EnableDowngrade => downgrade::enable(self, step).await,
             Effect::CancelDowngrade => downgrade::cancel(self, step).await,
-            Effect::ReadyData => replace::stage_all_data(self, step).await,
+            Effect::ReadyData => data_swap::stage_all_data(self, step).await,
             Effect::AssembleData => restore::assemble_all(self, step).await,
             Effect::LayRestored => restore::stage_all(self, step).await,
             Effect::CompareRestored => restore::compare(self, step).await,
-            Effect::StopAll => replace::stop_all(self, step, observer).await,
-            Effect::MarkReplacement => replace::mark(self, step).await,
-            Effect::ReplaceData { .. } => replace::replace(self, step).await,
-            Effect::ReplaceBinary { .. } => replace::replace_binary(self, step, observer).await,
-            Effect::EndReplacement => replace::end(self, step).await,
+            Effect::StopAll => data_swap::stop_all(self, step, observer).await,
+            Effect::MarkReplacement => data_swap::mark(self, step).await,
+            Effect::ReplaceData { .. } => data_swap::replace(self, step).await,
+            Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, step, observer).await,
+            Effect::EndReplacement => data_swap::end(self, step).await,
             Effect::Operate { operation, .. } => match &step.action {
                 Action::Member(action) => self.operate(step.id, action, operation, observer).await,
-                _ => Err(ExecuteError::WrongStep { step: step.id }),
+                _ => Err(step.mismatch()),
             },
             Effect::Create { .. } => match &step.action {
                 Action::CreateMember(action) => self.create(action).await,
-                _ => Err(ExecuteError::WrongStep { step: step.id }),
+                _ => Err(step.mismatch()),
             },
             Effect::StartTogether => self.start_together(step, observer).await,
             Effect::Membership { operation, .. } => super::membership::perform(self, step, *operation, observer).await,
             Effect::PutBack { .. } => match &step.action {
                 Action::Member(action) => roll_back(self, action, observer).await,
-                _ => Err(ExecuteError::WrongStep { step: step.id }),
+                _ => Err(step.mismatch()),
             },
         };
         result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()))
@@ -250,7 +244,7 @@ impl<'a> Performer<'a> {
         action: &MemberAction,
         operation: &Operation,
         observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
+    ) -> Performed {
         self.world.member(&action.member)?.host.be_ready();
         match operation {
             Operation::HandOver { how } => member::transfer_leadership(self, &action.member, *how, observer).await,
@@ -259,13 +253,16 @@ impl<'a> Performer<'a> {
             Operation::SwapBinary => member::swap(self, action, observer).await,
             Operation::RewriteSettings => settings::rewrite(self, action).await,
             Operation::Start { timeout } => member::start_member(self, action, *timeout, observer).await,
-            Operation::LeaveCluster => readd::leave(self, action, observer).await,
-            Operation::JoinCluster => readd::join(self, action, observer).await,
-            Operation::SetDataAside => readd::set_aside(self, action).await,
-            Operation::StartJoining { timeout } => readd::start(self, action, *timeout, observer).await,
+            Operation::LeaveCluster => Readd::new(self, action)?.leave(observer).await,
+            Operation::JoinCluster => Readd::new(self, action)?.join(observer).await,
+            Operation::SetDataAside => Readd::new(self, action)?.set_aside().await,
+            Operation::StartJoining { .. } => Readd::new(self, action)?.start(observer).await,
         }
     }
 }
+
+/// The result of an effect. An error becomes a failed result in the journal.
+pub(super) type Performed = Result<EffectResult, ExecuteError>;
 
 pub(super) fn done(detail: Detail) -> EffectResult {
     EffectResult::Done { detail }

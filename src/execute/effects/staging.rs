@@ -4,21 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 
-use crate::execute::ExecuteError;
-use crate::execute::event::Event;
 use crate::execute::pending::PendingResponses;
+use crate::execute::prelude::*;
 use crate::execute::settings;
-use crate::execute::wait::millis;
 use crate::execute::world::pin;
+use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::host::{Sent, TRANSFER_STALL};
-use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{OptionFact, OptionSource};
-use crate::plan::model::{Action, Step};
 use crate::runtime::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged};
-use crate::units::{Bytes, MemberName, Version};
-
-use super::{Performer, done};
 
 /// When the digest of a binary was verified before its preflight check. A binary from an earlier run may have changed
 /// since, and is not run if it has.
@@ -29,9 +22,9 @@ enum Checked {
 }
 
 impl Performer<'_> {
-    pub(super) async fn stage(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn stage(&mut self, step: &Step) -> Performed {
         let Action::Stage { version, members, folder: dir, programs } = &step.action else {
-            return Err(ExecuteError::WrongStep { step: step.id });
+            return Err(step.mismatch());
         };
         // Several members may share a host, which is staged only once.
         let mut hosts: BTreeMap<String, Vec<&MemberName>> = BTreeMap::new();
@@ -110,22 +103,14 @@ impl Performer<'_> {
             sent.insert(program.to_owned(), bytes.0);
             let done = Bytes(sent.values().sum());
             let what = format!("etcd {version} to {name}");
-            (self.events)(Event::Progress {
-                step: step.id,
-                member: Some(name.clone()),
-                what,
-                done,
-                total: Some(total),
-                bound_ms: None,
-                stall_ms: Some(millis(TRANSFER_STALL)),
-            });
+            (self.events)(Event::transfer((step.id, Some(name)), what, (done, Some(total)), Some(TRANSFER_STALL)));
         };
         Ok(member.runtime.installer().stage(remote_dir, version, &programs, &progress).await?)
     }
 
-    pub(super) async fn preflight(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn preflight(&mut self, step: &Step) -> Performed {
         let Action::Preflight { version, members } = &step.action else {
-            return Err(ExecuteError::WrongStep { step: step.id });
+            return Err(step.mismatch());
         };
         let preflighted = std::mem::take(&mut self.preflighted);
         let pending_members = members.iter().filter(|name| !preflighted.contains_key(*name));

@@ -2,7 +2,7 @@
 
 use super::{Engine, Failure, can_roll_back};
 use crate::execute::manual_recovery;
-use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId};
+use crate::plan::model::{Action, Gate, ReplacementKind, Step, StepId};
 use crate::units::{MemberName, Span};
 
 impl Engine<'_> {
@@ -22,7 +22,7 @@ impl Engine<'_> {
                 self.command()
             ),
         ];
-        if self.plan.kind == Kind::Upgrade {
+        if self.plan.kind.upgrades() {
             let only_options = self.plan.summary.from.as_ref() == Some(&self.plan.summary.to);
             todo.push(if only_options {
                 "to roll back instead, declare the previous options and apply".to_owned()
@@ -35,7 +35,7 @@ impl Engine<'_> {
 
     /// Describes the state of a downgrade that ends partway. The downgrade stays enabled in etcd.
     pub(super) fn downgrade_hint(&self, id: StepId) -> Option<String> {
-        let from = self.plan.summary.from.as_ref().filter(|_| self.plan.kind == Kind::Downgrade)?;
+        let from = self.plan.summary.from.as_ref().filter(|_| self.plan.kind.downgrades())?;
         let to = self.plan.summary.to.minor();
         // Without the Downgrade API, an option lets members accept the cluster version, so there is nothing to cancel.
         let uses_downgrade_api =

@@ -12,16 +12,15 @@ use crate::backup::{
     Assembled, Assembly, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens, V2Part, V3Compare,
     V3Part, assemble, packed_set, removed_members,
 };
-use crate::execute::ExecuteError;
 use crate::execute::environment::{Backups, OpenBackup, StoredBackup};
+use crate::execute::prelude::*;
 use crate::execute::world::{RestoreWorld, World, pin};
-use crate::journal::Detail;
 use crate::knowledge::Feature;
 use crate::observe::login;
 use crate::plan::layout;
-use crate::plan::model::{BackupAction, Kind, Plan, RestoreAction};
+use crate::plan::model::{BackupAction, RestoreAction};
 use crate::spec::model::Verify;
-use crate::units::{ClusterId, Hinted, MemberId, MemberName, Version};
+use crate::units::ClusterId;
 
 /// For finding a follower to compare a backup with. After that, the backup's source is used.
 const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
@@ -44,8 +43,7 @@ impl Backups for World {
             dir: &self.cluster.backup.dir,
             keep: self.cluster.backup.keep,
             needed: &self.needed_backups,
-            before: Some(&plan.summary.to)
-                .filter(|_| !matches!(plan.kind, Kind::Backup | Kind::Restart | Kind::Defrag | Kind::Certificates)),
+            before: Some(&plan.summary.to).filter(|_| !plan.kind.only_reads() && !plan.kind.is_maintenance()),
             verify: action.verify,
             source: Source {
                 name: &action.member,

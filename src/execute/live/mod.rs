@@ -10,21 +10,19 @@ use futures_util::future::LocalBoxFuture;
 use tonic::async_trait;
 
 use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
+use crate::execute::StopSignal;
 use crate::execute::availability::probe::{self, Watcher};
 use crate::execute::availability::{Answers, Stalled};
 use crate::execute::clock::SystemClock;
 use crate::execute::driver::{RunRecords, drive};
-use crate::execute::environment::{AvailabilityProbe, Environment, Events, JournalWriter, MemberHandle, Observer};
-use crate::execute::event::Event;
+use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter, MemberHandle, Observer};
+use crate::execute::prelude::*;
 use crate::execute::world::{MemberWorld, World};
-use crate::execute::{ExecuteError, StopSignal};
+use crate::facts::inventory::{EtcdFacts, Observed};
 use crate::journal::{Ending, Entry, Line};
-use crate::observe::inventory::{EtcdFacts, Observed};
 use crate::observe::{QuickOptions, quick};
-use crate::plan::model::{Plan, StepId};
 use crate::runtime::member_runtime;
 use crate::state::{JournalFile, Run, StateError};
-use crate::units::MemberName;
 
 /// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]

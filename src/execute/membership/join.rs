@@ -4,25 +4,21 @@ use std::time::Duration;
 
 use futures_util::future::join;
 
-use super::{POLL_INTERVAL, Task};
+use super::{POLL_INTERVAL, Task, blocked_by};
 use crate::etcd::MemberRequest;
-use crate::execute::effects::done;
-use crate::execute::event::Event;
-use crate::execute::gates::{GateObservation, judge};
 use crate::execute::member::{describe_death, with_fatal_message};
-use crate::execute::observer::Observer;
-use crate::execute::{ExecuteError, nudge};
-use crate::journal::{Detail, EffectResult};
+use crate::execute::nudge;
+use crate::execute::prelude::*;
+use crate::facts::inventory::ListedMember;
 use crate::knowledge::peer_error;
-use crate::observe::inventory::ListedMember;
-use crate::plan::model::{Gate, Joining, Kind};
-use crate::runtime::{Digest, LogCursor, MemberNow, StartOutcome, Trial, TrialOutcome};
+use crate::plan::model::Joining;
+use crate::runtime::{Digest, LogCursor, MemberNow, RuntimeError, StartOutcome, Trial, TrialOutcome};
 
 /// The number of log lines that are shown if a start fails.
 const LOG_LINES: u32 = 20;
 
 impl Task<'_, '_> {
-    pub(super) async fn trial(&self, trial: &Trial, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn trial(&self, trial: &Trial, observer: &mut Observer<'_>) -> Performed {
         let (member, name, performer) = (self.member()?, self.name, self.performer);
         let (timeout, create) = (performer.world.cluster.rollout.ready_timeout, performer.plan.creation_of(name));
         let creates = create.filter(|_| trial.program.is_some() && member.facts.is_none());
@@ -36,7 +32,7 @@ impl Task<'_, '_> {
             },
             TrialOutcome::Exited { log } => (with_fatal_message(format!("{name} exits in a trial start"), &log), log),
             TrialOutcome::TimedOut { log } => (format!("{name} does not serve within {timeout} of a trial start"), log),
-            TrialOutcome::NotIsolated => return Err(ExecuteError::WrongStep { step: self.step.id }),
+            TrialOutcome::NotIsolated => return Err(self.step.mismatch()),
         };
         let mut todo = vec![format!("fix that on the host of {name}, which was not added")];
         // A service that was created for it must not start at the next boot.
@@ -45,7 +41,7 @@ impl Task<'_, '_> {
         } else {
             todo[0] = format!("fix that on the host of {name}; no member was changed");
         }
-        if performer.plan.kind == Kind::Recover {
+        if performer.plan.kind.recovers() {
             todo.push(format!("or, to recover without {name} for now, set state = \"absent\" in its block"));
         }
         Ok(EffectResult::Failed { reason, log, todo, cause: None })
@@ -71,20 +67,22 @@ impl Task<'_, '_> {
     }
 
     /// Returns the member's entry in the list of any peer.
-    fn entry<'o>(&self, joining: &Joining, observation: &'o GateObservation) -> Option<&'o ListedMember> {
-        self.peers().iter().find_map(|peer| find(&observation.members.get(peer)?.known()?.members, joining))
+    pub(super) fn entry<'o>(&self, peer_urls: &[String], observation: &'o GateObservation) -> Option<&'o ListedMember> {
+        self.peers.iter().find_map(|peer| find(&observation.members.get(peer)?.known()?.members, peer_urls))
     }
 
+    /// Adds the member unless it is listed, and waits until every peer lists it.
     pub(super) async fn add(
         &self,
-        joining: &Joining,
+        (peer_urls, as_learner): (&[String], bool),
+        gates: &[Gate],
         observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
-        let request = MemberRequest::Add { peer_urls: &joining.peer_urls, as_learner: joining.as_learner };
-        let is_listed = |list: &[ListedMember]| find(list, joining).is_some();
-        let observation = self.change_list(request, &self.step.before, is_listed, observer).await?;
+    ) -> Performed {
+        let is_listed = |list: &[ListedMember]| find(list, peer_urls).is_some();
+        let observation =
+            self.change_list(MemberRequest::Add { peer_urls, as_learner }, gates, is_listed, observer).await?;
         // Only a member that has never started may start without data.
-        match self.entry(joining, &observation) {
+        match self.entry(peer_urls, &observation) {
             Some(entry) if entry.name.is_empty() => Ok(done(Detail::JoinedCluster { id: entry.id })),
             _ => Ok(EffectResult::Refused {
                 reason: format!("a member with the peer URL of {} was added and started outside this run", self.name),
@@ -93,11 +91,7 @@ impl Task<'_, '_> {
         }
     }
 
-    pub(super) async fn start(
-        &self,
-        joining: &Joining,
-        observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn start(&self, joining: &Joining, observer: &mut Observer<'_>) -> Performed {
         let runtime = &self.member()?.runtime;
         if !joining.first_start.is_empty() {
             let first = self.start_with(&joining.first_start).await?;
@@ -112,11 +106,9 @@ impl Task<'_, '_> {
             // The restart shows that its config file works, while the cluster does not depend on it yet.
             if !joining.as_learner {
                 // It already votes, so it is stopped only while all others are healthy.
-                let obstacle = |observation: &GateObservation| {
-                    let judgement = judge(&self.step.after, observation, Duration::MAX);
-                    (!judgement.passes()).then(|| judgement.waiting.join("; "))
-                };
-                if let Err((reasons, waited)) = self.wait_for(obstacle, observer).await {
+                let obstacle = |observation: &GateObservation| blocked_by(&self.step.after, observation, Duration::MAX);
+                if let Err(ExecuteError::OthersUnwell { reasons, waited, .. }) = self.wait_for(obstacle, observer).await
+                {
                     let reason = format!("{} was not restarted: {reasons}, after {waited:.0?}", self.name);
                     return Ok(EffectResult::failed(&reason, Vec::new()));
                 }
@@ -128,16 +120,26 @@ impl Task<'_, '_> {
     }
 
     /// Starts the member and waits until it responds, which it does only after it has applied the log up to its start.
-    pub(super) async fn start_with(&self, arguments: &[String]) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn start_with(&self, arguments: &[String]) -> Performed {
+        let member = self.member()?;
+        let watch = member.runtime.start_watch(self.performer.world.cluster.rollout.ready_timeout.duration());
+        let launch = match arguments {
+            [] => member.runtime.start(watch),
+            arguments => member.runtime.start_retired(arguments, watch),
+        };
+        self.start_until(launch, async || member.client.version().await.is_ok()).await
+    }
+
+    /// Awaits the launch of the member, and then until it `is_ready`.
+    pub(super) async fn start_until(
+        &self,
+        launch: impl Future<Output = Result<StartOutcome, RuntimeError>>,
+        mut is_ready: impl AsyncFnMut() -> bool,
+    ) -> Performed {
         let (member, world) = (self.member()?, self.performer.world);
         let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
         (self.performer.events)(Event::slow_operation(self.step.id, format!("starting {}", self.name), Some(timeout)));
         let start = async {
-            let watch = member.runtime.start_watch(timeout);
-            let launch = match arguments {
-                [] => member.runtime.start(watch),
-                arguments => member.runtime.start_retired(arguments, watch),
-            };
             let (cursor, outcome) = join(member.runtime.log_cursor(), launch).await;
             let pid = match outcome? {
                 StartOutcome::Running(process) => process.pid,
@@ -146,7 +148,7 @@ impl Task<'_, '_> {
                 }
             };
             let mut process = None;
-            while member.client.version().await.is_err() {
+            while !is_ready().await {
                 let has_exited = self.has_exited(&mut process).await?;
                 if has_exited || started.elapsed() > timeout {
                     return self.not_serving(has_exited, started.elapsed(), cursor.ok()).await;
@@ -167,12 +169,7 @@ impl Task<'_, '_> {
     }
 
     /// Returns the failure of a member that was started, with what it has logged since `cursor`.
-    pub(super) async fn not_serving(
-        &self,
-        has_exited: bool,
-        waited: Duration,
-        cursor: Option<LogCursor>,
-    ) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn not_serving(&self, has_exited: bool, waited: Duration, cursor: Option<LogCursor>) -> Performed {
         let (name, runtime) = (self.name, &self.member()?.runtime);
         let log = match cursor {
             Some(cursor) => runtime.log_lines_since(&cursor, LOG_LINES).await.map(|log| log.lines).unwrap_or_default(),
@@ -185,11 +182,7 @@ impl Task<'_, '_> {
         Ok(EffectResult::Failed { reason, log, todo: Vec::new(), cause: None })
     }
 
-    pub(super) async fn promote(
-        &self,
-        joining: &Joining,
-        observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn promote(&self, joining: &Joining, observer: &mut Observer<'_>) -> Performed {
         let world = self.performer.world;
         let (started, within) = (world.clock.stopwatch(), world.cluster.rollout.catch_up_timeout);
         let what = format!("waiting for {} to catch up", self.name);
@@ -198,7 +191,9 @@ impl Task<'_, '_> {
         let id = loop {
             let observation = observer.observation(&[], false).await;
             let is_ready = self.has_caught_up(&observation).await?;
-            if let Some(entry) = self.entry(joining, &observation).filter(|entry| is_ready && !entry.name.is_empty()) {
+            if let Some(entry) =
+                self.entry(&joining.peer_urls, &observation).filter(|entry| is_ready && !entry.name.is_empty())
+            {
                 break entry.id;
             }
             let has_exited = self.has_exited(&mut process).await?;
@@ -239,21 +234,15 @@ impl Task<'_, '_> {
     async fn undo(&self, joining: &Joining, observer: &mut Observer<'_>) -> Result<Option<Vec<String>>, ExecuteError> {
         // Without a member list, the member would seem to have been removed already.
         let obstacle = |observation: &GateObservation| {
-            let has_list = observation.responding().any(|(name, _)| self.peers().contains(name));
+            let has_list = observation.responding().any(|(name, _)| self.peers.contains(name));
             (!has_list).then(|| "no other voter responds".to_owned())
         };
-        let observation = self.wait_for(obstacle, observer).await;
-        let observation = observation.map_err(|(reasons, waited)| ExecuteError::OthersUnwell {
-            member: self.name.clone(),
-            reasons,
-            waited,
-        })?;
-        match self.entry(joining, &observation) {
+        let observation = self.wait_for(obstacle, observer).await?;
+        match self.entry(&joining.peer_urls, &observation) {
             Some(entry) if joining.as_learner && !entry.is_learner => return Ok(None),
             Some(entry) => {
                 // The gate of a learner still applies, and keeps it from being removed if a promotion arrives late.
-                let within = self.performer.world.cluster.rollout.gate_timeout;
-                let serving = [Gate::Serving { members: self.peers().to_vec(), within }];
+                let serving = self.peers_serve();
                 let gates = if joining.as_learner { self.step.before.as_slice() } else { serving.as_slice() };
                 self.remove(entry.id, gates, observer).await?;
             }
@@ -263,6 +252,6 @@ impl Task<'_, '_> {
     }
 }
 
-fn find<'l>(list: &'l [ListedMember], joining: &Joining) -> Option<&'l ListedMember> {
-    list.iter().find(|listed| listed.peer_urls.iter().any(|url| joining.peer_urls.contains(url)))
+pub(super) fn find<'l>(list: &'l [ListedMember], peer_urls: &[String]) -> Option<&'l ListedMember> {
+    list.iter().find(|listed| listed.peer_urls.iter().any(|url| peer_urls.contains(url)))
 }

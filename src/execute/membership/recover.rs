@@ -3,17 +3,13 @@
 
 use super::{POLL_INTERVAL, Task};
 use crate::etcd::MemberRequest;
-use crate::execute::ExecuteError;
-use crate::execute::effects::{done, skipped};
-use crate::execute::event::Event;
 use crate::execute::member::{copy_timeout, describe_death};
-use crate::execute::observer::Observer;
-use crate::journal::{Detail, EffectResult, FailureCause};
-use crate::observe::inventory::{Alarm, EtcdFacts};
+use crate::execute::prelude::*;
+use crate::facts::inventory::{Alarm, EtcdFacts};
+use crate::journal::FailureCause;
 use crate::plan::model::{MembershipChange, Suspension};
 use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
 use crate::spec::listed;
-use crate::units::{Bytes, MemberId, MemberName};
 
 /// How a forced start ended.
 enum Forced {
@@ -26,7 +22,7 @@ enum Forced {
 
 impl Task<'_, '_> {
     /// Stops the member. The survivor is the first, and is left running if quorum has returned since the plan was made.
-    pub(super) async fn suspend(&self, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn suspend(&self, observer: &mut Observer<'_>) -> Performed {
         let started = self.performer.world.clock.stopwatch();
         if !self.is_survivor(self.name) {
             self.member()?.runtime.disable().await?;
@@ -42,7 +38,7 @@ impl Task<'_, '_> {
         self.performer.plan.survivor().is_some_and(|(survivor, _)| survivor == name)
     }
 
-    pub(super) async fn copy_data(&self, size: Bytes) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn copy_data(&self, size: Bytes) -> Performed {
         let (member, performer) = (self.member()?, self.performer);
         let basis = &performer.plan.basis;
         let own = basis.members.get(self.name);
@@ -66,11 +62,7 @@ impl Task<'_, '_> {
     }
 
     /// Starts the member with `arguments`. Whatever happens, its next start is without them.
-    pub(super) async fn force(
-        &self,
-        arguments: &[String],
-        observer: &mut Observer<'_>,
-    ) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn force(&self, arguments: &[String], observer: &mut Observer<'_>) -> Performed {
         let forced = self.start_alone(arguments, observer).await;
         let ended = self.member()?.runtime.end_joining().await;
         let forced = forced?;
@@ -220,7 +212,7 @@ impl Task<'_, '_> {
     }
 
     /// Restarts the member with its own configuration, so that not even its process keeps the option.
-    pub(super) async fn restart(&self, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn restart(&self, observer: &mut Observer<'_>) -> Performed {
         // An earlier run may have disabled it.
         self.member()?.runtime.enable().await?;
         self.stop(observer).await?;
@@ -228,7 +220,7 @@ impl Task<'_, '_> {
     }
 
     /// Brings back what `run` has moved aside. The member stays stopped and disabled.
-    pub(super) async fn move_back(&self, run: &str, observer: &mut Observer<'_>) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn move_back(&self, run: &str, observer: &mut Observer<'_>) -> Performed {
         let member = self.member()?;
         if member.facts.is_some() {
             member.runtime.disable().await?;
@@ -240,7 +232,7 @@ impl Task<'_, '_> {
     }
 
     /// Disarms the CORRUPT alarms of these members, which have left. etcd keeps an alarm when its member is removed.
-    pub(super) async fn disarm_corrupt(&self, members: &[MemberId]) -> Result<EffectResult, ExecuteError> {
+    pub(super) async fn disarm_corrupt(&self, members: &[MemberId]) -> Performed {
         let mut alarms = self.member()?.client.alarms().await?;
         alarms.retain(|alarm| alarm.kind == Alarm::CORRUPT && members.contains(&alarm.member));
         for alarm in &alarms {

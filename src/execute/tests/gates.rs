@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::execute::gates::{GateObservation, Judgement, judge, rollback_blocker};
-use crate::execute::readd::is_cluster_version_pinned;
-use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, ListedMembers, Observed};
+use crate::execute::membership::readd::is_cluster_version_pinned;
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, ListedMembers, Observed};
 use crate::plan::model::{
     BinaryChange, Gate, MemberAction, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase, Role,
 };

@@ -1,7 +1,7 @@
 //! Inventories and variable files in YAML, and the JSON that `ansible-inventory --list` prints.
 
 use super::{AnsibleInventory, EXPORT_HINT, InventoryError, Variable, Variables};
-use crate::spec::yaml::{self, Kind, Node, Tag};
+use crate::yaml::{self, Kind, Node, Scalar, Tag};
 
 impl From<yaml::Error> for InventoryError {
     fn from(error: yaml::Error) -> Self {
@@ -70,7 +70,7 @@ fn add_group(inventory: &mut AnsibleInventory, name: &str, group: &Node) -> Resu
 
 fn text_of(node: &Node) -> Option<&str> {
     match &node.kind {
-        Kind::Scalar { text, .. } if !node.is_null() => Some(text),
+        Kind::Scalar(Scalar { text, .. }) if !node.is_null() => Some(text),
         _ => None,
     }
 }

@@ -8,9 +8,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use time::macros::datetime;
 
+use crate::facts::inventory::HostFacts;
 use crate::knowledge::Knowledge;
 use crate::observe::facts;
-use crate::observe::inventory::HostFacts;
 use crate::observe::member::{self, Declared, Kind};
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records;

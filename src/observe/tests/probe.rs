@@ -4,8 +4,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::observe::environment_file;
-use crate::observe::inventory::Device;
+use crate::facts::inventory::Device;
+use crate::formats::environment_file;
 use crate::observe::probe::SCRIPT;
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records;

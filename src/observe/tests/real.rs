@@ -8,9 +8,9 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::etcd::testing::{eventually, free_port, release};
+use crate::facts::inventory::{Observed, OptionSource};
 use crate::host::Host;
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Observed, OptionSource};
 use crate::observe::{
     FileCache, Observation, ObserveOptions, QuickOptions, combine_observations, observe_member, quick,
 };
@@ -317,7 +317,7 @@ async fn check_file_cache(lab: &mut Lab, before: &Observation) {
     let again = observe(&lab.cluster, &lab.hosts().await, &lab.options()).await;
     lab.seen_files = FileCache::default();
     for (earlier, now) in before.inventory.members.iter().zip(&again.inventory.members) {
-        let binary = |view: &crate::observe::inventory::MemberView| {
+        let binary = |view: &crate::facts::inventory::MemberView| {
             let host = view.host.known().unwrap();
             let process = host.processes.iter().find(|process| process.is_declared_member).unwrap();
             let file = host.member.as_ref().unwrap().binary.clone();

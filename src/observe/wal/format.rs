@@ -4,7 +4,8 @@
 use crc_fast::CrcAlgorithm;
 use prost::Message as _;
 
-use crate::observe::inventory::V2Entries;
+use crate::facts::inventory::V2Entries;
+use crate::facts::log_end::LogEnd;
 use crate::units::{ClusterId, MemberId, RaftIndex};
 
 const METADATA_RECORD: i64 = 1;
@@ -164,16 +165,6 @@ fn read_records(pending: &mut Vec<u8>, bytes: &[u8], mut each: impl FnMut(&Recor
             Frame::End | Frame::Invalid => return Progress::FileDone,
         }
     }
-}
-
-/// Whose log a WAL is, and how far it has got.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LogEnd {
-    pub member_id: MemberId,
-    pub cluster_id: ClusterId,
-    /// The last entry that the WAL records as committed.
-    pub commit: RaftIndex,
-    pub last: RaftIndex,
 }
 
 /// Finds the [`LogEnd`] in the newest file of a WAL.

@@ -2,16 +2,15 @@
 
 use super::Observed;
 use super::needs::Needs;
-use crate::observe::tls_files::{Side, TlsFile};
+use crate::facts::tls_files::{Side, TlsFile};
 use crate::pki::Certificate;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 
 /// Checks that a member has files that can be renewed.
 pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings) {
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: &str| {
-        let text = RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() };
-        findings.refuse(rule, Some(needs.member.view), text, None);
+        let text = Finding { observed: seen, expected: must, hint: fix };
+        findings.rule(rule).member(needs.member.view).refuse(text);
     };
     if needs.own_files().next().is_none() {
         refuse(
@@ -91,12 +90,12 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findi
                 "clients with a certificate from {} will be rejected. To keep them, list it in `trust`",
                 ca.label()
             );
-            findings.warn(PlanRule::CaRotation, None, text, None);
+            findings.rule(PlanRule::CaRotation).warn(text);
             continue;
         };
         let seen = format!("the CA that signed {user} ({}) is neither in ca_cert nor in trust", ca.label());
         let must = "a CA must stay trusted until its certificates are replaced".to_owned();
-        findings.refuse(PlanRule::CaRotation, None, RefusalText { seen, must, fix }, None);
+        findings.rule(PlanRule::CaRotation).refuse(Finding { observed: seen, expected: must, hint: fix });
     }
 }
 
@@ -107,12 +106,11 @@ pub fn distinguishable(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mu
         let bundle = &observed.bundle(file);
         let looks_loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(bundle)) == Some(true);
         if let Some(new) = bundle.iter().find(|ca| looks_loaded && !file.content.contains(ca)) {
-            let text = RefusalText {
-                seen: format!("{} would replace a CA with the same subject", new.label()),
-                must: "adding one and removing the other take separate passes".to_owned(),
-                fix: "keep the old CA in `trust` for this apply, and remove it afterwards".to_owned(),
-            };
-            findings.refuse(PlanRule::CaRotation, None, text, None);
+            findings.rule(PlanRule::CaRotation).refuse(Finding {
+                observed: format!("{} would replace a CA with the same subject", new.label()),
+                expected: "adding one and removing the other take separate passes",
+                hint: "keep the old CA in `trust` for this apply, and remove it afterwards",
+            });
         }
     }
 }

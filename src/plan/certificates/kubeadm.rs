@@ -2,14 +2,12 @@
 
 use super::needs::{Needs, renewal_reason};
 use super::{Observed, step};
-use crate::observe::inventory::CaKeyState;
-use crate::observe::kubeadm::KubeadmPaths;
-use crate::observe::tls_files::Side;
+use crate::facts::inventory::CaKeyState;
+use crate::facts::kubeadm::KubeadmPaths;
+use crate::facts::tls_files::Side;
 use crate::pki::Certificate;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::model::{CertificateChange, CertificateFile, Step};
-use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
+use crate::plan::model::{CertificateChange, CertificateFile};
+use crate::plan::prelude::*;
 
 /// kubeadm's files on one member's host.
 pub(crate) struct KubeadmFiles {
@@ -69,12 +67,11 @@ pub fn renew_clients(observed: &Observed<'_>, all: &[Needs<'_>]) -> Option<Step>
 /// Refuses `update_kubeadm` where it could do nothing.
 pub fn check_applies(observed: &Observed<'_>, findings: &mut Findings) {
     if observed.policy.update_kubeadm && observed.kubeadm.is_empty() && !observed.files.is_empty() {
-        let text = RefusalText {
-            seen: "update_kubeadm is set, but kubeadm has set up none of the members".to_owned(),
-            must: "it applies to static pods from kubeadm whose trusted-ca-file is etcd/ca.crt".to_owned(),
-            fix: "remove update_kubeadm from the `certificates` block".to_owned(),
-        };
-        findings.refuse(PlanRule::CertificatesManaged, None, text, None);
+        findings.rule(PlanRule::CertificatesManaged).refuse(Finding {
+            observed: "update_kubeadm is set, but kubeadm has set up none of the members",
+            expected: "it applies to static pods from kubeadm whose trusted-ca-file is etcd/ca.crt",
+            hint: "remove update_kubeadm from the `certificates` block",
+        });
     }
 }
 
@@ -85,7 +82,7 @@ pub fn warn(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings)
     if members().any(|(needs, _)| needs.changes_client_ca) {
         let text =
             "kube-apiserver loads etcd's CAs only at startup: restart it on each node once ca.crt has the new CA";
-        findings.warn(PlanRule::CaRotation, None, text, None);
+        findings.rule(PlanRule::CaRotation).warn(text);
     }
     let breaks_key = |(needs, files): &(&Needs<'_>, &KubeadmFiles)| {
         let state = needs.member.host().and_then(|host| host.pod.as_ref()).map(|pod| pod.ca_key).unwrap_or_default();
@@ -100,6 +97,6 @@ pub fn warn(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings)
              certificates, set update_kubeadm = true in the `certificates` block",
             files.paths.ca_key
         );
-        findings.warn(PlanRule::KubeadmCaKey, None, text, None);
+        findings.rule(PlanRule::KubeadmCaKey).warn(text);
     }
 }

@@ -16,20 +16,13 @@ use std::collections::BTreeMap;
 
 use time::OffsetDateTime;
 
-use crate::observe::tls_files::{Side, TlsFile};
+use crate::facts::tls_files::{Side, TlsFile};
 use crate::pki::{Authorities, Authority, Certificate};
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::health;
 use crate::plan::maintenance::{self, Job};
-use crate::plan::model::{
-    Action, CertificateAction, CertificateChange, CertificateFile, Gate, Kind, Plan, Refusal, Rung, Step, StepId, Undo,
-};
-use crate::plan::rules::PlanRule;
-use crate::plan::summary::estimate;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, create};
+use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Note};
+use crate::plan::prelude::*;
 use crate::spec::model::Certificates;
-use crate::units::MemberName;
 
 pub(crate) use kubeadm::KubeadmFiles;
 use needs::Needs;
@@ -59,6 +52,7 @@ impl Observed<'_> {
 }
 
 /// What the existing members need, as far as the order of plans depends on it.
+#[derive(Default)]
 pub(crate) struct Pending {
     pub any: bool,
     pub repair: bool,
@@ -71,11 +65,11 @@ fn all_needs<'a>(input: &Input<'_>, observed: &'a Observed<'_>, survey: &Survey<
 }
 
 /// Checks that the block suits the members. A mismatch refuses every plan, because new members also get its CAs.
-pub(crate) fn check_block(input: &Input<'_>, observed: &Observed<'_>) -> Result<(), Vec<Refusal>> {
+pub(crate) fn check_block(cluster: &Cluster, observed: &Observed<'_>) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
-    separation::check(input.cluster, observed, &mut findings);
+    separation::check(cluster, observed, &mut findings);
     kubeadm::check_applies(observed, &mut findings);
-    if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
+    findings.stop_if_refused()
 }
 
 pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
@@ -103,10 +97,32 @@ fn distrusts_ca(needs: &Needs<'_>, observed: &Observed<'_>) -> bool {
     })
 }
 
-/// Returns a refusal that concerns the whole cluster.
-pub(crate) fn refusal(rule: PlanRule, seen: String, must: &str, fix: &str) -> Vec<Refusal> {
+/// Returns a warning for each CA that expires within `renew_before`.
+pub(crate) fn expiring_authorities(observed: &Observed<'_>) -> Vec<Note> {
+    let Authorities { client, peer } = observed.authorities;
+    let all = [(Side::Client, client)].into_iter().chain(peer.as_ref().map(|peer| (Side::Peer, peer)));
+    let expiring =
+        all.filter(|(_, it)| it.certificate.not_after <= observed.now + observed.policy.renew_before.duration());
+    let warning = |(side, authority): (Side, &Authority)| {
+        let expiry = authority.certificate.not_after.date();
+        let text = format!("ca_cert expires on {expiry}, and its certificates with it: rotate the CA");
+        Note::new(PlanRule::CaUsable, in_block(side, &text))
+    };
+    expiring.map(warning).collect()
+}
+
+/// Marks a text about `ca_cert`, `ca_key` or `trust` if it means those of the `peer` block.
+pub(crate) fn in_block(side: Side, text: &str) -> String {
+    if side == Side::Peer { format!("in the `peer` block, {text}") } else { text.to_owned() }
+}
+
+pub(crate) fn unusable_ca(problem: String) -> Vec<Refusal> {
     let mut findings = Findings::default();
-    findings.refuse(rule, None, RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() }, None);
+    findings.rule(PlanRule::CaUsable).refuse(Finding {
+        observed: problem,
+        expected: "certificates are issued only by a valid CA with its key",
+        hint: "correct the `certificates` block. `quorate cert init` creates a CA",
+    });
     findings.refusals
 }
 
@@ -125,9 +141,7 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed<'_>) -> Result<Plan, V
         }
         passes(input, observed, (&survey, &all), &mut findings)
     };
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     kubeadm::warn(&all, observed, &mut findings);
     Ok(assemble(input, &survey, findings, rungs))
 }
@@ -189,7 +203,7 @@ fn passes(
             let ca = observed.authorities.client.certificate.label();
             let text =
                 format!("clients must trust the new CA ({ca}) before the members present its certificates{advice}");
-            findings.warn(PlanRule::CaRotation, None, text, None);
+            findings.rule(PlanRule::CaRotation).warn(text);
         }
     }
     let loaded = all.iter().filter(|needs| for_trust(needs)).flat_map(|needs| needs.to_check(needs.ca_files()));
@@ -255,28 +269,15 @@ fn step(observed: &Observed<'_>, change: CertificateChange, files: Vec<Certifica
         files,
         pauses: false,
     });
-    Some(create::step(action, why.to_owned(), Vec::new(), Undo::NothingToUndo, estimate::SHORT))
+    Some(Step::new(action, why))
 }
 
-fn assemble(input: &Input<'_>, survey: &Survey<'_>, findings: Findings, mut rungs: Vec<Vec<Step>>) -> Plan {
+fn assemble(input: &Input<'_>, survey: &Survey<'_>, findings: Findings, rungs: Vec<Vec<Step>>) -> Plan {
     let running = survey.serving().map(|(_, etcd)| &etcd.server_version).min();
     let installed = || survey.members.iter().filter_map(|member| member.facts()?.binary.version.as_ref()).min();
     let version = running.or_else(installed).unwrap_or(&input.cluster.version);
-    rungs.retain(|steps| !steps.is_empty());
-    for (number, step) in (1..).zip(rungs.iter_mut().flatten()) {
-        step.id = StepId(number);
-    }
-    let (from, to) = (Some(version.minor()), version.minor());
-    let rung = |steps| Rung { from, to, steps, no_return: None, clients: Vec::new(), advisories: Vec::new() };
-    let mut plan = create::assemble(input, survey, findings, Vec::new(), Vec::new());
-    plan.kind = Kind::Certificates;
-    plan.rungs = rungs.into_iter().map(rung).collect();
-    if plan.releases_needed() {
-        plan.releases = input.releases.to_vec();
-    }
-    plan.summary.estimate = estimate::total(plan.rungs.iter().flat_map(|rung| &rung.steps));
-    (plan.summary.from, plan.summary.to) = (Some(version.clone()), version.clone());
-    plan.summary.leader = survey.leader().cloned();
-    plan.summary.db_size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max();
-    plan
+    let stages = rungs.iter().flatten().any(|step| matches!(step.action, Action::Stage { .. }));
+    let draft = Draft::at(Kind::Certificates, version).releases(if stages { input.releases } else { &[] });
+    let rungs = rungs.into_iter().filter(|steps| !steps.is_empty());
+    rungs.fold(draft, |draft, steps| draft.steps(steps, Vec::new())).finish(input, survey, findings)
 }

@@ -2,14 +2,11 @@
 
 use super::Observed;
 use super::kubeadm::{self, KubeadmNeeds};
-use crate::knowledge::Feature;
-use crate::observe::inventory::MemberFacts;
-use crate::observe::tls_files::{Purpose, Side, TlsFile};
+use crate::facts::tls_files::{Purpose, Side, TlsFile};
 use crate::pki::Certificate;
+use crate::plan::host_of;
 use crate::plan::model::CertificateFile;
-use crate::plan::survey::{MemberState, SurveyedMember};
-use crate::plan::{Input, host_of};
-use crate::units::MemberName;
+use crate::plan::prelude::*;
 
 /// What one member needs.
 pub struct Needs<'a> {
@@ -39,7 +36,7 @@ impl<'a> Needs<'a> {
     pub fn find(input: &Input<'_>, observed: &'a Observed<'_>, member: SurveyedMember<'a>) -> Option<Self> {
         let (facts, name) = (member.facts()?, &member.view.name);
         let files = observed.files.get(name)?.as_slice();
-        let is_running = matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. });
+        let is_running = matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. });
         let version = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
         let reloads = version.is_some_and(|it| input.knowledge.features(it).has(Feature::ReloadsCertificates));
         let mut needs = Self {

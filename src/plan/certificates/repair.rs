@@ -2,14 +2,10 @@
 
 use super::needs::Needs;
 use super::{Observed, check_served, checks, distrusts_ca, kubeadm, renew, write_trust};
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{health, safe_start};
-use crate::plan::model::{Action, Gate, Step, Undo};
-use crate::plan::rules::PlanRule;
-use crate::plan::summary::estimate;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, create, replacing};
-use crate::units::MemberName;
+use crate::plan::data_swap;
+use crate::plan::prelude::*;
 
 pub fn steps(
     input: &Input<'_>,
@@ -33,36 +29,35 @@ pub fn steps(
     let stopped = names(&must_stop);
     let started = names(&|needs| must_stop(needs) || (!needs.is_running && has_data(needs)));
     if !started.is_empty() {
-        findings.refusals.extend(replacing::refusals(input.inventory));
+        findings.refusals.extend(data_swap::refusals(input.inventory));
         safe_start::check(survey, findings);
         health::check_data_cluster_ids(survey, findings);
     }
     let remaining = survey.serving_voters().filter(|(view, _)| !stopped.contains(&view.name)).count();
     if !stopped.is_empty() && remaining < survey.quorum() && !rollout.allow_downtime {
         let cause = if changes_trust { "to load the new CA" } else { "to load the new ones" };
-        let text = RefusalText {
-            seen: format!(
+        findings.rule(PlanRule::CertificatesExpired).refuse(Finding {
+            observed: format!(
                 "certificates have expired, and {} a restart {cause}",
                 names_with_verb(&stopped, "needs", "need")
             ),
-            must: "the members must be stopped together, because they cannot reconnect to each other".to_owned(),
-            fix: "set allow_downtime = true in the `rollout` block".to_owned(),
-        };
-        findings.refuse(PlanRule::CertificatesExpired, None, text, None);
+            expected: "the members must be stopped together, because they cannot reconnect to each other",
+            hint: "set allow_downtime = true in the `rollout` block",
+        });
     }
     let expired = names_with_verb(&names(&|needs| needs.is_expired), "has", "have");
     let text = format!("{expired} expired certificates. This run only repairs them; apply again for any other change");
-    findings.warn(PlanRule::CertificatesExpired, None, text, None);
+    findings.rule(PlanRule::CertificatesExpired).warn(text);
     if all.iter().any(|needs| needs.changes_client_ca && is_repaired(needs)) {
         let text = format!("clients must trust the new CA ({})", observed.authorities.client.certificate.label());
-        findings.warn(PlanRule::CaRotation, None, text, None);
+        findings.rule(PlanRule::CaRotation).warn(text);
     }
 
     let mut steps = Vec::new();
     if !stopped.is_empty() {
         let stop = Action::StopAll { members: stopped, timeout: rollout.stop_timeout };
         let why = "they stop before the files change, so that an interruption leaves no process with the old ones";
-        steps.push(create::step(stop, why.to_owned(), Vec::new(), Undo::StopAgain, estimate::SHORT));
+        steps.push(Step::new(stop, why).undo(Undo::StopAgain));
     }
     steps.extend(all.iter().filter(|needs| is_repaired(needs)).filter_map(|needs| renew(observed, needs, false)));
     // Until its certificates are renewed, an expired CA must stay in a member's file as the sign of a pending repair.
@@ -71,7 +66,7 @@ pub fn steps(
     steps.extend(kubeadm::renew_clients(observed, all));
     if !started.is_empty() {
         let (start, why) = (Action::StartTogether { members: started }, "the members may need each other for quorum");
-        steps.push(create::step(start, why.to_owned(), Vec::new(), Undo::StopAgain, estimate::START));
+        steps.push(Step::new(start, why).undo(Undo::StopAgain).takes(estimate::START));
     }
     let serving = Gate::Serving { members: names(&has_data), within: rollout.ready_timeout };
     let check = check_served(observed, all.iter().filter(|needs| is_repaired(needs) && has_data(needs)));

@@ -4,11 +4,9 @@
 use std::slice::from_ref;
 
 use super::Observed;
-use crate::observe::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
 use crate::pki::Certificate;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
+use crate::plan::prelude::*;
 
 pub fn check(cluster: &Cluster, observed: &Observed<'_>, findings: &mut Findings) {
     check_shared_files(cluster, observed, findings);
@@ -37,15 +35,14 @@ fn check_shared_files(cluster: &Cluster, observed: &Observed<'_>, findings: &mut
         let of = |wanted: Side| files.iter().filter(move |(_, side, ..)| *side == wanted);
         for (option, _, _, path) in of(Side::Peer).filter(|(_, _, purpose, _)| differs(*purpose)) {
             let Some((other, ..)) = of(Side::Client).find(|(.., other)| other == path) else { continue };
-            let text = RefusalText {
-                seen: format!("{option} and {other} name the same file, but the `peer` block declares other CAs"),
-                must: "each port needs its own files to have its own CA".to_owned(),
-                fix: format!(
+            findings.rule(PlanRule::CaSeparation).refuse(Finding {
+                observed: format!("{option} and {other} name the same file, but the `peer` block declares other CAs"),
+                expected: "each port needs its own files to have its own CA",
+                hint: format!(
                     "set {option} to another file. If the members exist, copy the file there first, and apply that \
                      change before you add the `peer` block"
                 ),
-            };
-            findings.refuse(PlanRule::CaSeparation, None, text, None);
+            });
         }
     }
 }
@@ -162,9 +159,9 @@ fn refuse_merge(observed: &Observed<'_>, merge: &Merge<'_>, findings: &mut Findi
         Side::Client => "a peer certificate must not give access as a client",
     };
     let fix = "list only the clients' CAs in the `certificates` block, and only the peers' CAs in its `peer` block";
-    let text = RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() };
+    let text = Finding { observed: seen, expected: must, hint: fix };
     let index = findings.refusals.len();
-    findings.refuse(PlanRule::CaSeparation, None, text, None);
+    findings.rule(PlanRule::CaSeparation).refuse(text);
     if let Some(file) = merge.member.ca_files(Side::Peer).next().filter(|_| observed.policy.peer.is_none()) {
         let ca_cert = format!("  ca_cert = {:?}", file.path);
         let lines = ["peer {", &ca_cert, "  ca_key  = file(\"peer-ca-key.pem\")", "}"];

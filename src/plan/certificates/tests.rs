@@ -9,7 +9,7 @@ use time::macros::datetime;
 
 use super::{Observed, separation};
 use crate::etcd::Handshake;
-use crate::observe::tls_files::{TLS_OPTIONS, TlsFile};
+use crate::facts::tls_files::{TLS_OPTIONS, TlsFile};
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, new_ca};
 use crate::plan::checks::findings::Findings;
 use crate::plan::tests::builders::healthy;

@@ -1,9 +1,8 @@
 //! Advice that depends on what the spec already sets, and on the account that quorate uses.
 
-use crate::observe::inventory::HostFacts;
+use crate::plan::prelude::*;
 use crate::plan::steps::v2_content;
-use crate::plan::survey::Survey;
-use crate::spec::model::{Cluster, SettingsPolicy, V2Content};
+use crate::spec::model::V2Content;
 
 const REWRITE: &str = "settings = \"rewrite\"";
 

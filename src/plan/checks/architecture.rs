@@ -1,17 +1,11 @@
 //! Checks `ETCD_UNSUPPORTED_ARCH` for existing members. A member may lack it after running a version that supports its
 //! architecture, or a distribution's patched build.
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::observe::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile};
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::facts::settings::{FileEdit, MAX_FILES, SettingsFile};
+use crate::plan::prelude::*;
 use crate::plan::steps::settings::{self, at_start};
-use crate::plan::survey::SurveyedMember;
 use crate::settings::Rewrite;
-use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::Version;
 
 pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
 
@@ -70,17 +64,18 @@ fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFil
 /// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
 pub fn check_rung(
     cluster: &Cluster,
-    way: &Transition,
+    path: &Transition,
     member: &SurveyedMember<'_>,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     // Return early, to avoid computing the rewrite for every member of every plan.
-    let Some(arch) = member.facts().and_then(|facts| missing_arch(member, &at_start(facts), &way.to, knowledge)) else {
+    let Some(arch) = member.facts().and_then(|facts| missing_arch(member, &at_start(facts), &path.to, knowledge))
+    else {
         return;
     };
-    let after = settings::after(cluster, way, member, knowledge);
-    if after.is_some_and(|after| missing_arch(member, &after, &way.to, knowledge).is_none()) {
+    let after = settings::after(cluster, path, member, knowledge);
+    if after.is_some_and(|after| missing_arch(member, &after, &path.to, knowledge).is_none()) {
         return;
     }
     let could_rewrite = cluster.rollout.settings == SettingsPolicy::Keep && arch_override(member, arch).is_some();
@@ -89,7 +84,7 @@ pub fn check_rung(
     } else {
         ""
     };
-    refuse(member, (&way.to, arch), or_rewrite, findings);
+    refuse(member, (&path.to, arch), or_rewrite, findings);
 }
 
 /// Refuses to restore onto a member that would not start.
@@ -109,10 +104,9 @@ fn refuse(member: &SurveyedMember<'_>, (version, arch): (&Version, &str), altern
         }
         _ => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
     };
-    let words = RefusalText {
-        seen: format!("the member would start without {ARCH_VARIABLE}={arch}"),
-        must: format!("etcd {version} exits on {arch} unless that variable is set"),
-        fix: format!("{fix}{alternative}"),
-    };
-    findings.refuse(PlanRule::UnsupportedArch, Some(member.view), words, None);
+    findings.rule(PlanRule::UnsupportedArch).member(member.view).refuse(Finding {
+        observed: format!("the member would start without {ARCH_VARIABLE}={arch}"),
+        expected: format!("etcd {version} exits on {arch} unless that variable is set"),
+        hint: format!("{fix}{alternative}"),
+    });
 }

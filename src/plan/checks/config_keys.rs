@@ -1,15 +1,11 @@
 //! Checks config file keys that one version reads and the other does not. etcd silently ignores unknown keys, because
 //! the file does not go through the flag parser.
 
-use crate::knowledge::{ConfigRule, ConfigRuleKind, Knowledge};
-use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::knowledge::{ConfigRule, ConfigRuleKind};
 use crate::plan::checks::options::describe_source;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::SurveyedMember;
+use crate::plan::prelude::*;
 use crate::settings::{line_to_write, type_wanted};
-use crate::spec::model::Cluster;
-use crate::units::Version;
 
 /// Warns about config file entries that have no effect, lose their effect, or gain one. The last two are refused if the
 /// entry controls access. `facts` describes the member as it will start on `to`.
@@ -63,9 +59,13 @@ pub fn check(
         match guards.zip(fix) {
             Some((guards, fix)) => {
                 let must = format!("a version change must not silently change access control. {guards}");
-                findings.refuse(PlanRule::OptionThatGuards, Some(member.view), RefusalText { seen, must, fix }, None);
+                findings.rule(PlanRule::OptionThatGuards).member(member.view).refuse(Finding {
+                    observed: seen,
+                    expected: must,
+                    hint: fix,
+                });
             }
-            None => findings.warn(PlanRule::OptionWithoutEffect, Some(&member.view.name), seen, None),
+            None => findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(seen),
         }
     }
 }
@@ -98,23 +98,18 @@ fn check_newly_read_type(
         return;
     };
     let line = line_to_write(&flag.name, &option.value, to, knowledge).ok().filter(|_| flag.key() == key);
-    findings.refuse(
-        PlanRule::ConfigValueType,
-        Some(member.view),
-        RefusalText {
-            seen: format!(
-                "{} has type {actual} and is set {}; {present} ignores it",
-                flag.key(),
-                describe_source(option, member)
-            ),
-            must: format!("the value must be {wanted}, or {to} exits at startup"),
-            fix: format!(
-                "write {}, or remove it; no restart is needed",
-                line.unwrap_or_else(|| format!("it as {wanted}"))
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::ConfigValueType).member(member.view).refuse(Finding {
+        observed: format!(
+            "{} has type {actual} and is set {}; {present} ignores it",
+            flag.key(),
+            describe_source(option, member)
+        ),
+        expected: format!("the value must be {wanted}, or {to} exits at startup"),
+        hint: format!(
+            "write {}, or remove it; no restart is needed",
+            line.unwrap_or_else(|| format!("it as {wanted}"))
+        ),
+    });
 }
 
 /// Returns the `keys` that appear in the member's config file without a value.

@@ -3,13 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Replacement};
 use crate::plan::checks::options::host_of;
-use crate::plan::rules::{PlanRule, RuleName};
+use crate::plan::prelude::*;
+use crate::plan::rules::RuleName;
 use crate::settings::{FEATURE_GATES, gates, older_form};
 use crate::spec::Takes;
-use crate::units::{Span, Version};
 
 /// A declared option that would keep a version from starting.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,7 +29,6 @@ impl RuleName for &InvalidSetting {
 }
 
 /// Returns the declared options that would make `version` exit at startup.
-#[must_use]
 pub fn invalid_settings(
     settings: &BTreeMap<String, String>,
     version: &Version,
@@ -74,12 +72,11 @@ pub fn check_all(
 ) {
     for invalid in invalid_settings(settings, version, knowledge) {
         let seen = format!("`settings` declares {}", invalid.seen);
-        findings.refuse(
-            &invalid,
-            None,
-            RefusalText { seen, must: invalid.must.clone(), fix: invalid.fix.clone() },
-            None,
-        );
+        findings.rule(&invalid).refuse(Finding {
+            observed: seen,
+            expected: invalid.must.clone(),
+            hint: invalid.fix.clone(),
+        });
     }
 }
 
@@ -92,7 +89,7 @@ pub fn refuse_setting(
 ) {
     if let Some((must, fix)) = unknown_setting((option, value), version, knowledge) {
         let seen = format!("`settings` declares {option}");
-        findings.refuse(PlanRule::OptionRemoved, None, RefusalText { seen, must, fix }, None);
+        findings.rule(PlanRule::OptionRemoved).refuse(Finding { observed: seen, expected: must, hint: fix });
     }
 }
 
@@ -154,7 +151,6 @@ const HEARTBEAT: &str = "heartbeat-interval";
 const ELECTION: &str = "election-timeout";
 
 /// Returns the problem and the hint for a declared option that `version` does not recognize, or `None` if it does.
-#[must_use]
 pub fn unknown_setting(
     (option, value): (&str, &str),
     version: &Version,

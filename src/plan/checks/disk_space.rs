@@ -2,20 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::observe::inventory::{Device, FreeSpace, Holds, PlaceHere};
-use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::facts::inventory::{Device, FreeSpace, Holds, PlaceHere};
 use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
-use crate::plan::model::{BackupAction, BinaryChange};
+use crate::plan::model::BackupAction;
 use crate::plan::path::target;
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::runtimes::planner;
 use crate::plan::steps::backup;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::runtime::FIRST_LOG;
-use crate::spec::model::{Toggle, Verify};
-use crate::units::{Bytes, MemberName};
+use crate::site::FIRST_LOG;
+use crate::spec::model::Verify;
 
 /// The space that must remain free on a file system after the plan's writes.
 pub const HEADROOM: Bytes = Bytes::mebi(64);
@@ -41,13 +36,13 @@ enum FileSystem<'a> {
 }
 
 /// Checks the hosts of the members that still have to change. `release_size` is the size of one release.
-pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, release_size: Bytes, findings: &mut Findings) {
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, release_size: Bytes, findings: &mut Findings) {
     let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
-    let copies = takes_rollback_points(input.cluster, survey, way);
-    let left = || survey.members.iter().filter(|member| way.left.contains(&member.view.name));
+    let copies = takes_rollback_points(input.cluster, survey, path);
+    let left = || survey.members.iter().filter(|member| path.left.contains(&member.view.name));
     for member in left() {
         store_writable(input, member, findings);
-        if !target::runs(member, &way.to) {
+        if !target::runs(member, &path.to) {
             binary_replaceable(member, findings);
         }
         claim_store(input, member, release_size, (&mut hosts, &mut claims));
@@ -58,7 +53,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, release_s
             claim_next_start(member, &mut claims);
         }
     }
-    if !way.left.is_empty() {
+    if !path.left.is_empty() {
         claim_backup_scratch(input, survey, &mut claims);
     }
     check_claims(claims, findings);
@@ -92,18 +87,12 @@ pub fn check_controller(input: &Input<'_>, survey: &Survey<'_>, action: &BackupA
             Holds::Trials => format!("{} for its test restore in {}", Bytes(size(place)), place.path),
         });
         let parts = parts.collect::<Vec<_>>().join(", ");
-        findings.refuse(
-            PlanRule::DiskHere,
-            None,
-            RefusalText {
-                seen: format!("{free} free on the machine that runs quorate"),
-                must: format!("{needed} must be free: {parts}, and {HEADROOM} of headroom"),
-                fix: "free up disk space, set `to` in the `backup` block to a directory with more space, or remove \
-                     old backups with `quorate backup prune`"
-                    .to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::DiskHere).refuse(Finding {
+            observed: format!("{free} free on the machine that runs quorate"),
+            expected: format!("{needed} must be free: {parts}, and {HEADROOM} of headroom"),
+            hint: "free up disk space, set `to` in the `backup` block to a directory with more space, or remove old \
+                   backups with `quorate backup prune`",
+        });
     }
 }
 
@@ -170,12 +159,11 @@ fn store_writable(input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut
     let Some(host) = member.host().filter(|host| host.store_read_only) else { return };
     let store_dir = input.cluster.runtime.store();
     let fix = planner(&input.cluster.runtime).read_only_store_hint(&store_dir, host);
-    let words = RefusalText {
-        seen: format!("{store_dir} is not writable"),
-        must: "each host must have a writable directory for staged releases and old binaries".to_owned(),
-        fix,
-    };
-    findings.refuse(PlanRule::StoreWritable, Some(member.view), words, None);
+    findings.rule(PlanRule::StoreWritable).member(member.view).refuse(Finding {
+        observed: format!("{store_dir} is not writable"),
+        expected: "each host must have a writable directory for staged releases and old binaries",
+        hint: fix,
+    });
 }
 
 fn binary_replaceable(member: &SurveyedMember<'_>, findings: &mut Findings) {
@@ -183,17 +171,15 @@ fn binary_replaceable(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let may_lack_rights = member.host().is_some_and(|host| host.unprivileged);
     let as_root = "let quorate run as root (`become = \"sudo\"` in the `connection` block). If the directory is read-only for \
          root too, ";
-    let words = RefusalText {
-        seen: format!("the directory of {} is not writable", binary.path),
-        must: "the binary's directory must be writable, because the new binary replaces the old one in place"
-            .to_owned(),
-        fix: format!(
+    findings.rule(PlanRule::BinaryReplaceable).member(member.view).refuse(Finding {
+        observed: format!("the directory of {} is not writable", binary.path),
+        expected: "the binary's directory must be writable, because the new binary replaces the old one in place",
+        hint: format!(
             "{}copy the binary to a writable directory such as /opt/bin, have the unit start it from there (in a \
              drop-in: ExecStart=, then ExecStart=/opt/bin/etcd …), and restart the members one at a time",
             if may_lack_rights { as_root } else { "" }
         ),
-    };
-    findings.refuse(PlanRule::BinaryReplaceable, Some(member.view), words, None);
+    });
 }
 
 /// Claims space for the staged release and the kept old binary, once per host because its members share the store.
@@ -379,14 +365,9 @@ fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Find
     if claims.iter().any(|claim| claim.rule == PlanRule::RoomForRestore) {
         fix.push_str("; old *.quorate-… directories may be using it (`quorate clean`)");
     }
-    findings.refuse(
-        rule,
-        Some(first.member.view),
-        RefusalText {
-            seen: format!("{free} free on the file system of {}", places.join(", ")),
-            must: format!("{needed} must be free: {}, and {HEADROOM} of headroom", parts.join(", ")),
-            fix,
-        },
-        None,
-    );
+    findings.rule(rule).member(first.member.view).refuse(Finding {
+        observed: format!("{free} free on the file system of {}", places.join(", ")),
+        expected: format!("{needed} must be free: {}, and {HEADROOM} of headroom", parts.join(", ")),
+        hint: fix,
+    });
 }

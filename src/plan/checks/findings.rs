@@ -1,29 +1,89 @@
 //! The results of the checks: all refusals, warnings and passes, not only the first.
 
-use crate::observe::inventory::MemberView;
+use crate::facts::inventory::MemberView;
 use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
 use crate::plan::rules::RuleName;
 use crate::units::{MemberName, one_line};
 
 /// Collects the results of the checks during planning.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Findings {
     pub refusals: Vec<Refusal>,
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
 }
 
-/// The text of a refusal, in display order: what was observed, what is expected, and the fix.
-pub struct RefusalText {
-    pub seen: String,
-    pub must: String,
-    pub fix: String,
+/// The text of a refusal, in display order.
+pub struct Finding<O = String, E = String, H = String> {
+    pub observed: O,
+    pub expected: E,
+    pub hint: H,
 }
 
-impl RefusalText {
+impl<O, E, H: Into<String>> Finding<O, E, H> {
     /// Prefers the underlying error's hints, if there are any, to the rule's default.
-    pub fn with_hints(self, hints: &[String]) -> Self {
-        if hints.is_empty() { self } else { Self { fix: format!("{}; then plan again", hints.join("; ")), ..self } }
+    pub fn with_hints(self, hints: &[String]) -> Finding<O, E> {
+        let hint = if hints.is_empty() { self.hint.into() } else { format!("{}; then plan again", hints.join("; ")) };
+        Finding { observed: self.observed, expected: self.expected, hint }
+    }
+}
+
+/// The member that a finding is about, with its host if that is known.
+pub(crate) trait Subject {
+    fn name_and_host(self) -> (Option<MemberName>, Option<String>);
+}
+
+impl Subject for &MemberView {
+    fn name_and_host(self) -> (Option<MemberName>, Option<String>) {
+        (Some(self.name.clone()), Some(self.host_label.clone()))
+    }
+}
+
+impl Subject for &MemberName {
+    fn name_and_host(self) -> (Option<MemberName>, Option<String>) {
+        (Some(self.clone()), None)
+    }
+}
+
+impl<S: Subject> Subject for Option<S> {
+    fn name_and_host(self) -> (Option<MemberName>, Option<String>) {
+        self.map(S::name_and_host).unwrap_or_default()
+    }
+}
+
+/// A rule that is about to refuse or warn. By default it concerns the whole cluster.
+#[must_use]
+pub(crate) struct Violation<'f> {
+    findings: &'f mut Findings,
+    rule: String,
+    member: Option<MemberName>,
+    host: Option<String>,
+    source: Option<String>,
+}
+
+impl Violation<'_> {
+    pub fn member(self, subject: impl Subject) -> Self {
+        let (member, host) = subject.name_and_host();
+        Self { member, host, ..self }
+    }
+
+    /// Names the etcd document or observation that the rule rests on.
+    pub fn source<'s>(self, source: impl Into<Option<&'s str>>) -> Self {
+        Self { source: source.into().map(str::to_owned), ..self }
+    }
+
+    pub fn refuse(self, finding: Finding<impl Into<String>, impl Into<String>, impl Into<String>>) {
+        let Self { findings, rule, member, host, source } = self;
+        let (seen, must, fix) = (one_line(&finding.observed.into()), finding.expected.into(), finding.hint.into());
+        let refusal = Refusal { rule, member, host, seen, must, fix, source, diff: Vec::new() };
+        if !findings.refusals.contains(&refusal) {
+            findings.refusals.push(refusal);
+        }
+    }
+
+    pub fn warn(self, text: impl Into<String>) {
+        let Self { findings, rule, member, source, .. } = self;
+        findings.warnings.push(Note { rule, member, text: text.into(), source });
     }
 }
 
@@ -40,26 +100,13 @@ pub fn names_with_verb(names: &[MemberName], singular: &str, plural: &str) -> St
 }
 
 impl Findings {
-    pub(crate) fn refuse(
-        &mut self,
-        rule: impl RuleName,
-        view: Option<&MemberView>,
-        words: RefusalText,
-        source: Option<&str>,
-    ) {
-        let refusal = Refusal {
-            rule: rule.rule_name().to_owned(),
-            member: view.map(|view| view.name.clone()),
-            host: view.map(|view| view.host_label.clone()),
-            seen: one_line(&words.seen),
-            must: words.must,
-            fix: words.fix,
-            source: source.map(str::to_owned),
-            diff: Vec::new(),
-        };
-        if !self.refusals.contains(&refusal) {
-            self.refusals.push(refusal);
-        }
+    pub(crate) fn rule(&mut self, rule: impl RuleName) -> Violation<'_> {
+        Violation { findings: self, rule: rule.rule_name().to_owned(), member: None, host: None, source: None }
+    }
+
+    /// Fails with the refusals so far, if there are any.
+    pub(crate) fn stop_if_refused(&mut self) -> Result<(), Vec<Refusal>> {
+        if self.refusals.is_empty() { Ok(()) } else { Err(std::mem::take(&mut self.refusals)) }
     }
 
     /// Appends to a refusal, by index, the change that quorate would make if the spec allowed it.
@@ -78,22 +125,6 @@ impl Findings {
 
     pub(crate) fn later(&mut self, rule: impl RuleName, text: impl Into<String>) {
         self.check(rule, CheckOutcome::Later, text.into());
-    }
-
-    pub(crate) fn warn(
-        &mut self,
-        rule: impl RuleName,
-        member: Option<&MemberName>,
-        text: impl Into<String>,
-        source: Option<&str>,
-    ) {
-        let text = text.into();
-        self.warnings.push(Note {
-            rule: rule.rule_name().to_owned(),
-            member: member.cloned(),
-            text,
-            source: source.map(str::to_owned),
-        });
     }
 
     fn check(&mut self, rule: impl RuleName, outcome: CheckOutcome, text: String) {

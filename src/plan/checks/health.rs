@@ -2,17 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{
-    Alarm, EtcdFacts, FailureKind, HostFacts, MemberFacts, MemberView, RollbackPointFacts,
-};
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::facts::inventory::{Alarm, FailureKind, RollbackPointFacts};
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{advice, member_list, quota};
 use crate::plan::create::conflicts;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::Cluster;
-use crate::units::{ClusterId, MemberId, MemberName};
+use crate::plan::prelude::*;
+use crate::units::{ClusterId, MemberId};
 
 /// A database at this percentage of its quota is too close to a NOSPACE alarm to start a run.
 pub const QUOTA_SHARE_PERCENT: u64 = 95;
@@ -60,23 +55,14 @@ fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
 
 pub fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        if let MemberState::HostUnknown { why } = member.standing {
-            findings.refuse(
-                PlanRule::HostReachable,
-                Some(member.view),
-                RefusalText {
-                    seen: why.to_owned(),
-                    must: "every host of the cluster must be reachable, because a gate cannot pass for a host that \
-                         cannot be observed"
-                        .to_owned(),
-                    fix: "make the host reachable over `ssh` with the spec's connection settings, then plan again. If it \
-                          is lost, set state = \"absent\" in its block, or change its address and run `quorate apply \
-                          -replace=NAME`"
-                        .to_owned(),
-                }
-                .with_hints(&member.view.failure.hints),
-                None,
-            );
+        if let MemberState::HostUnknown { why } = member.status {
+            findings.rule(PlanRule::HostReachable).member(member.view).refuse(Finding { observed: why,
+expected: "every host of the cluster must be reachable, because a gate cannot pass for a host that \
+                           cannot be observed",
+hint: "make the host reachable over `ssh` with the spec's connection settings, then plan again. If it \
+                       is lost, set state = \"absent\" in its block, or change its address and run `quorate apply \
+                       -replace=NAME`" }
+                .with_hints(&member.view.failure.hints));
         }
     }
 }
@@ -88,18 +74,14 @@ pub fn all_authorized(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     for member in &survey.members {
         let Some((seen, hints)) = member.denial() else { continue };
         authorized = false;
-        findings.refuse(
-            PlanRule::LetIn,
-            Some(member.view),
-            RefusalText {
-                seen: seen.to_owned(),
-                must: "quorate must be authorized for every request of the run, because a denied request would stop \
-                     the run partway"
-                    .to_owned(),
-                fix: "set `user` and `password` in the `client` block to a user with the root role".to_owned(),
+        findings.rule(PlanRule::LetIn).member(member.view).refuse(
+            Finding {
+                observed: seen,
+                expected: "quorate must be authorized for every request of the run, because a denied request would \
+                           stop the run partway",
+                hint: "set `user` and `password` in the `client` block to a user with the root role",
             }
             .with_hints(hints),
-            None,
         );
     }
     authorized
@@ -111,54 +93,40 @@ fn check_responding(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findi
         return;
     }
     for member in &survey.members {
-        match member.standing {
-            MemberState::Silent { why, kind, .. } if kind.is_not_asked() => findings.refuse(
-                PlanRule::MemberAsked,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("the process of {} is running, but {why}", member.view.name),
-                    must: "quorate must be able to query every running member".to_owned(),
-                    fix: query_failure_hint(member).to_owned(),
-                },
-                None,
-            ),
+        match member.status {
+            MemberState::Silent { why, kind, .. } if kind.is_not_asked() => {
+                findings.rule(PlanRule::MemberAsked).member(member.view).refuse(Finding {
+                    observed: format!("the process of {} is running, but {why}", member.view.name),
+                    expected: "quorate must be able to query every running member",
+                    hint: query_failure_hint(member).to_owned(),
+                })
+            }
             MemberState::Silent { kind: FailureKind::Denied { .. }, .. } => {}
             MemberState::Silent { why, facts, .. } => {
-                findings.refuse(
-                    PlanRule::MemberAnswers,
-                    Some(member.view),
-                    unresponsive_text(survey, member.view, (why, facts)),
-                    None,
-                );
+                findings.rule(PlanRule::MemberAnswers).member(member.view).refuse(unresponsive_text(
+                    survey,
+                    member.view,
+                    (why, facts),
+                ));
             }
-            MemberState::Absent { host } => findings.refuse(
-                PlanRule::MemberFound,
-                Some(member.view),
-                RefusalText {
-                    seen: describe_missing_member(cluster, host),
-                    must: "each declared member of an existing cluster must be on its host; quorate never creates an \
-                         empty member in place of an existing one"
-                        .to_owned(),
-                    fix: advice::for_unreadable_member(host).unwrap_or_else(|| missing_member_hint(cluster, host)),
-                },
-                None,
-            ),
-            MemberState::NeverStarted { facts } => findings.refuse(
-                PlanRule::MemberHasData,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("the member is configured, but has no data in {}", facts.data_dir.path),
-                    must: "a member must have its data to be upgraded; without it, it could not rejoin its cluster"
-                        .to_owned(),
-                    fix: format!(
+            MemberState::Absent { host } => findings.rule(PlanRule::MemberFound).member(member.view).refuse(Finding {
+                observed: describe_missing_member(cluster, host),
+                expected: "each declared member of an existing cluster must be on its host; quorate never creates an \
+                           empty member in place of an existing one",
+                hint: advice::for_unreadable_member(host).unwrap_or_else(|| missing_member_hint(cluster, host)),
+            }),
+            MemberState::NeverStarted { facts } => {
+                findings.rule(PlanRule::MemberHasData).member(member.view).refuse(Finding {
+                    observed: format!("the member is configured, but has no data in {}", facts.data_dir.path),
+                    expected: "a member must have its data to be upgraded; without it, it could not rejoin its cluster",
+                    hint: format!(
                         "check data-dir, and check that its disk is mounted. If the data is lost, replace the member: \
                          `quorate apply -replace={}`. If it has never run because a creation failed, revert any spec \
                          changes made since and apply again",
                         member.view.name
                     ),
-                },
-                None,
-            ),
+                })
+            }
             MemberState::HostUnknown { .. } | MemberState::Stopped { .. } | MemberState::Serving { .. } => {}
         }
     }
@@ -179,31 +147,26 @@ pub(crate) fn query_failure_hint(member: &SurveyedMember<'_>) -> &'static str {
 /// Refuses if no declared member was found but a host has traces of etcd, so that nothing new is created next to them.
 pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        let MemberState::Absent { host } = member.standing else { continue };
+        let MemberState::Absent { host } = member.status else { continue };
         if conflicts(cluster, host).is_empty() {
             continue;
         }
-        findings.refuse(
-            PlanRule::HostsEmpty,
-            Some(member.view),
-            RefusalText {
-                seen: describe_missing_member(cluster, host),
-                must: if !cluster.runtime.is_managed() {
-                    "with `adopt = true`, the declared unit must be the one that runs the member".to_owned()
-                } else {
-                    "a cluster is created only on hosts with no trace of etcd; quorate never creates an empty member \
-                     in place of an existing one"
-                        .to_owned()
-                },
-                fix: advice::for_unreadable_member(host).unwrap_or_else(|| {
-                    "if this is the member, correct the `runtime` block (`unit`, `adopt`, `dir`) or the member's own \
-                     `unit` or `data_dir`. If it is no longer needed, remove it by hand. If it is a copy that you \
-                     want to keep, pack it into an archive"
-                        .to_owned()
-                }),
+        findings.rule(PlanRule::HostsEmpty).member(member.view).refuse(Finding {
+            observed: describe_missing_member(cluster, host),
+            expected: if !cluster.runtime.is_managed() {
+                "with `adopt = true`, the declared unit must be the one that runs the member".to_owned()
+            } else {
+                "a cluster is created only on hosts with no trace of etcd; quorate never creates an empty member in \
+                 place of an existing one"
+                    .to_owned()
             },
-            None,
-        );
+            hint: advice::for_unreadable_member(host).unwrap_or_else(|| {
+                "if this is the member, correct the `runtime` block (`unit`, `adopt`, `dir`) or the member's own \
+                 `unit` or `data_dir`. If it is no longer needed, remove it by hand. If it is a copy that you want to \
+                 keep, pack it into an archive"
+                    .to_owned()
+            }),
+        });
     }
 }
 
@@ -241,7 +204,7 @@ fn missing_member_hint(cluster: &Cluster, host: &HostFacts) -> String {
         .to_owned()
 }
 
-fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> RefusalText {
+fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> Finding {
     let mut seen = format!("the process of {} is running, but etcd does not respond: {why}", view.name);
     let fix = format!(
         "check its log, its listen-client-urls ({}) and the `client` block of the spec",
@@ -255,14 +218,14 @@ fn unresponsive_text(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str
         seen.push_str(&format!(
             "; its data belongs to cluster {own}, but the serving members belong to cluster {live}"
         ));
-        return RefusalText { seen, must, fix: FOREIGN_DATA_HINT.to_owned() }.with_hints(&view.failure.hints);
+        return Finding { observed: seen, expected: must, hint: FOREIGN_DATA_HINT }.with_hints(&view.failure.hints);
     }
-    let mut text = RefusalText { seen, must, fix }.with_hints(&view.failure.hints);
+    let mut text = Finding { observed: seen, expected: must, hint: fix }.with_hints(&view.failure.hints);
     // After a TLS failure, the spec is more likely to be at fault than the member.
     if view.failure.kind.is_unresponsive() && survey.has_quorum() {
-        text.fix.push_str(&format!(". If it cannot be repaired, run `quorate apply -replace={}`", view.name));
+        text.hint.push_str(&format!(". If it cannot be repaired, run `quorate apply -replace={}`", view.name));
     } else if view.failure.kind.is_unresponsive() {
-        text.fix.push_str(&format!(". {RECOVER_HINT}"));
+        text.hint.push_str(&format!(". {RECOVER_HINT}"));
     }
     text
 }
@@ -297,16 +260,11 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let duplicates = survey.duplicate_ids();
     if let Some((_, first)) = duplicates.first() {
         let names: Vec<&str> = duplicates.iter().map(|(view, _)| view.name.as_str()).collect();
-        findings.refuse(
-            PlanRule::OneCluster,
-            None,
-            RefusalText {
-                seen: describe_separate_clusters(&names, first),
-                must: "all declared members must belong to the same cluster".to_owned(),
-                fix: SEPARATE_CLUSTERS_HINT.to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::OneCluster).refuse(Finding {
+            observed: describe_separate_clusters(&names, first),
+            expected: "all declared members must belong to the same cluster",
+            hint: SEPARATE_CLUSTERS_HINT,
+        });
         return false;
     }
     if survey.cluster_ids().len() <= 1 {
@@ -314,18 +272,12 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     }
     let memberships: Vec<String> =
         survey.serving().map(|(view, etcd)| format!("{} belongs to cluster {}", view.name, etcd.cluster_id)).collect();
-    findings.refuse(
-        PlanRule::OneCluster,
-        None,
-        RefusalText {
-            seen: memberships.join(", "),
-            must: "all declared members must belong to the same cluster".to_owned(),
-            fix: "check the addresses in the spec. If they are right, stop the member that was started on another \
-                 cluster's data, and find its own data"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::OneCluster).refuse(Finding {
+        observed: memberships.join(", "),
+        expected: "all declared members must belong to the same cluster",
+        hint: "check the addresses in the spec. If they are right, stop the member that was started on another \
+               cluster's data, and find its own data",
+    });
     false
 }
 
@@ -349,17 +301,11 @@ fn check_own_data(survey: &Survey<'_>, findings: &mut Findings) {
             .and_then(|_| survey.members.iter().find(has_id_in_points))
             .map(|other| other.view.name.to_string());
         let Some(other) = duplicate.or(listed).or(swapped) else { continue };
-        findings.refuse(
-            PlanRule::DataOfOneCluster,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{name} is down, and its data belongs to {other} (member {id})"),
-                must: "a member must start on its own data, because two members with the same ID lock each other out"
-                    .to_owned(),
-                fix: format!("restore the data of {name}. If it is lost, run `quorate apply -replace={name}`"),
-            },
-            None,
-        );
+        findings.rule(PlanRule::DataOfOneCluster).member(member.view).refuse(Finding {
+            observed: format!("{name} is down, and its data belongs to {other} (member {id})"),
+            expected: "a member must start on its own data, because two members with the same ID lock each other out",
+            hint: format!("restore the data of {name}. If it is lost, run `quorate apply -replace={name}`"),
+        });
     }
 }
 
@@ -385,19 +331,12 @@ pub fn check_data_cluster_ids(survey: &Survey<'_>, findings: &mut Findings) {
     let stopped =
         data_ids.iter().map(|(view, id)| format!("{} is down, and its data belongs to cluster {id}", view.name));
     let serving = live_id.map(|id| format!("the serving members belong to cluster {id}"));
-    findings.refuse(
-        PlanRule::DataOfOneCluster,
-        None,
-        RefusalText {
-            seen: serving.into_iter().chain(stopped).collect::<Vec<_>>().join("; "),
-            must:
-                "a member must start on its own cluster's data, or it would serve stale or wrong keys to clients, or \
-                 fail to start"
-                    .to_owned(),
-            fix: FOREIGN_DATA_HINT.to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::DataOfOneCluster).refuse(Finding {
+        observed: serving.into_iter().chain(stopped).collect::<Vec<_>>().join("; "),
+        expected: "a member must start on its own cluster's data, or it would serve stale or wrong keys to clients, or \
+                   fail to start",
+        hint: FOREIGN_DATA_HINT,
+    });
 }
 
 /// Checks that all serving members report the same leader, and returns whether they do.
@@ -434,20 +373,15 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
             format!("{} reports {reported}", view.name)
         })
         .collect();
-    findings.refuse(
-        PlanRule::OneLeader,
-        None,
-        RefusalText {
-            seen: format!("{}{}", views.join(", "), down(survey)),
-            must: "all members must report the same leader, which must be a declared member that is serving".to_owned(),
-            fix: if down(survey).is_empty() {
-                "wait for the election to finish; if it does not, check the network between the peers".to_owned()
-            } else {
-                "start the stopped members (they have their data), then plan again".to_owned()
-            },
+    findings.rule(PlanRule::OneLeader).refuse(Finding {
+        observed: format!("{}{}", views.join(", "), down(survey)),
+        expected: "all members must report the same leader, which must be a declared member that is serving",
+        hint: if down(survey).is_empty() {
+            "wait for the election to finish; if it does not, check the network between the peers".to_owned()
+        } else {
+            "start the stopped members (they have their data), then plan again".to_owned()
         },
-        None,
-    );
+    });
     false
 }
 
@@ -469,16 +403,11 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
     for (view, etcd) in survey.serving() {
         match &etcd.unhealthy {
             None => healthy_count += 1,
-            Some(reason) => findings.refuse(
-                PlanRule::MembersHealthy,
-                Some(view),
-                RefusalText {
-                    seen: format!("{} reports that it is unhealthy: {reason}", view.name),
-                    must: "all members must be healthy before one is stopped".to_owned(),
-                    fix: "check its log, fix the cause, then plan again".to_owned(),
-                },
-                None,
-            ),
+            Some(reason) => findings.rule(PlanRule::MembersHealthy).member(view).refuse(Finding {
+                observed: format!("{} reports that it is unhealthy: {reason}", view.name),
+                expected: "all members must be healthy before one is stopped",
+                hint: "check its log, fix the cause, then plan again",
+            }),
         }
     }
     let all = survey.members.len();
@@ -528,16 +457,16 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
                  member whose data differs (HashKV), stop that one, run `etcdctl alarm disarm`, and replace it instead"
             );
         }
-        findings.refuse(
-            PlanRule::NoAlarm,
-            survey.members.iter().find(|member| member.view.name.as_str() == member_name).map(|member| member.view),
-            RefusalText {
-                seen: format!("alarm {} on {member_name}", alarm.kind),
-                must: "no alarm may be active when a rung starts".to_owned(),
-                fix,
-            },
-            None,
-        );
+        findings
+            .rule(PlanRule::NoAlarm)
+            .member(
+                survey.members.iter().find(|member| member.view.name.as_str() == member_name).map(|member| member.view),
+            )
+            .refuse(Finding {
+                observed: format!("alarm {} on {member_name}", alarm.kind),
+                expected: "no alarm may be active when a rung starts",
+                hint: fix,
+            });
     }
     none
 }
@@ -548,20 +477,15 @@ fn quota_room(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Finding
             && let Some(quota) = quota::running(member, knowledge)
             && !quota::has_room(size, quota)
         {
-            findings.refuse(
-                PlanRule::QuotaRoom,
-                Some(member.view),
-                RefusalText {
-                    seen: format!(
-                        "the database of {} is {size}: {} % of its quota of {quota}",
-                        member.view.name,
-                        u128::from(size.0) * 100 / u128::from(quota.0.max(1))
-                    ),
-                    must: format!("the database must be below {QUOTA_SHARE_PERCENT} % of its quota"),
-                    fix: alarm_hint(NO_SPACE).to_owned(),
-                },
-                None,
-            );
+            findings.rule(PlanRule::QuotaRoom).member(member.view).refuse(Finding {
+                observed: format!(
+                    "the database of {} is {size}: {} % of its quota of {quota}",
+                    member.view.name,
+                    u128::from(size.0) * 100 / u128::from(quota.0.max(1))
+                ),
+                expected: format!("the database must be below {QUOTA_SHARE_PERCENT} % of its quota"),
+                hint: alarm_hint(NO_SPACE).to_owned(),
+            });
         }
     }
 }
@@ -585,16 +509,10 @@ fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
     }
     let per_member: Vec<String> =
         hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect();
-    findings.refuse(
-        PlanRule::DataEqual,
-        None,
-        RefusalText {
-            seen: format!("HashKV at revision {} differs: {}", first.revision, per_member.join(", ")),
-            must: "all members must hold the same data".to_owned(),
-            fix: "before changing the version, find the inconsistent member and replace it with `quorate apply \
-                  -replace=NAME`"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::DataEqual).refuse(Finding {
+        observed: format!("HashKV at revision {} differs: {}", first.revision, per_member.join(", ")),
+        expected: "all members must hold the same data",
+        hint: "before changing the version, find the inconsistent member and replace it with `quorate apply \
+               -replace=NAME`",
+    });
 }

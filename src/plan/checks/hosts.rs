@@ -4,32 +4,35 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::knowledge::{FlagState, Knowledge};
-use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::facts::inventory::CertificateFacts;
+use crate::knowledge::FlagState;
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{advice, architecture, declared, packages, restart};
 use crate::plan::layout;
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::runtimes::planner;
 use crate::plan::steps::settings;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::settings::{is_as_declared, line_to_write, live};
-use crate::spec::model::{Cluster, Member, SettingsPolicy, Toggle};
-use crate::units::{Bytes, MemberName};
+use crate::spec::model::Member;
 
 /// Checks all hosts.
-pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge, findings: &mut Findings) {
+pub fn check(
+    cluster: &Cluster,
+    survey: &Survey<'_>,
+    path: &Transition,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
     let before = findings.refusals.len();
     let has_own_units = cluster.members.iter().any(|member| member.unit.is_some());
     for member in &survey.members {
         // A member that is already upgraded is not touched again.
-        if way.left.contains(&member.view.name) {
+        if path.left.contains(&member.view.name) {
             binary(member, findings);
             warn_shared_binary(member, findings);
             warn_misleading_binary_path(cluster, member, findings);
             restart::check(member, findings);
-            architecture::check_rung(cluster, way, member, knowledge, findings);
+            architecture::check_rung(cluster, path, member, knowledge, findings);
         }
         // A lookup for each member is slow with a thousand members.
         let runtime = match has_own_units {
@@ -39,9 +42,9 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, knowledge
         planner(&runtime).check_member(cluster, member, knowledge, findings);
         certificates(member, findings);
     }
-    warn_etcdctl_not_upgraded(cluster, survey, way, findings);
+    warn_etcdctl_not_upgraded(cluster, survey, path, findings);
     let is_replaced = |member: &&SurveyedMember<'_>| {
-        member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&way.to))
+        member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&path.to))
     };
     packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
     if findings.refusals.len() == before {
@@ -90,20 +93,20 @@ fn warn_misleading_binary_path(cluster: &Cluster, member: &SurveyedMember<'_>, f
     if let Some(target) = &facts.binary.link_target {
         let new = layout::staged(&cluster.runtime, declared, "etcd");
         let text = format!("{path} is a symlink to {target}; it will point to {new}, and {target} is left unchanged");
-        findings.warn(PlanRule::BinaryLink, Some(&member.view.name), text, None);
+        findings.rule(PlanRule::BinaryLink).member(member.view).warn(text);
     } else if dir.contains(&present.to_string()) {
         let text = format!(
             "the new binary replaces the old one at {file}, in a directory named after {present}. To use a directory \
              named after {declared}, first have the unit start etcd from there"
         );
-        findings.warn(PlanRule::BinaryFolder, Some(&member.view.name), text, None);
+        findings.rule(PlanRule::BinaryFolder).member(member.view).warn(text);
     }
 }
 
 /// Warns that etcdctl is not upgraded, with one warning for all members that share a path.
-fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
+fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
     let mut by_dir: BTreeMap<&str, Vec<MemberName>> = BTreeMap::new();
-    for member in survey.members.iter().filter(|member| way.left.contains(&member.view.name)) {
+    for member in survey.members.iter().filter(|member| path.left.contains(&member.view.name)) {
         let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { continue };
         if facts.binary.with_etcdctl && etcd.server_version.minor() != cluster.version.minor() {
             let dir = facts.binary.path.rsplit_once('/').map_or("", |(dir, _)| dir);
@@ -117,7 +120,7 @@ fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, way: &Trans
             names_with_verb(&members, "has", "have"),
             cluster.version
         );
-        findings.warn(PlanRule::EtcdctlStays, None, text, None);
+        findings.rule(PlanRule::EtcdctlStays).warn(text);
     }
 }
 
@@ -145,52 +148,49 @@ fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
             host.hostname,
             others.join(", ")
         );
-        findings.warn(PlanRule::BinaryOfOthers, Some(&member.view.name), text, None);
+        findings.rule(PlanRule::BinaryOfOthers).member(member.view).warn(text);
     }
 }
 
 /// Refuses if a running member's binary is missing from disk, because the member could not restart.
 fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
-    let (MemberState::Serving { facts, .. } | MemberState::Silent { facts, .. }) = member.standing else {
+    let (MemberState::Serving { facts, .. } | MemberState::Silent { facts, .. }) = member.status else {
         return;
     };
     if facts.binary.size.is_some() {
         return;
     }
     if let Some(container) = &facts.container {
-        let text = RefusalText {
-            seen: format!("{} names the image {}, which the host does not have", facts.binary.path, container.image),
-            must: "the image of the next start must be the running one or the declared release".to_owned(),
-            fix: "name the running image in that file again, or pull this one; then plan again".to_owned(),
-        };
-        findings.refuse(PlanRule::BinaryOnDisk, Some(member.view), text, None);
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} names the image {}, which the host does not have",
+                facts.binary.path, container.image
+            ),
+            expected: "the image of the next start must be the running one or the declared release",
+            hint: "name the running image in that file again, or pull this one; then plan again",
+        });
         return;
     }
     if facts.binary.unseen {
-        findings.refuse(
-            PlanRule::BinaryOnDisk,
-            Some(member.view),
-            RefusalText {
-                seen: match facts.binary.path.as_str() {
-                    "" => {
-                        format!(
-                            "{} is running, but quorate's account lacks permission to identify its binary",
-                            member.view.name
-                        )
-                    }
-                    path => format!(
-                        "{} is running, but quorate's account cannot access the directory of its binary {path}",
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+            observed: match facts.binary.path.as_str() {
+                "" => {
+                    format!(
+                        "{} is running, but quorate's account lacks permission to identify its binary",
                         member.view.name
-                    ),
-                },
-                must: "quorate must be able to read and replace a member's binary".to_owned(),
-                fix: match member.host() {
-                    Some(host) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
-                    _ => "find out what denies root access on that host (SELinux, a squashed NFS mount)".to_owned(),
-                },
+                    )
+                }
+                path => format!(
+                    "{} is running, but quorate's account cannot access the directory of its binary {path}",
+                    member.view.name
+                ),
             },
-            None,
-        );
+            expected: "quorate must be able to read and replace a member's binary",
+            hint: match member.host() {
+                Some(host) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
+                _ => "find out what denies root access on that host (SELinux, a squashed NFS mount)".to_owned(),
+            },
+        });
         return;
     }
     let process = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
@@ -203,16 +203,11 @@ fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
             )
         },
     );
-    findings.refuse(
-        PlanRule::BinaryOnDisk,
-        Some(member.view),
-        RefusalText {
-            seen: format!("{} is running, but its binary {} is missing", member.view.name, facts.binary.path),
-            must: "the binary on disk must be the running one or the declared release".to_owned(),
-            fix: format!("while the member is still running, {copy}; then plan again"),
-        },
-        None,
-    );
+    findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+        observed: format!("{} is running, but its binary {} is missing", member.view.name, facts.binary.path),
+        expected: "the binary on disk must be the running one or the declared release",
+        hint: format!("while the member is still running, {copy}; then plan again"),
+    });
 }
 
 /// Returns the size of a member's rollback point: its data directory, plus its WAL if that is stored elsewhere.
@@ -223,18 +218,18 @@ pub fn rollback_point_size(facts: &MemberFacts) -> Bytes {
 
 /// Returns whether rollback points are taken. Either all members to be changed take one or none does, because a
 /// rollback needs the full set.
-pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Transition) -> Toggle {
-    let wanted = cluster.rollback_points.enabled == Toggle::On && way.is_rung();
-    if wanted && too_large_for_rollback_points(cluster, survey, way).is_empty() { Toggle::On } else { Toggle::Off }
+pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, path: &Transition) -> Toggle {
+    let wanted = cluster.rollback_points.enabled == Toggle::On && path.is_rung();
+    if wanted && too_large_for_rollback_points(cluster, survey, path).is_empty() { Toggle::On } else { Toggle::Off }
 }
 
 /// Returns the members whose data exceeds `rollback_points.max_size`, with their sizes.
 pub fn too_large_for_rollback_points<'s>(
     cluster: &Cluster,
     survey: &'s Survey<'_>,
-    way: &Transition,
+    path: &Transition,
 ) -> Vec<(&'s SurveyedMember<'s>, Bytes)> {
-    let left = survey.members.iter().filter(|member| way.left.contains(&member.view.name));
+    let left = survey.members.iter().filter(|member| path.left.contains(&member.view.name));
     left.filter_map(|member| Some((member, rollback_point_size(member.facts()?))))
         .filter(|(_, size)| *size > cluster.rollback_points.max_size)
         .collect()
@@ -242,7 +237,7 @@ pub fn too_large_for_rollback_points<'s>(
 
 /// Checks that a stopped member's binary can be identified, because the member will be started on it.
 fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
-    let MemberState::Stopped { facts } = member.standing else {
+    let MemberState::Stopped { facts } = member.status else {
         return;
     };
     if facts.binary.version.is_none() || facts.binary.sha256.is_none() {
@@ -255,18 +250,12 @@ fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
                 "install the release that the other members run at that path, start the member".to_owned(),
             ),
         };
-        findings.refuse(
-            PlanRule::MemberBinary,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{} is down, and {what} is missing or does not run", member.view.name),
-                must: "the binary of a stopped member must report its version, so that quorate knows which version \
-                     wrote its data"
-                    .to_owned(),
-                fix: format!("{fix}, then plan again"),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberBinary).member(member.view).refuse(Finding {
+            observed: format!("{} is down, and {what} is missing or does not run", member.view.name),
+            expected: "the binary of a stopped member must report its version, so that quorate knows which version \
+                       wrote its data",
+            hint: format!("{fix}, then plan again"),
+        });
     }
 }
 
@@ -325,30 +314,20 @@ fn check_declared_options(
                  members one at a time"
                 .to_owned(),
         };
-        findings.refuse(
-            PlanRule::SettingsAsDeclared,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{name} is {live_text} on {}{caveat}", member.view.name),
-                must: format!("the spec declares {name} = \"{declared}\""),
-                fix: format!("{fix}{instead}"),
-            },
-            None,
-        );
+        findings.rule(PlanRule::SettingsAsDeclared).member(member.view).refuse(Finding {
+            observed: format!("{name} is {live_text} on {}{caveat}", member.view.name),
+            expected: format!("the spec declares {name} = \"{declared}\""),
+            hint: format!("{fix}{instead}"),
+        });
     }
     if let (Some(wanted), actual) = (declared_data_dir(cluster, member), &facts.data_dir.path)
         && wanted != actual
     {
-        findings.refuse(
-            PlanRule::DataDirAsDeclared,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{} keeps its data in {actual}", member.view.name),
-                must: format!("the spec sets data_dir = \"{wanted}\""),
-                fix: "correct data_dir in the spec, or remove it".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::DataDirAsDeclared).member(member.view).refuse(Finding {
+            observed: format!("{} keeps its data in {actual}", member.view.name),
+            expected: format!("the spec sets data_dir = \"{wanted}\""),
+            hint: "correct data_dir in the spec, or remove it",
+        });
     }
 }
 
@@ -373,33 +352,21 @@ pub fn check_certificate_files(
 ) {
     for certificate in certificates {
         if let Some(problem) = &certificate.problem {
-            findings.refuse(
-                PlanRule::CertificateReadable,
-                Some(view),
-                RefusalText {
-                    seen: format!("{} ({}): {problem}", certificate.path, certificate.option),
-                    must: "a member's certificates and keys must be readable and match each other, or it fails to \
-                         restart"
-                        .to_owned(),
-                    fix: fix.to_owned(),
-                },
-                None,
-            );
+            findings.rule(PlanRule::CertificateReadable).member(view).refuse(Finding {
+                observed: format!("{} ({}): {problem}", certificate.path, certificate.option),
+                expected: "a member's certificates and keys must be readable and match each other, or it fails to \
+                           restart",
+                hint: fix,
+            });
         } else if !certificate.valid_now {
-            findings.refuse(
-                PlanRule::CertificateValid,
-                Some(view),
-                RefusalText {
-                    seen: format!(
-                        "{} ({}) is valid from {} to {}",
-                        certificate.path, certificate.option, certificate.not_before, certificate.not_after
-                    ),
-                    must: "certificates must be currently valid, or the member's peers reject it after a restart"
-                        .to_owned(),
-                    fix: "renew the certificate first".to_owned(),
-                },
-                None,
-            );
+            findings.rule(PlanRule::CertificateValid).member(view).refuse(Finding {
+                observed: format!(
+                    "{} ({}) is valid from {} to {}",
+                    certificate.path, certificate.option, certificate.not_before, certificate.not_after
+                ),
+                expected: "certificates must be currently valid, or the member's peers reject it after a restart",
+                hint: "renew the certificate first",
+            });
         }
     }
 }

@@ -2,27 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::ListedMember;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
+use crate::facts::inventory::ListedMember;
+use crate::plan::prelude::*;
 
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     if !lists_agree(survey) && survey.any_serving() {
-        findings.refuse(
-            PlanRule::MemberListAgreed,
-            None,
-            RefusalText {
-                seen: format!("members report different member lists: {}", describe_lists(survey)),
-                must: "all members must report the same member list".to_owned(),
-                fix: "wait for the membership change to finish, or check whether a member is partitioned from the \
-                     others"
-                    .to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberListAgreed).refuse(Finding {
+            observed: format!("members report different member lists: {}", describe_lists(survey)),
+            expected: "all members must report the same member list",
+            hint: "wait for the membership change to finish, or check whether a member is partitioned from the others",
+        });
         return;
     }
     let Some((_, etcd)) = survey.serving().next() else {
@@ -69,59 +58,42 @@ fn check_listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Sur
     let is_declared_but_down = known.is_none() && survey.members.iter().any(is_match);
     // If only learners respond, their list may predate a promotion, and a voter has to be started first.
     if listed.is_learner && survey.serving_voters().next().is_some() {
-        findings.refuse(
-            PlanRule::NoLearner,
-            None,
-            RefusalText {
-                seen: if listed.name.is_empty() {
-                    format!("member {} at {urls} is a learner that has never started", listed.id)
-                } else {
-                    format!("member {} ({}) at {urls} is a learner", listed.id, listed.name)
-                },
-                must: "the member list must have no learners before the version changes".to_owned(),
-                fix: "promote the learner (`etcdctl member promote`) or remove it".to_owned(),
+        findings.rule(PlanRule::NoLearner).refuse(Finding {
+            observed: if listed.name.is_empty() {
+                format!("member {} at {urls} is a learner that has never started", listed.id)
+            } else {
+                format!("member {} ({}) at {urls} is a learner", listed.id, listed.name)
             },
-            None,
-        );
+            expected: "the member list must have no learners before the version changes",
+            hint: "promote the learner (`etcdctl member promote`) or remove it",
+        });
     } else if listed.name.is_empty() {
-        findings.refuse(
-            PlanRule::MemberStarted,
-            None,
-            RefusalText {
-                seen: format!("member {} at {urls} was added but has never started", listed.id),
-                must: "every listed member must have started; one that never responds blocks the cluster version from \
-                     advancing and counts against quorum"
-                    .to_owned(),
-                fix: format!("start it, or remove it with `etcdctl member remove {}`", listed.id),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberStarted).refuse(Finding {
+            observed: format!("member {} at {urls} was added but has never started", listed.id),
+            expected: "every listed member must have started; one that never responds blocks the cluster version from \
+                       advancing and counts against quorum",
+            hint: format!("start it, or remove it with `etcdctl member remove {}`", listed.id),
+        });
     } else if known.is_none() && !is_declared_but_down && !shares_its_name(listed, all) {
-        findings.refuse(
-            PlanRule::MemberDeclared,
-            None,
-            RefusalText {
-                seen: format!(
-                    "the cluster has a member {} ({}) at {urls} that the spec does not declare",
-                    listed.name, listed.id
-                ),
-                must: "the spec must declare every member, because all of them are upgraded and checked at each gate"
-                    .to_owned(),
-                fix: if survey.has_quorum() {
-                    format!(
-                        "add a member block for {}. To remove it from the cluster, set state = \"absent\" in that block",
-                        listed.name
-                    )
-                } else {
-                    format!(
-                        "add a member block for {}. Removing it needs a quorum, so for that, first start the stopped \
-                         members by hand, the way their hosts normally do",
-                        listed.name
-                    )
-                },
+        findings.rule(PlanRule::MemberDeclared).refuse(Finding {
+            observed: format!(
+                "the cluster has a member {} ({}) at {urls} that the spec does not declare",
+                listed.name, listed.id
+            ),
+            expected: "the spec must declare every member, because all of them are upgraded and checked at each gate",
+            hint: if survey.has_quorum() {
+                format!(
+                    "add a member block for {}. To remove it from the cluster, set state = \"absent\" in that block",
+                    listed.name
+                )
+            } else {
+                format!(
+                    "add a member block for {}. Removing it needs a quorum, so for that, first start the stopped \
+                     members by hand, the way their hosts normally do",
+                    listed.name
+                )
             },
-            None,
-        );
+        });
     }
 }
 
@@ -135,21 +107,15 @@ fn check_duplicate_names(members: &[ListedMember], findings: &mut Findings) {
     let mut seen = BTreeSet::new();
     for member in members.iter().filter(|member| !member.name.is_empty()) {
         if !seen.insert(&member.name) {
-            findings.refuse(
-                PlanRule::MemberNamesUnique,
-                None,
-                RefusalText {
-                    seen: format!(
-                        "two members of the cluster are named {} ({})",
-                        member.name,
-                        with_name(members, &member.name)
-                    ),
-                    must: "each member must have a unique name, or quorate cannot tell which one a host runs"
-                        .to_owned(),
-                    fix: "restart one of them with a different --name".to_owned(),
-                },
-                None,
-            );
+            findings.rule(PlanRule::MemberNamesUnique).refuse(Finding {
+                observed: format!(
+                    "two members of the cluster are named {} ({})",
+                    member.name,
+                    with_name(members, &member.name)
+                ),
+                expected: "each member must have a unique name, or quorate cannot tell which one a host runs",
+                hint: "restart one of them with a different --name",
+            });
         }
     }
 }
@@ -175,16 +141,11 @@ fn check_labels(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Fi
         } else {
             format!("label the block \"{own}\", or correct its address")
         };
-        findings.refuse(
-            PlanRule::MemberNamed,
-            Some(view),
-            RefusalText {
-                seen: format!("the member labeled {} in the spec is named {own} ({}) in etcd", view.name, listed.id),
-                must: "the label of a `member` block must be the member's name in etcd".to_owned(),
-                fix,
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberNamed).member(view).refuse(Finding {
+            observed: format!("the member labeled {} in the spec is named {own} ({}) in etcd", view.name, listed.id),
+            expected: "the label of a `member` block must be the member's name in etcd",
+            hint: fix,
+        });
     }
 }
 
@@ -199,21 +160,16 @@ fn check_all_listed(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMem
             continue;
         };
         let is_listed = surveyed.entry_in(members).is_some();
-        if !is_listed && matches!(surveyed.standing, MemberState::Stopped { .. } | MemberState::Serving { .. }) {
-            findings.refuse(
-                PlanRule::MemberListed,
-                Some(surveyed.view),
-                RefusalText {
-                    seen: format!("{} is not in the cluster's member list", declared.name),
-                    must: "every declared member must be in the cluster's member list".to_owned(),
-                    fix: format!(
-                        "if it was removed on purpose, set state = \"absent\" in its block. To add it again without \
-                         its old data, run `quorate apply -replace={}`",
-                        declared.name
-                    ),
-                },
-                None,
-            );
+        if !is_listed && matches!(surveyed.status, MemberState::Stopped { .. } | MemberState::Serving { .. }) {
+            findings.rule(PlanRule::MemberListed).member(surveyed.view).refuse(Finding {
+                observed: format!("{} is not in the cluster's member list", declared.name),
+                expected: "every declared member must be in the cluster's member list",
+                hint: format!(
+                    "if it was removed on purpose, set state = \"absent\" in its block. To add it again without its \
+                     old data, run `quorate apply -replace={}`",
+                    declared.name
+                ),
+            });
         }
     }
 }

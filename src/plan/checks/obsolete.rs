@@ -7,18 +7,15 @@
 
 use std::borrow::Cow;
 
-use crate::knowledge::{FlagState, Knowledge};
-use crate::observe::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::knowledge::FlagState;
 use crate::plan::checks::options;
 use crate::plan::model::Note;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::v2_content;
 use crate::settings::{is_as_declared, live, substitute_value};
-use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::Version;
 
 /// Returns whether `version` has removed the option, or replaced this value with another.
-#[must_use]
 pub fn is_obsolete(option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> bool {
     matches!(knowledge.flag_state(option, version), FlagState::Absent { gone_after: Some(_), comes_with: None, .. })
         || substitute_value(option, value, version, knowledge).is_some()
@@ -53,7 +50,7 @@ pub fn without_obsolete_settings<'c>(
             successors => format!("After the upgrade, replace it with {}", successors.join(" and ")),
         };
         let text = format!("{option} = \"{value}\" in `settings` is obsolete in etcd {version} and is ignored. {fix}");
-        warnings.push(Note { rule: PlanRule::SettingsObsolete.name().to_owned(), member: None, text, source: None });
+        warnings.push(Note::new(PlanRule::SettingsObsolete, text));
     }
     (current, warnings)
 }

@@ -3,35 +3,32 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, Knowledge, LooksAt, Replacement, YamlType};
-use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::observe::peer_names;
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::facts::peer_identity;
+use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, LooksAt, Replacement, YamlType};
 use crate::plan::checks::config_keys;
 use crate::plan::checks::declared::wrong_values;
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
-use crate::plan::path::target::Transition;
-use crate::plan::rules::{FactRule, PlanRule};
+use crate::plan::checks::findings::names_with_verb;
+use crate::plan::prelude::*;
+use crate::plan::rules::FactRule;
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade;
-use crate::plan::survey::SurveyedMember;
 use crate::settings::{FEATURE_GATES, Rewrite, UnrewritableOption, gates, line_to_write, older_form};
-use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::Version;
 
 /// Checks the members that have not been changed yet.
 pub fn check(
     cluster: &Cluster,
-    way: &Transition,
+    path: &Transition,
     members: &[SurveyedMember<'_>],
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     let before = findings.refusals.len();
     let mut options = 0;
-    for member in members.iter().filter(|member| way.left.contains(&member.view.name)) {
-        let rewrite = || settings::proposed(cluster, way, member, knowledge);
+    for member in members.iter().filter(|member| path.left.contains(&member.view.name)) {
+        let rewrite = || settings::proposed(cluster, path, member, knowledge);
         let check = |rewritten: Option<&Rewrite>, findings: &mut Findings| {
-            check_member((cluster, way, knowledge), member, rewritten, findings)
+            check_member((cluster, path, knowledge), member, rewritten, findings)
         };
         if cluster.rollout.settings == SettingsPolicy::Rewrite {
             options += check(rewrite().as_ref(), findings);
@@ -40,7 +37,7 @@ pub fn check(
         let first = findings.refusals.len();
         options += check(None, findings);
         // Suggest a rewrite only for a refusal that it resolves. Without a new version no step would perform it.
-        let is_refused = findings.refusals.len() > first && way.from != way.to;
+        let is_refused = findings.refusals.len() > first && path.from != path.to;
         let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
         let mut remaining = Findings::default();
         check(Some(&rewritten), &mut remaining);
@@ -59,12 +56,12 @@ pub fn check(
     if findings.refusals.len() == before && options > 0 {
         findings.pass(
             FactRule::OptionsAccepted,
-            format!("{options} options across all members are recognized by {}", way.to),
+            format!("{options} options across all members are recognized by {}", path.to),
         );
-        if members.iter().any(|member| upgrade::needs_change(member, way)) {
+        if members.iter().any(|member| upgrade::needs_change(member, path)) {
             findings.later(
                 FactRule::OptionsAccepted,
-                format!("the options are tested against the flag parser of {} before any member is stopped", way.to),
+                format!("the options are tested against the flag parser of {} before any member is stopped", path.to),
             );
         }
     }
@@ -73,7 +70,7 @@ pub fn check(
 /// Checks the options that the member would start with, after applying `rewritten` if given. Returns the number of
 /// options.
 fn check_member(
-    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
+    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
     member: &SurveyedMember<'_>,
     rewritten: Option<&Rewrite>,
     findings: &mut Findings,
@@ -83,10 +80,10 @@ fn check_member(
         Some(rewrite) => Cow::Borrowed(&rewrite.after),
         None => settings::at_start(facts),
     };
-    config_keys::check(cluster, (member, &at_start), (current_version(member, way), &way.to), knowledge, findings);
+    config_keys::check(cluster, (member, &at_start), (current_version(member, path), &path.to), knowledge, findings);
     for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
         let not_rewritable = rewritten.and_then(|rewrite| why_not_rewritable(option, rewrite));
-        flag(option, way, member, &at_start, not_rewritable, knowledge, findings);
+        flag(option, path, member, &at_start, not_rewritable, knowledge, findings);
     }
     if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
         let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
@@ -97,17 +94,17 @@ fn check_member(
         );
         findings.pass(PlanRule::SettingsRewritten, text);
     }
-    for rule in knowledge.config_rules(&way.to) {
-        let broken = violations((cluster, way, knowledge), rule, member, &at_start);
+    for rule in knowledge.config_rules(&path.to) {
+        let broken = violations((cluster, path, knowledge), rule, member, &at_start);
         let before = if broken.is_empty() || rewritten.is_none() {
             Vec::new()
         } else {
-            violations((cluster, way, knowledge), rule, member, &settings::at_start(facts))
+            violations((cluster, path, knowledge), rule, member, &settings::at_start(facts))
         };
         for broken in broken {
             // The member does not have this violation yet, so the spec introduces it.
             let is_declared = rewritten.is_some() && !before.contains(&broken);
-            report(rule, &broken, is_declared, (way, member, &at_start), findings);
+            report(rule, &broken, is_declared, (path, member, &at_start), findings);
         }
     }
     at_start.options.len()
@@ -120,16 +117,15 @@ pub fn check_file(member: &SurveyedMember<'_>, back_to: &Version, knowledge: &Kn
     for rule in knowledge.config_rules(back_to).filter(|rule| rule.effect == Effect::Exits) {
         let ConfigRuleKind::ConfigKeyType { keys, yaml_type } = &rule.rule else { continue };
         for (key, actual) in config_types(&facts, keys, *yaml_type) {
-            findings.refuse(
-                &rule.fact,
-                Some(member.view),
-                RefusalText {
-                    seen: describe_wrong_type(key, actual, member),
-                    must: rule.fact.what.clone(),
-                    fix: rule.fact.fix.clone().unwrap_or_default(),
-                },
-                rule.fact.sources.first().map(ToString::to_string).as_deref(),
-            );
+            findings
+                .rule(&rule.fact)
+                .member(member.view)
+                .source(rule.fact.sources.first().map(ToString::to_string).as_deref())
+                .refuse(Finding {
+                    observed: describe_wrong_type(key, actual, member),
+                    expected: rule.fact.what.clone(),
+                    hint: rule.fact.fix.clone().unwrap_or_default(),
+                });
         }
     }
 }
@@ -146,7 +142,7 @@ fn is_in_file(option: &OptionFact) -> bool {
 
 fn flag(
     option: &OptionFact,
-    way: &Transition,
+    path: &Transition,
     member: &SurveyedMember<'_>,
     facts: &MemberFacts,
     not_rewritable: Option<&str>,
@@ -154,7 +150,7 @@ fn flag(
     findings: &mut Findings,
 ) {
     let FlagState::Absent { gone_after, comes_with, instead, guards, advice } =
-        knowledge.flag_state(&option.name, &way.to)
+        knowledge.flag_state(&option.name, &path.to)
     else {
         return;
     };
@@ -169,7 +165,7 @@ fn flag(
         !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
     });
     let location = describe_source(option, member);
-    let since = match (gone_after, comes_with.filter(|_| way.is_downgrade())) {
+    let since = match (gone_after, comes_with.filter(|_| path.is_downgrade())) {
         (_, Some(first)) => format!(" (added in {first})"),
         (Some(last), None) => format!(" (last supported in {last})"),
         (None, None) => String::new(),
@@ -177,15 +173,15 @@ fn flag(
     let unguarded = guards.filter(|_| !has_equivalent_replacement(option, instead, facts));
     let other = if is_empty {
         Vec::new()
-    } else if way.is_downgrade() {
-        older_form(&option.name, &option.value, &way.to, knowledge).into_iter().flatten().collect()
+    } else if path.is_downgrade() {
+        older_form(&option.name, &option.value, &path.to, knowledge).into_iter().flatten().collect()
     } else {
         newer_form(option, instead, facts)
     };
-    let present = current_version(member, way);
-    let instead = removed_option_hint(option, &other, (present, &way.to), knowledge);
+    let present = current_version(member, path);
+    let instead = removed_option_hint(option, &other, (present, &path.to), knowledge);
     let advice = advice
-        .filter(|_| !way.is_downgrade())
+        .filter(|_| !path.is_downgrade())
         .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
     let not_rewritable = not_rewritable.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
     let next_step = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
@@ -197,41 +193,24 @@ fn flag(
         format!("restart the member on {present}, then plan again")
     };
     match option.source {
-        OptionSource::Argument => findings.refuse(
-            PlanRule::OptionRemoved,
-            Some(member.view),
-            RefusalText {
-                seen: format!("--{} is set {location}", option.name),
-                must: format!("{} does not recognize this option{since} and would exit with code 2", way.to),
-                fix: format!("{instead}{advice}{not_rewritable}; {next_step}"),
-            },
-            None,
-        ),
+        OptionSource::Argument => findings.rule(PlanRule::OptionRemoved).member(member.view).refuse(Finding { observed: format!("--{} \
+             is set {location}", option.name),
+expected: format!("{} does not recognize this option{since} and would exit with code 2", path.to),
+hint: format!("{instead}{advice}{not_rewritable}; {next_step}") }),
         OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running && unguarded.is_some() => {
-            findings.refuse(
-                PlanRule::OptionThatGuards,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("{} is set {location}", option.name),
-                    must: format!(
+            findings.rule(PlanRule::OptionThatGuards).member(member.view).refuse(Finding { observed: format!("{} is \
+                 set {location}", option.name),
+expected: format!(
                         "{} does not recognize this option{since} and silently ignores it. {}",
-                        way.to,
+                        path.to,
                         unguarded.unwrap_or_default()
                     ),
-                    fix: format!("{instead}{advice}{not_rewritable}; {next_step}"),
-                },
-                None,
-            );
+hint: format!("{instead}{advice}{not_rewritable}; {next_step}") });
         }
-        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => findings.warn(
-            PlanRule::OptionWithoutEffect,
-            Some(&member.view.name),
-            format!(
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(format!(
                 "{} is set {location}; {} does not recognize it{since} and silently ignores it: {instead}{advice}{not_rewritable}",
-                option.name, way.to
-            ),
-            None,
-        ),
+                option.name, path.to
+            )),
         OptionSource::Environment | OptionSource::ConfigFile { .. } => {}
     }
 }
@@ -275,9 +254,9 @@ fn removed_option_hint(
 }
 
 /// Returns the member's version at the start of the rung.
-fn current_version<'a>(member: &SurveyedMember<'a>, way: &'a Transition) -> &'a Version {
+fn current_version<'a>(member: &SurveyedMember<'a>, path: &'a Transition) -> &'a Version {
     let running = member.etcd().map(|etcd| &etcd.server_version);
-    running.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&way.from)
+    running.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&path.from)
 }
 
 /// Returns the options that replace a removed option in a newer version.
@@ -318,7 +297,7 @@ fn report(
     rule: &ConfigRule,
     broken: &str,
     is_declared: bool,
-    (way, member, facts): (&Transition, &SurveyedMember<'_>, &MemberFacts),
+    (path, member, facts): (&Transition, &SurveyedMember<'_>, &MemberFacts),
     findings: &mut Findings,
 ) {
     let fact = &rule.fact;
@@ -330,16 +309,14 @@ fn report(
     };
     let source = fact.sources.first().map(ToString::to_string);
     match rule.effect {
-        Effect::Exits | Effect::RefusesConnections => findings.refuse(
-            fact,
-            Some(member.view),
-            RefusalText {
-                seen: broken.to_owned(),
-                must: match rule.versions.since(&way.to) {
+        Effect::Exits | Effect::RefusesConnections => {
+            findings.rule(fact).member(member.view).source(source.as_deref()).refuse(Finding {
+                observed: broken,
+                expected: match rule.versions.since(&path.to) {
                     Some(since) if !rule.versions.is_all() => format!("since {since}: {}", fact.what),
                     _ => fact.what.clone(),
                 },
-                fix: match (&fact.fix, instead) {
+                hint: match (&fact.fix, instead) {
                     _ if is_declared => {
                         "correct it in the spec's `settings`; no member runs with that value yet".to_owned()
                     }
@@ -347,12 +324,11 @@ fn report(
                     (Some(fix), None) => fix.clone(),
                     (None, None) => "change it while the member still runs its current version".to_owned(),
                 },
-            },
-            source.as_deref(),
-        ),
+            })
+        }
         // A rule that also applies to the running version is not introduced by this rung.
-        Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&way.from) => {
-            findings.warn(fact, Some(&member.view.name), format!("{broken}. {}", fact.what), source.as_deref());
+        Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&path.from) => {
+            findings.rule(fact).member(member.view).source(source.as_deref()).warn(format!("{broken}. {}", fact.what));
         }
         Effect::TakesAnother | Effect::Warns => {}
     }
@@ -373,7 +349,7 @@ fn unknown_gates_hint(set: &OptionFact, known: &[String]) -> String {
 
 /// Returns one sentence for each violation of `rule` in the member's configuration.
 fn violations(
-    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
+    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
     rule: &ConfigRule,
     member: &SurveyedMember<'_>,
     facts: &MemberFacts,
@@ -398,9 +374,9 @@ fn violations(
         ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
             .map(|key| format!("{key} has no value in the config file of {name}"))
             .collect(),
-        ConfigRuleKind::OffInConfigFile { .. } => config_keys::option_turned_off(rule, facts, &way.from)
+        ConfigRuleKind::OffInConfigFile { .. } => config_keys::option_turned_off(rule, facts, &path.from)
             .map(|option| {
-                format!("the config file of {name} does not set {option}, which is on by default in {}", way.from)
+                format!("the config file of {name} does not set {option}, which is on by default in {}", path.from)
             })
             .into_iter()
             .collect(),
@@ -420,7 +396,7 @@ fn violations(
             wrong.then(|| format!("{} has mode {}", facts.data_dir.path, facts.data_dir.mode)).into_iter().collect()
         }
         ConfigRuleKind::PeerCertificatesNameHosts { unless } => {
-            if is_on(unless, facts, &way.to, knowledge) {
+            if is_on(unless, facts, &path.to, knowledge) {
                 Vec::new()
             } else {
                 peer_certificate(cluster, member, facts)
@@ -537,16 +513,16 @@ const PEER_AUTH_OPTIONS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
 fn peer_certificate(cluster: &Cluster, member: &SurveyedMember<'_>, facts: &MemberFacts) -> Vec<String> {
     let is_enabled = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
     let Some(certificate) =
-        peer_names::shown_to_peers(&facts.certificates).filter(|_| PEER_AUTH_OPTIONS.iter().any(is_enabled))
+        peer_identity::shown_to_peers(&facts.certificates).filter(|_| PEER_AUTH_OPTIONS.iter().any(is_enabled))
     else {
         return Vec::new();
     };
     let name = &member.view.name;
     let declared = cluster.members.iter().find(|declared| declared.name == *name).map_or("", |found| &found.address);
-    let Some(address) = peer_names::peer_address(member.etcd(), declared) else { return Vec::new() };
+    let Some(address) = peer_identity::peer_address(member.etcd(), declared) else { return Vec::new() };
     // etcd does not check a certificate that has no names.
     let nameless = certificate.ip_addresses.is_empty() && certificate.dns_names.is_empty();
-    if certificate.problem.is_some() || nameless || peer_names::names_address(certificate, address) {
+    if certificate.problem.is_some() || nameless || peer_identity::names_address(certificate, address) {
         return Vec::new();
     }
     let named = certificate.ip_addresses.iter().chain(&certificate.dns_names).map(String::as_str).collect::<Vec<_>>();

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::inventory::{OwningPackage, PackageManager};
-use crate::plan::checks::findings::{Findings, names_with_verb};
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::SurveyedMember;
-use crate::units::MemberName;
+use crate::facts::inventory::{OwningPackage, PackageManager};
+use crate::plan::checks::findings::names_with_verb;
+use crate::plan::prelude::*;
 
 /// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced.
 pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s SurveyedMember<'a>>, findings: &mut Findings) {
@@ -25,7 +23,7 @@ pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s Surveyed
              binary, and an older etcd cannot start in an upgraded cluster. To prevent that, {protection}",
             names_with_verb(&names, "runs", "run"),
         );
-        findings.warn(PlanRule::BinaryOfPackage, None, text, None);
+        findings.rule(PlanRule::BinaryOfPackage).warn(text);
     }
 }
 

@@ -2,16 +2,8 @@
 
 use std::time::Duration;
 
-use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::model::{Action, Step};
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::{readd, upgrade};
-use crate::plan::summary::estimate;
-use crate::plan::survey::Survey;
-use crate::spec::model::Cluster;
-use crate::units::Span;
 
 /// The smallest cluster that has quorum without one of its voters.
 pub const MIN_VOTERS: usize = 3;
@@ -32,8 +24,8 @@ pub fn accepts_downtime(cluster: &Cluster, survey: &Survey<'_>) -> bool {
 }
 
 /// Checks a plan that disrupts the members in `way.left`, one at a time.
-pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
-    if way.left.is_empty() {
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
+    if path.left.is_empty() {
         return;
     }
     let voters = voters(survey);
@@ -47,10 +39,10 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings:
         return;
     }
     // Starting a stopped member disrupts no other.
-    if !survey.members.iter().any(|member| upgrade::needs_change(member, way)) {
+    if !survey.members.iter().any(|member| upgrade::needs_change(member, path)) {
         return;
     }
-    let (from, to) = (way.from.minor(), way.to.minor());
+    let (from, to) = (path.from.minor(), path.to.minor());
     let fix = if readd::rolls_back_by_readd(input.knowledge, from, to) {
         format!(
             "add members until there are three. allow_downtime is not enough, because a member returns from {to} to \
@@ -62,7 +54,11 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings:
         "add members until there are three, or set allow_downtime = true in the `rollout` block".to_owned()
     };
     let must = "the cluster must keep quorum while one member is stopped, which takes at least three voters".to_owned();
-    findings.refuse(PlanRule::QuorumWithoutMember, None, RefusalText { seen: describe_size(voters), must, fix }, None);
+    findings.rule(PlanRule::QuorumWithoutMember).refuse(Finding {
+        observed: describe_size(voters),
+        expected: must,
+        hint: fix,
+    });
 }
 
 /// States the downtime that the steps cause, if any.
@@ -84,5 +80,5 @@ pub fn warn_downtime(cluster: &Cluster, survey: &Survey<'_>, steps: &[Step], fin
         if outages.len() == 1 { "once" } else { "twice" },
         Span::from(outages.iter().sum::<Duration>()),
     );
-    findings.warn(PlanRule::QuorumWithoutMember, None, text, None);
+    findings.rule(PlanRule::QuorumWithoutMember).warn(text);
 }

@@ -2,16 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Alarm, MemberFacts};
-use crate::plan::checks::findings::Findings;
+use crate::facts::inventory::Alarm;
 use crate::plan::checks::health::QUOTA_SHARE_PERCENT;
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings::at_start;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::spec::model::Cluster;
-use crate::units::{Bytes, MemberName, Version};
 
 const OPTION: &str = "quota-backend-bytes";
 
@@ -66,14 +60,17 @@ pub fn is_exhausted(survey: &Survey<'_>, knowledge: &Knowledge) -> bool {
 }
 
 /// Returns whether the plan works on a full cluster. It never does while versions change.
-pub fn is_tolerated(survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge) -> bool {
-    way.from == way.to && !way.cluster_version_behind && way.told_down_to.is_none() && is_exhausted(survey, knowledge)
+pub fn is_tolerated(survey: &Survey<'_>, path: &Transition, knowledge: &Knowledge) -> bool {
+    path.from == path.to
+        && !path.cluster_version_behind
+        && path.downgrade_target.is_none()
+        && is_exhausted(survey, knowledge)
 }
 
 /// Returns whether the cluster is full, and the spec declares a quota that gives every member room.
-pub fn is_raised(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge) -> bool {
+pub fn is_raised(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, knowledge: &Knowledge) -> bool {
     cluster.settings.contains_key(OPTION)
-        && is_tolerated(survey, way, knowledge)
+        && is_tolerated(survey, path, knowledge)
         && all_fit(survey, &after_restart(cluster, survey, knowledge))
 }
 
@@ -84,6 +81,6 @@ pub fn tolerate(survey: &Survey<'_>, findings: &mut Findings) {
     if has_alarm(survey) && alarms.all(|alarm| alarm.kind == Alarm::NO_SPACE) {
         findings.refusals.retain(|refusal| !refusal.is(PlanRule::NoAlarm));
         let text = "NOSPACE is active: etcd rejects writes until every member has room and the alarm is disarmed";
-        findings.warn(PlanRule::NoAlarm, None, text, None);
+        findings.rule(PlanRule::NoAlarm).warn(text);
     }
 }

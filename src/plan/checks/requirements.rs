@@ -1,42 +1,38 @@
 //! Checks the observed cluster against the rung's requirements in `modules/etcd`.
 
 use crate::knowledge::{
-    Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Knowledge, Requirement, Rung, Severity, When,
+    Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Requirement, Rung, Severity, When,
 };
-use crate::observe::inventory::MemberFacts;
 use crate::plan::checks::advice;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::Note;
-use crate::plan::path::target::Transition;
-use crate::plan::steps::v2_content;
-use crate::plan::steps::{first_write, raft_snapshots, settings};
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::spec::model::{Cluster, SettingsPolicy, Users};
+use crate::plan::prelude::*;
+use crate::plan::steps::{first_write, raft_snapshots, settings, v2_content};
+use crate::spec::model::Users;
 
 /// Checks every requirement, hazard and silent change of a rung against the cluster.
 pub fn check(
     rung: &Rung,
-    way: &Transition,
+    path: &Transition,
     survey: &Survey<'_>,
     (cluster, knowledge): (&Cluster, &Knowledge),
     findings: &mut Findings,
 ) {
-    let can_switch_api = || v2_content::can_switch_api(cluster, survey, way, knowledge);
+    let can_switch_api = || v2_content::can_switch_api(cluster, survey, path, knowledge);
     let check_v2 = |requirement: &Requirement, findings: &mut Findings| {
         let alternative = || can_switch_api().then(|| advice::to_retire_v2_api(cluster, survey));
-        with_alternative(findings, |findings| check_requirement(requirement, way, survey, findings), alternative);
+        with_alternative(findings, |findings| check_requirement(requirement, path, survey, findings), alternative);
     };
-    for requirement in rung.requirements_for(&way.to) {
+    for requirement in rung.requirements_for(&path.to) {
         match &requirement.check {
             Check::V2UsersSetOption { option } => {
-                check_v2_option_set(requirement, option, (cluster, way, knowledge), survey, findings);
+                check_v2_option_set(requirement, option, (cluster, path, knowledge), survey, findings);
             }
             Check::OptionOff { option } if v2_content::v2_api_option(knowledge) == Some(option) => {
                 check_v2(requirement, findings);
             }
             Check::NoV2Content {} => {
                 check_v2(requirement, findings);
-                check_unserved_v2_keys(requirement, (cluster, way, knowledge), survey, findings);
+                check_unserved_v2_keys(requirement, (cluster, path, knowledge), survey, findings);
             }
             Check::AuthFrozen {} if cluster.rollout.users == Users::Frozen => {
                 if is_authentication_on(survey) {
@@ -44,22 +40,22 @@ pub fn check(
                         "with users = \"frozen\" in the `rollout` block, you confirm this requirement: {}",
                         requirement.fact.what
                     );
-                    findings.warn(&requirement.fact, None, text, None);
+                    findings.rule(&requirement.fact).warn(text);
                 }
             }
-            _ => check_requirement(requirement, way, survey, findings),
+            _ => check_requirement(requirement, path, survey, findings),
         }
     }
-    for hazard in rung.hazards_for(&way.to) {
-        check_hazard(hazard, (knowledge, way), survey, findings);
+    for hazard in rung.hazards_for(&path.to) {
+        check_hazard(hazard, (knowledge, path), survey, findings);
     }
-    let specific = rung.changes_for(&way.to).filter(|change| !change.general);
+    let specific = rung.changes_for(&path.to).filter(|change| !change.general);
     findings.warnings.extend(specific.filter_map(|change| warn_silent_change(change, survey)));
 }
 
 /// The changes of a rung that apply to nearly every cluster. A plan lists them as advisories.
-pub fn general_changes(rung: &Rung, way: &Transition, survey: &Survey<'_>) -> Vec<Note> {
-    let general = rung.changes_for(&way.to).filter(|change| change.general);
+pub fn general_changes(rung: &Rung, path: &Transition, survey: &Survey<'_>) -> Vec<Note> {
+    let general = rung.changes_for(&path.to).filter(|change| change.general);
     general.filter_map(|change| warn_silent_change(change, survey)).collect()
 }
 
@@ -79,13 +75,13 @@ fn with_alternative(
 }
 
 /// Checks the requirements of a downgrade.
-pub fn check_downgrade(downgrade: &Downgrade, way: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
-    for requirement in downgrade.requirements.iter().filter(|requirement| requirement.targets.contains(&way.to)) {
-        check_requirement(requirement, way, survey, findings);
+pub fn check_downgrade(downgrade: &Downgrade, path: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
+    for requirement in downgrade.requirements.iter().filter(|requirement| requirement.targets.contains(&path.to)) {
+        check_requirement(requirement, path, survey, findings);
     }
 }
 
-fn check_requirement(requirement: &Requirement, way: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
+fn check_requirement(requirement: &Requirement, path: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
     match &requirement.check {
         Check::MinimumPatch { at_least, when } => {
             if !applies(*when, survey) {
@@ -93,7 +89,7 @@ fn check_requirement(requirement: &Requirement, way: &Transition, survey: &Surve
             }
             for member in &survey.members {
                 if let Some(etcd) = member.etcd()
-                    && etcd.server_version.minor() == way.live_minor()
+                    && etcd.server_version.minor() == path.live_minor()
                     && etcd.server_version < *at_least
                 {
                     report_violation(
@@ -163,24 +159,24 @@ fn is_authentication_on(survey: &Survey<'_>) -> bool {
 /// snapshot may have been deleted since, so they cause just a warning.
 fn check_unserved_v2_keys(
     requirement: &Requirement,
-    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
+    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
     let serve_again = advice::to_serve_v2_again(cluster);
     if let Some(remaining) = v2_content::unserved_keys(survey) {
-        let fix = if v2_content::can_switch_api(cluster, survey, way, knowledge) {
+        let fix = if v2_content::can_switch_api(cluster, survey, path, knowledge) {
             format!("to read them first, {serve_again}. {}", advice::to_retire_v2_api(cluster, survey))
         } else {
             "enable the v2 API by hand, restart the members one at a time, and migrate or delete the keys".to_owned()
         };
-        let words = RefusalText {
-            seen: format!("the members have {}, but do not serve the v2 API", v2_content::describe_keys(remaining)),
-            must: requirement.fact.what.clone(),
-            fix,
+        let words = Finding {
+            observed: format!("the members have {}, but do not serve the v2 API", v2_content::describe_keys(remaining)),
+            expected: requirement.fact.what.clone(),
+            hint: fix,
         };
         let source = requirement.fact.sources.first().map(ToString::to_string);
-        findings.refuse(&requirement.fact, None, words, source.as_deref());
+        findings.rule(&requirement.fact).source(source.as_deref()).refuse(words);
         return;
     }
     let has_keys_in_snapshot = |member: &&SurveyedMember<'_>| {
@@ -199,14 +195,14 @@ fn check_unserved_v2_keys(
             names.join(", "),
             fact.what,
         );
-        findings.warn(fact, None, text, fact.sources.first().map(ToString::to_string).as_deref());
+        findings.rule(fact).source(fact.sources.first().map(ToString::to_string).as_deref()).warn(text);
     }
 }
 
 fn check_v2_option_set(
     requirement: &Requirement,
     option: &str,
-    (cluster, way, knowledge): (&Cluster, &Transition, &Knowledge),
+    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
@@ -215,17 +211,21 @@ fn check_v2_option_set(
     if is_declared_off && cluster.rollout.settings == SettingsPolicy::Rewrite {
         let seen = format!("the cluster has {keys} v2 keys, but `settings` declares {option} = \"false\"");
         let fix = format!("remove {option} from `settings`; quorate then sets it when it installs the new binary");
-        findings.refuse(&requirement.fact, None, RefusalText { seen, must: requirement.fact.what.clone(), fix }, None);
+        findings.rule(&requirement.fact).refuse(Finding {
+            observed: seen,
+            expected: requirement.fact.what.clone(),
+            hint: fix,
+        });
         return;
     }
     let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
     for member in &survey.members {
-        if settings::after(cluster, way, member, knowledge).is_none_or(|facts| is_on(&facts)) {
+        if settings::after(cluster, path, member, knowledge).is_none_or(|facts| is_on(&facts)) {
             continue;
         }
         let seen = format!("the cluster has {keys} v2 keys, but {option} is not set on {}", member.view.name);
         let alternative = || {
-            settings::proposed(cluster, way, member, knowledge).filter(|rewrite| is_on(&rewrite.after))?;
+            settings::proposed(cluster, path, member, knowledge).filter(|rewrite| is_on(&rewrite.after))?;
             Some(
                 "Or set settings = \"rewrite\" in the `rollout` block to have quorate set it when it installs the \
                  new binary."
@@ -257,28 +257,28 @@ fn report_violation(
     let fact = &requirement.fact;
     let source = fact.sources.first().map(ToString::to_string);
     match requirement.severity {
-        Severity::Refuse => findings.refuse(
-            fact,
-            member.map(|member| member.view),
-            RefusalText {
-                seen,
-                must: fact.what.clone(),
-                fix: fact.fix.clone().or_else(|| fact.why.clone()).unwrap_or_else(|| "see the cited source".to_owned()),
-            },
-            source.as_deref(),
-        ),
-        Severity::Warn => findings.warn(
-            fact,
-            member.map(|member| &member.view.name),
-            format!("{seen}. {}", fact.what),
-            source.as_deref(),
-        ),
+        Severity::Refuse => {
+            findings.rule(fact).member(member.map(|member| member.view)).source(source.as_deref()).refuse(Finding {
+                observed: seen,
+                expected: fact.what.clone(),
+                hint: fact
+                    .fix
+                    .clone()
+                    .or_else(|| fact.why.clone())
+                    .unwrap_or_else(|| "see the cited source".to_owned()),
+            })
+        }
+        Severity::Warn => findings
+            .rule(fact)
+            .member(member.map(|member| &member.view.name))
+            .source(source.as_deref())
+            .warn(format!("{seen}. {}", fact.what)),
     }
 }
 
 fn check_hazard(
     hazard: &Hazard,
-    (knowledge, way): (&Knowledge, &Transition),
+    (knowledge, path): (&Knowledge, &Transition),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
@@ -289,35 +289,35 @@ fn check_hazard(
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase
             if matches!(hazard.cure, Cure::V3WriteOnOldVersion) => {}
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase => {
-            let names = first_write::affected(&hazard.hazard, way, survey);
+            let names = first_write::affected(&hazard.hazard, path, survey);
             if !names.is_empty() {
                 let seen = format!("nothing has ever been written through the v3 API ({})", names.join(", "));
                 let fix = fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned());
-                findings.refuse(fact, None, RefusalText { seen, must: fact.what.clone(), fix }, source.as_deref());
+                findings.rule(fact).source(source.as_deref()).refuse(Finding {
+                    observed: seen,
+                    expected: fact.what.clone(),
+                    hint: fix,
+                });
             }
         }
         HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
             // A dedicated step finds and clears these entries.
             Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
-                raft_snapshots::check(hazard, snapshot_count_option, (knowledge, way), survey, findings);
+                raft_snapshots::check(hazard, snapshot_count_option, (knowledge, path), survey, findings);
             }
-            Cure::V3WriteOnOldVersion | Cure::PatchFirst { .. } | Cure::Abstain => findings.refuse(
-                fact,
-                None,
-                RefusalText {
-                    seen: "quorate cannot determine whether the members' WALs contain entries that the new version \
-                         cannot read"
-                        .to_owned(),
-                    must: fact.what.clone(),
-                    fix: fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned()),
-                },
-                source.as_deref(),
-            ),
+            Cure::V3WriteOnOldVersion | Cure::PatchFirst { .. } | Cure::Abstain => {
+                findings.rule(fact).source(source.as_deref()).refuse(Finding {
+                    observed: "quorate cannot determine whether the members' WALs contain entries that the new version \
+                               cannot read",
+                    expected: fact.what.clone(),
+                    hint: fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned()),
+                })
+            }
         },
         HazardKind::NewRaftEntry { option } => {
             for member in &survey.members {
                 if member.facts().and_then(|facts| facts.option(option)).is_some_and(|set| set.value != "false") {
-                    findings.warn(fact, Some(&member.view.name), fact.what.clone(), source.as_deref());
+                    findings.rule(fact).member(member.view).source(source.as_deref()).warn(fact.what.clone());
                 }
             }
         }

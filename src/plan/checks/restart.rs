@@ -1,9 +1,7 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
-use crate::observe::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::SurveyedMember;
+use crate::facts::inventory::{DeniedFile, OptionFact, Permission};
+use crate::plan::prelude::*;
 
 /// Checks a member that will be stopped and started.
 pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
@@ -44,18 +42,12 @@ fn data_dir_change_in_config_file(facts: &MemberFacts) -> Option<String> {
 }
 
 fn refuse_data_dir_change(member: &SurveyedMember<'_>, seen: &str, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::DataAtNextStart,
-        Some(member.view),
-        RefusalText {
-            seen: format!("{} {seen}, because its configuration changed after it started", member.view.name),
-            must: "a member must find its data after a restart".to_owned(),
-            fix: "revert that option. To move the data, do so first as a separate change: stop the member, move the \
-                 data, and start the member"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::DataAtNextStart).member(member.view).refuse(Finding {
+        observed: format!("{} {seen}, because its configuration changed after it started", member.view.name),
+        expected: "a member must find its data after a restart",
+        hint: "revert that option. To move the data, do so first as a separate change: stop the member, move the data, \
+               and start the member",
+    });
 }
 
 fn refuse_denied(member: &SurveyedMember<'_>, file: &DeniedFile, findings: &mut Findings) {
@@ -64,20 +56,15 @@ fn refuse_denied(member: &SurveyedMember<'_>, file: &DeniedFile, findings: &mut 
         Permission::Read => "read",
         Permission::Run => "run",
     };
-    findings.refuse(
-        PlanRule::StartPermitted,
-        Some(member.view),
-        RefusalText {
-            seen: format!(
-                "the account {account}, which runs {}, cannot {verb} {path} (owner {owner}, mode {mode}; a parent \
-                 directory may also deny access)",
-                member.view.name
-            ),
-            must: "a member must be able to run its binary and read its config file, or it fails to restart".to_owned(),
-            fix: format!("allow {account} to {verb} the file (chmod, chown), then plan again"),
-        },
-        None,
-    );
+    findings.rule(PlanRule::StartPermitted).member(member.view).refuse(Finding {
+        observed: format!(
+            "the account {account}, which runs {}, cannot {verb} {path} (owner {owner}, mode {mode}; a parent \
+             directory may also deny access)",
+            member.view.name
+        ),
+        expected: "a member must be able to run its binary and read its config file, or it fails to restart",
+        hint: format!("allow {account} to {verb} the file (chmod, chown), then plan again"),
+    });
 }
 
 fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findings: &mut Findings) {
@@ -98,6 +85,6 @@ fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findin
         format!("its configuration changed after it started: the restart adds {added} and drops {dropped}")
     });
     for text in [via_wrapper, in_file, in_options].into_iter().flatten() {
-        findings.warn(PlanRule::NextStart, Some(name), text, None);
+        findings.rule(PlanRule::NextStart).member(name).warn(text);
     }
 }

@@ -5,18 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::Inventory;
-use crate::plan::checks::findings::Findings;
 use crate::plan::checks::{health, safe_start};
-use crate::plan::model::{Refusal, ReleasePin};
-use crate::plan::path::target::{self, Direction, Transition};
+use crate::plan::path::target;
+use crate::plan::prelude::*;
 use crate::plan::steps::upgrade;
-use crate::plan::survey::Survey;
-use crate::plan::{Creation, Input, run_preflight_checks};
-use crate::runtime::Templates;
-use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::{MemberName, Version};
+use crate::plan::{Creation, run_preflight_checks};
+use crate::site::Templates;
 
 /// Returns every reason why the planner would refuse to restart a member with its current files.
 ///
@@ -60,15 +54,8 @@ pub fn restart_refusals(
         };
         let sizes = releases.iter().filter(|pin| pin.version == version).map(upgrade::release_size);
         let release_size = sizes.max().unwrap_or_default();
-        let way = Transition {
-            from: version.clone(),
-            to: version,
-            left,
-            cluster_version_behind: false,
-            direction: Direction::Up,
-            told_down_to: None,
-        };
-        run_preflight_checks(&input, &survey, &way, release_size, &mut restart_findings);
+        let path = Transition::restart(&version, left);
+        run_preflight_checks(&input, &survey, &path, release_size, &mut restart_findings);
     }
     findings.refusals.extend(restart_findings.refusals.into_iter().filter(|refusal| refusal.member.is_some()));
     findings.refusals

@@ -1,14 +1,9 @@
 //! Checks that starting a member would not lose its data, form a new cluster, or upgrade the cluster by accident.
 
-use crate::knowledge::{Feature, Knowledge};
-use crate::observe::inventory::MemberFacts;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::Replacement;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::runtimes::static_pod;
 use crate::plan::steps::settings::at_start;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::{Cluster, Toggle};
 
 /// The option for a single start during recovery. It makes the member form a new cluster without the others.
 const FORCE_NEW_CLUSTER: &str = "force-new-cluster";
@@ -34,24 +29,18 @@ pub fn check_disks_mounted(survey: &Survey<'_>, note: &Replacement, findings: &m
             continue;
         }
         let run = note.id.as_deref().unwrap_or("?");
-        findings.refuse(
-            PlanRule::MemberHasData,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "a disk was mounted at {} when run {run} started, but none is mounted now",
-                    recorded.data_dir
-                ),
-                must: "a replacement must finish on the disk that it started on, or half-replaced data reappears when \
-                     that disk is mounted"
-                    .to_owned(),
-                fix: format!(
-                    "stop {name}, mount its disk, and run this command again. If the disk is lost, run `quorate \
-                     restore -from-scratch BACKUP`"
-                ),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberHasData).member(member.view).refuse(Finding {
+            observed: format!(
+                "a disk was mounted at {} when run {run} started, but none is mounted now",
+                recorded.data_dir
+            ),
+            expected: "a replacement must finish on the disk that it started on, or half-replaced data reappears when \
+                       that disk is mounted",
+            hint: format!(
+                "stop {name}, mount its disk, and run this command again. If the disk is lost, run `quorate restore \
+                 -from-scratch BACKUP`"
+            ),
+        });
     }
 }
 
@@ -67,24 +56,17 @@ pub fn check_replaced_data(survey: &Survey<'_>, note: &Replacement, findings: &m
             (true, _) if is_behind_rollback_point(member, survey, note) => "is older data than its rollback point had",
             (true, _) => continue,
         };
-        findings.refuse(
-            PlanRule::MemberHasData,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "{} received its data in run {}, but now there {problem} in {}",
-                    member.view.name,
-                    note.id.as_deref().unwrap_or("?"),
-                    data.path
-                ),
-                must: "a member must start on the data that the run installed, or it forms a new, empty cluster"
-                    .to_owned(),
-                fix: "stop all members, check that their data and WAL disks are mounted, and run this command again. \
-                     If the data is lost, run `quorate restore -from-scratch BACKUP`"
-                    .to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberHasData).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} received its data in run {}, but now there {problem} in {}",
+                member.view.name,
+                note.id.as_deref().unwrap_or("?"),
+                data.path
+            ),
+            expected: "a member must start on the data that the run installed, or it forms a new, empty cluster",
+            hint: "stop all members, check that their data and WAL disks are mounted, and run this command again. If \
+                   the data is lost, run `quorate restore -from-scratch BACKUP`",
+        });
     }
 }
 
@@ -116,15 +98,11 @@ pub fn check_force_new_cluster(member: &SurveyedMember<'_>, findings: &mut Findi
     if !sets_force_new_cluster(&at_start(facts)) {
         return;
     }
-    findings.refuse(
-        PlanRule::NoForcedCluster,
-        Some(member.view),
-        RefusalText {
-            seen: format!("{} is configured to start with {FORCE_NEW_CLUSTER}, which is only for recovery", member.view.name),
-            must: "a member must stay in its cluster when it starts; with this option it forms a new cluster by \
-                 itself, and the other members' data is lost"
-                .to_owned(),
-            fix: if facts.started_by_other {
+    findings.rule(PlanRule::NoForcedCluster).member(member.view).refuse(Finding { observed: format!("{} is configured \
+         to start with {FORCE_NEW_CLUSTER}, which is only for recovery", member.view.name),
+expected: "a member must stay in its cluster when it starts; with this option it forms a new cluster \
+                           by itself, and the other members' data is lost",
+hint: if facts.started_by_other {
                 // Only the options of the running process are known, so the refusal stays until a restart.
                 format!(
                     "remove {FORCE_NEW_CLUSTER} from its configuration, then restart it by hand, because its unit does not start \
@@ -132,10 +110,7 @@ pub fn check_force_new_cluster(member: &SurveyedMember<'_>, findings: &mut Findi
                 )
             } else {
                 format!("remove {FORCE_NEW_CLUSTER} from its configuration; no restart is needed")
-            },
-        },
-        None,
-    );
+            } });
 }
 
 fn check_wal_present(member: &SurveyedMember<'_>, findings: &mut Findings) {
@@ -144,21 +119,15 @@ fn check_wal_present(member: &SurveyedMember<'_>, findings: &mut Findings) {
     };
     let data = &facts.data_dir;
     let wal_path = data.wal_dir.clone().unwrap_or_else(|| format!("{}/member/wal", data.path));
-    findings.refuse(
-        PlanRule::LogThere,
-        Some(member.view),
-        RefusalText {
-            seen: format!("{} has data in {}, but no WAL in {wal_path}", member.view.name, data.path),
-            must: "a member must start with the WAL that belongs to its data, or it starts a new WAL and a new cluster"
-                .to_owned(),
-            fix: format!(
-                "check that the WAL disk is mounted. If the WAL is lost and the others have quorum, run `quorate apply \
-                 -replace={}`. If they do not, run `quorate recover`",
-                member.view.name
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::LogThere).member(member.view).refuse(Finding {
+        observed: format!("{} has data in {}, but no WAL in {wal_path}", member.view.name, data.path),
+        expected: "a member must start with the WAL that belongs to its data, or it starts a new WAL and a new cluster",
+        hint: format!(
+            "check that the WAL disk is mounted. If the WAL is lost and the others have quorum, run `quorate apply \
+             -replace={}`. If they do not, run `quorate recover`",
+            member.view.name
+        ),
+    });
 }
 
 /// Refuses to start a fully stopped cluster on a newer minor version than its data, unless quorate installed the
@@ -179,7 +148,7 @@ pub fn check_binaries_match_data(
         return;
     }
     for member in &survey.members {
-        let (MemberState::Stopped { facts }, Some(host)) = (member.standing, member.host()) else { continue };
+        let (MemberState::Stopped { facts }, Some(host)) = (member.status, member.host()) else { continue };
         let Some(binary) = &facts.binary.version else { continue };
         let data = &facts.data_dir;
         let Some(data_minor) = data.log_ends.max(data.log_begins).filter(|data_minor| binary.minor() > *data_minor)
@@ -196,23 +165,17 @@ pub fn check_binaries_match_data(
         if knowledge.next_minor(data_minor) == Some(binary.minor()) && (has_point || (takes_none && is_kept)) {
             continue;
         }
-        findings.refuse(
-            PlanRule::BinaryOfTheData,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "{} has data from cluster version {data_minor}, but its binary {} is {binary}",
-                    member.view.name, facts.binary.path
-                ),
-                must: "a cluster must be upgraded while it is serving, one minor version at a time; starting all \
-                     members on these binaries would upgrade it at once, with no backup and no rollback"
-                    .to_owned(),
-                fix: format!(
-                    "restore etcd {data_minor} at that path on each host, declare that version, and apply to start the \
-                     members; then declare {binary}"
-                ),
-            },
-            None,
-        );
+        findings.rule(PlanRule::BinaryOfTheData).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} has data from cluster version {data_minor}, but its binary {} is {binary}",
+                member.view.name, facts.binary.path
+            ),
+            expected: "a cluster must be upgraded while it is serving, one minor version at a time; starting all \
+                       members on these binaries would upgrade it at once, with no backup and no rollback",
+            hint: format!(
+                "restore etcd {data_minor} at that path on each host, declare that version, and apply to start the \
+                 members; then declare {binary}"
+            ),
+        });
     }
 }

@@ -4,18 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::{create_spec, is_token_of, token_prefix};
-use crate::observe::inventory::{HostFacts, MemberView};
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Creation, Input};
-use crate::runtime::member_args;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
+use crate::plan::Creation;
+use crate::plan::checks::findings::names_with_verb;
+use crate::plan::prelude::*;
+use crate::site::member_args;
 
 /// Returns whether no declared host has a unit, process or data directory of its member.
 pub fn hosts_are_empty(cluster: &Cluster, survey: &Survey<'_>) -> bool {
-    survey.members.iter().all(|member| match member.standing {
+    survey.members.iter().all(|member| match member.status {
         MemberState::Absent { host } => conflicts(cluster, host).is_empty(),
         _ => false,
     })
@@ -28,7 +24,7 @@ pub fn mark_never_served_as_stopped(cluster: &Cluster, survey: &mut Survey<'_>) 
     let never_joined: BTreeSet<MemberName> = survey
         .members
         .iter()
-        .filter(|member| matches!(member.standing, MemberState::NeverStarted { facts } if has_generated_args(cluster, member.view, &facts.args)))
+        .filter(|member| matches!(member.status, MemberState::NeverStarted { facts } if has_generated_args(cluster, member.view, &facts.args)))
         .map(|member| member.view.name.clone())
         .filter(|name| {
             let listed = || survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.members).filter(|entry| entry.name == name.as_str());
@@ -36,10 +32,10 @@ pub fn mark_never_served_as_stopped(cluster: &Cluster, survey: &mut Survey<'_>) 
         })
         .collect();
     for member in &mut survey.members {
-        if let MemberState::NeverStarted { facts } = member.standing
+        if let MemberState::NeverStarted { facts } = member.status
             && never_joined.contains(&member.view.name)
         {
-            member.standing = MemberState::Stopped { facts };
+            member.status = MemberState::Stopped { facts };
         }
     }
 }
@@ -67,13 +63,13 @@ fn has_generated_args(cluster: &Cluster, view: &MemberView, args: &[String]) -> 
 /// served, or the whole cluster is down and every member has its data, whoever created it.
 pub fn only_needs_start(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     // A member that could not be queried may still be serving other clients.
-    let may_serve = |member: &SurveyedMember<'_>| matches!(member.standing, MemberState::Silent { kind, .. } if !kind.is_unresponsive());
+    let may_serve = |member: &SurveyedMember<'_>| matches!(member.status, MemberState::Silent { kind, .. } if !kind.is_unresponsive());
     let has_data = |member: &SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
     (cluster.runtime.is_managed() || survey.members.iter().all(has_data))
         && !survey.members.iter().any(may_serve)
-        && survey.members.iter().any(|member| !matches!(member.standing, MemberState::Absent { .. }))
-        && survey.members.iter().any(|member| !matches!(member.standing, MemberState::Silent { .. }))
-        && survey.members.iter().all(|member| match member.standing {
+        && survey.members.iter().any(|member| !matches!(member.status, MemberState::Absent { .. }))
+        && survey.members.iter().any(|member| !matches!(member.status, MemberState::Silent { .. }))
+        && survey.members.iter().all(|member| match member.status {
             MemberState::Absent { host } => conflicts(cluster, host).is_empty(),
             // A member with data is started as it is, however the spec has changed since.
             MemberState::Stopped { facts } | MemberState::Silent { facts, .. } if facts.data_dir.has_member => true,
@@ -98,7 +94,7 @@ pub fn created_from_older_spec(input: &Input<'_>, survey: &Survey<'_>) -> bool {
     cluster.runtime.is_managed()
         && input.creation == Creation::CutOff
         && survey.members.iter().any(differs)
-        && survey.members.iter().all(|member| match member.standing {
+        && survey.members.iter().all(|member| match member.status {
             MemberState::Absent { host } => conflicts(cluster, host).is_empty(),
             MemberState::NeverStarted { facts } => is_ours(&facts.args),
             MemberState::Silent { facts, .. } => is_ours(&facts.args) && member.is_starting_without_data(),
@@ -135,7 +131,7 @@ pub fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
 
 /// Returns the members of this cluster that the spec does not declare, identified by the token that quorate gave them.
 fn renamed(cluster: &Cluster, survey: &Survey<'_>) -> Vec<MemberName> {
-    let hosts = survey.members.iter().filter_map(|member| match member.standing {
+    let hosts = survey.members.iter().filter_map(|member| match member.status {
         MemberState::Absent { host } => Some(host),
         _ => None,
     });
@@ -164,7 +160,7 @@ pub fn refuse_recreation(input: &Input<'_>, survey: &Survey<'_>, findings: &mut 
             state_location(input).display()
         )
     } else if input.creation == Creation::NotKnown
-        && survey.members.iter().any(|member| matches!(member.standing, MemberState::NeverStarted { .. }))
+        && survey.members.iter().any(|member| matches!(member.status, MemberState::NeverStarted { .. }))
     {
         format!(
             "the members already exist, and no run in {} shows that they never served clients",
@@ -180,21 +176,15 @@ pub fn refuse_recreation(input: &Input<'_>, survey: &Survey<'_>, findings: &mut 
     } else {
         return;
     };
-    findings.refuse(
-        PlanRule::CreatedOnce,
-        None,
-        RefusalText {
-            seen: format!("no member has any data, but {why}"),
-            must: "a new, empty cluster must not replace one that has served clients".to_owned(),
-            fix: format!(
-                "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a \
-                 new, empty cluster, choose another name, or move away {}/runs and everything that was created for \
-                 the members",
-                state_location(input).display()
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::CreatedOnce).refuse(Finding {
+        observed: format!("no member has any data, but {why}"),
+        expected: "a new, empty cluster must not replace one that has served clients",
+        hint: format!(
+            "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a new, \
+             empty cluster, choose another name, or move away {}/runs and everything that was created for the members",
+            state_location(input).display()
+        ),
+    });
 }
 
 /// Adds a hint on how to start over, if a creation started members that never formed a cluster. They run with the old

@@ -2,17 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::Feature;
 use crate::plan::checks::architecture::ARCH_VARIABLE;
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::plan::layout;
 use crate::plan::model::CreateAction;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::runtimes::planner;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, layout};
-use crate::runtime::{CreateSpec, Site, member_args};
-use crate::spec::model::{Cluster, Member};
-use crate::units::{Hinted, MemberName};
+use crate::site::{CreateSpec, Site, member_args};
+use crate::spec::model::Member;
+use crate::units::Hinted;
 
 pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
     actions_with(input, survey, findings, |_| {})
@@ -42,7 +39,7 @@ pub fn actions_with(
         spec.token.clone_from(&token);
         adjust(&mut spec);
         let unit_file = planner(&input.cluster.runtime).service_definition(&spec);
-        match member_args(&spec).and_then(|args| Ok((args, unit_file?, spec.site()?))) {
+        match member_args(&spec).and_then(|args| Ok((args, unit_file?, spec.locate()?))) {
             Ok((args, unit_file, site)) => actions.push(CreateAction {
                 member: declared.name.clone(),
                 version: input.cluster.version.clone(),
@@ -54,16 +51,13 @@ pub fn actions_with(
                 unit_file,
                 spec,
             }),
-            Err(error) => findings.refuse(
-                PlanRule::MemberCanBeMade,
-                surveyed.map(|member| member.view),
-                RefusalText {
-                    seen: error.to_string(),
-                    must: "quorate must be able to generate a new member's arguments and unit".to_owned(),
-                    fix: "correct the spec".to_owned(),
+            Err(error) => findings.rule(PlanRule::MemberCanBeMade).member(surveyed.map(|member| member.view)).refuse(
+                Finding {
+                    observed: error.to_string(),
+                    expected: "quorate must be able to generate a new member's arguments and unit",
+                    hint: "correct the spec",
                 }
                 .with_hints(&error.hints()),
-                None,
             ),
         }
     }
@@ -73,7 +67,7 @@ pub fn actions_with(
 /// Refuses to overwrite an existing binary at the new member's path, because it may be in use. An identical build is
 /// accepted.
 fn check_existing_binary(input: &Input<'_>, surveyed: &SurveyedMember<'_>, findings: &mut Findings) {
-    let MemberState::Absent { host } = surveyed.standing else { return };
+    let MemberState::Absent { host } = surveyed.status else { return };
     let Some(existing) = &host.binary_without_member else { return };
     let version = &input.cluster.version;
     let pin = input.releases.iter().find(|pin| pin.version == *version && pin.arch == host.arch);
@@ -86,20 +80,14 @@ fn check_existing_binary(input: &Input<'_>, surveyed: &SurveyedMember<'_>, findi
         Some(other) => format!("and is etcd {other}"),
         None => "and does not identify itself as etcd".to_owned(),
     };
-    findings.refuse(
-        PlanRule::HostsEmpty,
-        Some(surveyed.view),
-        RefusalText {
-            seen: format!("{} already exists {what}", existing.path),
-            must: format!(
-                "that path must be free for the new member's etcd {version}, because quorate does not overwrite an \
-                 existing file"
-            ),
-            fix: "if it is unused, remove or rename it; or set `bin_dir` in the `runtime` block to another directory"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::HostsEmpty).member(surveyed.view).refuse(Finding {
+        observed: format!("{} already exists {what}", existing.path),
+        expected: format!(
+            "that path must be free for the new member's etcd {version}, because quorate does not overwrite an \
+             existing file"
+        ),
+        hint: "if it is unused, remove or rename it; or set `bin_dir` in the `runtime` block to another directory",
+    });
 }
 
 /// Returns the cluster token, from which etcd derives the cluster ID together with the members' URLs. Each creation
@@ -138,7 +126,7 @@ pub fn is_token_of(cluster: &Cluster, token: &str) -> bool {
 /// Returns the paths that a declared member is created with.
 pub fn site(cluster: &Cluster, name: &MemberName) -> Option<Site> {
     let declared = cluster.members.iter().find(|member| member.name == *name)?;
-    create_spec(cluster, declared, BTreeMap::new()).site().ok()
+    create_spec(cluster, declared, BTreeMap::new()).locate().ok()
 }
 
 /// Returns the inputs for creating a member.

@@ -5,23 +5,15 @@ mod member;
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{declared, disk_space, health};
-use crate::plan::model::{
-    Action, CreateAction, Gate, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, Rung, Step, StepId, Summary, Undo,
-};
+use crate::plan::model::CreateAction;
 use crate::plan::path::releases::pins;
 use crate::plan::path::target;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::start;
 use crate::plan::steps::upgrade::release_size;
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey};
-use crate::plan::{Input, basis};
-use crate::spec::model::Cluster;
 use crate::spec::schemes::{self, Misfit};
-use crate::units::{MemberName, Span, Version};
 
 pub use existing::{
     add_start_over_hint, conflicts, created_from_older_spec, hosts_are_empty, leftovers, mark_never_served_as_stopped,
@@ -45,12 +37,11 @@ fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
         for (is_peer, url) in [(false, cluster.client_url(member)), (true, cluster.peer_url(member))] {
             let Some(misfit) = schemes::misfit(&url, is_peer, &cluster.settings) else { continue };
             let (Misfit::InClear { why, fix } | Misfit::WithoutCertificate { why, fix }) = misfit;
-            findings.refuse(
-                PlanRule::CertificatesFitUrls,
-                None,
-                RefusalText { seen: format!("member {} would use {url}", member.name), must: why, fix },
-                None,
-            );
+            findings.rule(PlanRule::CertificatesFitUrls).refuse(Finding {
+                observed: format!("member {} would use {url}", member.name),
+                expected: why,
+                hint: fix,
+            });
         }
     }
 }
@@ -60,16 +51,11 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let cluster = input.cluster;
     refuse_recreation(input, survey, &mut findings);
     if !cluster.runtime.is_managed() {
-        findings.refuse(
-            PlanRule::NothingToAdopt,
-            None,
-            RefusalText {
-                seen: "no declared host has an etcd unit, process or data directory".to_owned(),
-                must: "`adopt = true` needs an existing cluster".to_owned(),
-                fix: "check the addresses and the unit name; to create a new cluster, set `adopt = false`".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::NothingToAdopt).refuse(Finding {
+            observed: "no declared host has an etcd unit, process or data directory",
+            expected: "`adopt = true` needs an existing cluster",
+            hint: "check the addresses and the unit name; to create a new cluster, set `adopt = false`",
+        });
     }
     target::known_release(cluster, input.knowledge, &mut findings);
     let pins = pins(input, survey, &mut findings);
@@ -77,23 +63,16 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     disk_space::check_store(input, survey, size, &mut findings);
     check_new_members(input, survey, &mut findings);
     let actions = actions(input, survey, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     let mut steps = vec![stage_step(input, survey, size)];
     steps.extend(preflight(&cluster.version, &actions));
     for action in actions {
         let why = format!("{} is created from the staged release, but not started yet", action.member);
-        steps.push(step(
-            Action::CreateMember(Box::new(action)),
-            why,
-            Vec::new(),
-            Undo::RemoveCreated,
-            Span::from_secs(1),
-        ));
+        steps.push(Step::new(Action::CreateMember(Box::new(action)), why).undo(Undo::RemoveCreated));
     }
     steps.extend(start::steps(input, survey, &cluster.version));
-    Ok(assemble(input, survey, findings, steps, pins.into_values().cloned().collect()))
+    let draft = Draft::new(Kind::Create, None, &cluster.version).steps(steps, Vec::new());
+    Ok(draft.releases(pins.into_values()).finish(input, survey, findings))
 }
 
 /// Checks the options, ports, disks and certificates of members that are to be created.
@@ -114,7 +93,7 @@ pub(super) fn check_new_members(input: &Input<'_>, survey: &Survey<'_>, findings
     }
     for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
         let text = "the search for an existing member on its host timed out, so check by hand that there is none";
-        findings.warn(PlanRule::HostsEmpty, Some(&member.view.name), text.to_owned(), None);
+        findings.rule(PlanRule::HostsEmpty).member(member.view).warn(text.to_owned());
     }
 }
 
@@ -122,29 +101,23 @@ pub(super) fn check_new_members(input: &Input<'_>, survey: &Survey<'_>, findings
 /// a reboot, and the disk may already hold a member's data.
 pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        let data = match member.standing {
+        let data = match member.status {
             MemberState::Absent { host } => host.data_without_member.as_ref(),
             _ => member.facts().map(|facts| &facts.data_dir),
         };
         let Some((data, mount_point)) = data.and_then(|data| Some((data, data.unmounted.as_ref()?))) else { continue };
-        findings.refuse(
-            PlanRule::DataDiskMounted,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "/etc/fstab lists a disk for {mount_point} that is not mounted, and {} would be created under that \
-                     mount point",
-                    data.path
-                ),
-                must: "a new member's data disk must be mounted, so that quorate can check that it is empty and write \
-                     to it"
-                    .to_owned(),
-                fix: format!(
-                    "run `mount {mount_point}` and find out why it was not mounted, or remove the line from /etc/fstab"
-                ),
-            },
-            None,
-        );
+        findings.rule(PlanRule::DataDiskMounted).member(member.view).refuse(Finding {
+            observed: format!(
+                "/etc/fstab lists a disk for {mount_point} that is not mounted, and {} would be created under that \
+                 mount point",
+                data.path
+            ),
+            expected: "a new member's data disk must be mounted, so that quorate can check that it is empty and write \
+                       to it",
+            hint: format!(
+                "run `mount {mount_point}` and find out why it was not mounted, or remove the line from /etc/fstab"
+            ),
+        });
     }
 }
 
@@ -166,84 +139,27 @@ fn certificate_hint(cluster: &Cluster) -> String {
     }
 }
 
-pub(super) fn step(action: Action, why: String, after: Vec<Gate>, undo: Undo, estimate: Span) -> Step {
-    Step { id: StepId(0), action, why, before: Vec::new(), after, undo, estimate }
-}
-
 /// Returns the step that tests the new members' options against the binary that they will run.
 pub(super) fn preflight(version: &Version, to_create: &[CreateAction]) -> Option<Step> {
     let members: Vec<MemberName> = to_create.iter().map(|create| create.member.clone()).collect();
     let why = "finds any option or value that this version rejects before anything is created";
     let action = Action::Preflight { version: version.clone(), members };
-    (!to_create.is_empty()).then(|| step(action, why.to_owned(), Vec::new(), Undo::NothingToUndo, Span::from_secs(1)))
+    (!to_create.is_empty()).then(|| Step::new(action, why))
 }
 
 fn stage_step(input: &Input<'_>, survey: &Survey<'_>, size: crate::units::Bytes) -> Step {
-    step(
-        Action::Stage {
-            version: input.cluster.version.clone(),
-            members: survey.members.iter().map(|member| member.view.name.clone()).collect(),
-            folder: input.cluster.runtime.store(),
-            programs: programs(input.releases),
-        },
-        "the binaries are staged and verified on all hosts before any member is created".to_owned(),
-        Vec::new(),
-        Undo::NothingToUndo,
-        estimate::transfer(size),
-    )
+    let why = "the binaries are staged and verified on all hosts before any member is created";
+    let stage = Action::Stage {
+        version: input.cluster.version.clone(),
+        members: survey.members.iter().map(|member| member.view.name.clone()).collect(),
+        folder: input.cluster.runtime.store(),
+        programs: programs(input.releases),
+    };
+    Step::new(stage, why).takes(estimate::transfer(size))
 }
 
 /// Returns all programs of the releases. A new member's host also gets the tools, for operators to use.
 pub fn programs<'a>(releases: impl IntoIterator<Item = &'a ReleasePin>) -> Vec<String> {
     let all: BTreeSet<&String> = releases.into_iter().flat_map(|pin| pin.binaries.keys()).collect();
     all.into_iter().cloned().collect()
-}
-
-pub(super) fn assemble(
-    input: &Input<'_>,
-    survey: &Survey<'_>,
-    findings: Findings,
-    mut steps: Vec<Step>,
-    releases: Vec<ReleasePin>,
-) -> Plan {
-    for (number, step) in (1..).zip(&mut steps) {
-        step.id = StepId(number);
-    }
-    let estimate = estimate::total(steps.iter());
-    Plan {
-        format: PLAN_FORMAT,
-        made_by: env!("CARGO_PKG_VERSION").to_owned(),
-        kind: Kind::Create,
-        cluster: input.cluster.name.clone(),
-        state_dir: input.state_dir.to_owned(),
-        modules_dir: input.modules_dir.map(std::path::Path::to_owned),
-        declared: input.cluster.sealed(),
-        basis: basis::from_inventory(input.inventory),
-        summary: Summary {
-            from: None,
-            to: input.cluster.version.clone(),
-            members: survey.members.len(),
-            leader: None,
-            db_size: None,
-            v2_keys: None,
-            v3_keys: None,
-            revision: None,
-            estimate,
-        },
-        releases,
-        rungs: vec![Rung {
-            from: None,
-            to: input.cluster.version.minor(),
-            steps,
-            no_return: None,
-            clients: Vec::new(),
-            advisories: Vec::new(),
-        }],
-        given: Vec::new(),
-        untold: Vec::new(),
-        spec_dir: None,
-        later: Vec::new(),
-        checks: findings.checks,
-        warnings: findings.warnings,
-    }
 }

@@ -7,15 +7,10 @@ use std::collections::BTreeSet;
 
 use super::changes::Changes;
 use super::joining::Joiners;
-use crate::observe::inventory::{BOOTSTRAP_OPTIONS, MemberFacts};
-use crate::observe::settings::SettingsChange;
-use crate::plan::Input;
-use crate::plan::checks::findings::Findings;
-use crate::plan::rules::PlanRule;
+use crate::facts::inventory::BOOTSTRAP_OPTIONS;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings::at_start;
 use crate::settings::{RequiredOptions, rewrite};
-use crate::spec::model::SettingsPolicy;
-use crate::units::MemberName;
 
 /// Returns the edits for the members that keep their configuration, and warns of those that quorate may not edit.
 pub fn edits(
@@ -43,7 +38,7 @@ pub fn edits(
                      cluster. Set initial-cluster={list} and initial-cluster-state=existing; no restart is needed. \
                      Quorate does not set them, because {why}"
                 );
-                findings.warn(PlanRule::InitialCluster, Some(name), text, None);
+                findings.rule(PlanRule::InitialCluster).member(name).warn(text);
             }
         }
     }

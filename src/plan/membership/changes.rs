@@ -1,6 +1,6 @@
 //! Compares the declared members with the member list and the hosts.
 
-use crate::observe::inventory::{Alarm, EtcdFacts, HostFacts, ListedMember};
+use crate::facts::inventory::{Alarm, EtcdFacts, HostFacts, ListedMember};
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{Input, host_of};
 use crate::spec::model::{Cluster, Member};
@@ -73,7 +73,7 @@ impl<'a> Changes<'a> {
             let is_half_added = entry.is_none_or(|entry| entry.is_learner || entry.name.is_empty());
             let is_resumed = input.cut_off && is_half_added && !has_foreign_data(&member, newest);
             let is_rebuilt = replace.contains(&declared.name) || is_resumed;
-            let is_empty = matches!(member.standing, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
+            let is_empty = matches!(member.status, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
             if is_rebuilt || (entry.is_none() && is_empty) {
                 let retires = member.facts().is_some() || (is_rebuilt && is_partly_created(&member));
                 all.push(Change { declared, member, entry, retires, joins: true });
@@ -157,7 +157,7 @@ fn has_remains(spec: &Cluster, member: &SurveyedMember<'_>, cluster: &EtcdFacts)
     // An adopted member keeps its unit, so it is retired once it has neither data nor a process, and a reboot would not
     // start it.
     let is_enabled = member.host().and_then(HostFacts::service).is_some_and(|service| service.is_enabled());
-    let is_empty = matches!(member.standing, MemberState::NeverStarted { .. });
+    let is_empty = matches!(member.status, MemberState::NeverStarted { .. });
     let is_retired = !spec.runtime.is_managed() && is_empty && !is_enabled;
     !(has_other_name || has_foreign_data(member, cluster) || is_retired)
 }

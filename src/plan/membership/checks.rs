@@ -2,33 +2,26 @@
 
 use super::Purpose;
 use super::changes::{Change, Changes};
-use crate::knowledge::{Feature, Knowledge};
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{health, quota};
-use crate::plan::model::Refusal;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
+use crate::plan::prelude::*;
 
 /// Checks that the members to replace are declared, and that there is a cluster for them to join.
 pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName]) -> Vec<Refusal> {
     let mut findings = Findings::default();
     for name in replace.iter().filter(|name| cluster.members.iter().all(|member| member.name != **name)) {
-        let text = RefusalText {
-            seen: format!("-replace names {name}, but the spec does not declare it, or declares it absent"),
-            must: "only a declared member can be replaced".to_owned(),
-            fix: "correct the name".to_owned(),
-        };
-        findings.refuse(PlanRule::MemberDeclared, None, text, None);
+        findings.rule(PlanRule::MemberDeclared).refuse(Finding {
+            observed: format!("-replace names {name}, but the spec does not declare it, or declares it absent"),
+            expected: "only a declared member can be replaced",
+            hint: "correct the name",
+        });
     }
     if !replace.is_empty() && survey.serving_voters().next().is_none() && health::one_cluster(survey, &mut findings) {
-        let text = RefusalText {
-            seen: "no voting member is serving".to_owned(),
-            must: "a member is replaced through a cluster that has quorum".to_owned(),
-            fix: "start the members that have their data. If a majority is lost, run `quorate recover`".to_owned(),
+        let text = Finding {
+            observed: "no voting member is serving",
+            expected: "a member is replaced through a cluster that has quorum",
+            hint: "start the members that have their data. If a majority is lost, run `quorate recover`",
         };
-        findings.refuse(PlanRule::ClusterAnswers, None, text.with_hints(&survey.failure_hints()), None);
+        findings.rule(PlanRule::ClusterAnswers).refuse(text.with_hints(&survey.failure_hints()));
     }
     findings.refusals
 }
@@ -36,7 +29,7 @@ pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName
 /// Refuses if the running members may be waiting for the vote of an absent member that is down. A member that
 /// starts without quorum may not respond, so no member list shows whether the absent one is still in it.
 pub fn absent_voters_down(cluster: &Cluster, survey: &Survey<'_>) -> Vec<Refusal> {
-    let is_waiting = |member: &SurveyedMember<'_>| match member.standing {
+    let is_waiting = |member: &SurveyedMember<'_>| match member.status {
         MemberState::Silent { kind, .. } => kind.is_unresponsive(),
         _ => false,
     };
@@ -49,14 +42,15 @@ pub fn absent_voters_down(cluster: &Cluster, survey: &Survey<'_>) -> Vec<Refusal
     let mut findings = Findings::default();
     for member in survey.stopped() {
         let name = &member.view.name;
-        let text = RefusalText {
-            seen: format!("no member responds, and {name} is down; it is declared absent, but may still be a voter"),
-            must: "the cluster must have quorum to change its member list".to_owned(),
-            fix: format!(
+        findings.rule(PlanRule::MembershipQuorum).member(member.view).refuse(Finding {
+            observed: format!(
+                "no member responds, and {name} is down; it is declared absent, but may still be a voter"
+            ),
+            expected: "the cluster must have quorum to change its member list",
+            hint: format!(
                 "start {name} on its host, then apply again to remove it. If it cannot start, run `quorate recover`"
             ),
-        };
-        findings.refuse(PlanRule::MembershipQuorum, Some(member.view), text, None);
+        });
     }
     findings.refusals
 }
@@ -67,14 +61,12 @@ pub fn refuse_fixed_membership(changes: &Changes<'_>, findings: &mut Findings) {
         if crate::plan::runtimes::refuse_launch_problem(&change.member, findings) {
             continue;
         }
-        let text = RefusalText {
-            seen: format!("{} would be added, removed or replaced", change.name()),
-            must: "quorate does not change the member list of a cluster in Docker or podman containers".to_owned(),
-            fix: "use `etcdctl member add` or `etcdctl member remove`, start or stop the container yourself, and make the \
-                  `member` blocks match"
-                .to_owned(),
-        };
-        findings.refuse(PlanRule::ContainerMembership, Some(change.member.view), text, None);
+        findings.rule(PlanRule::ContainerMembership).member(change.member.view).refuse(Finding {
+            observed: format!("{} would be added, removed or replaced", change.name()),
+            expected: "quorate does not change the member list of a cluster in Docker or podman containers",
+            hint: "use `etcdctl member add` or `etcdctl member remove`, start or stop the container yourself, and make \
+                   the `member` blocks match",
+        });
     }
 }
 
@@ -94,12 +86,11 @@ pub fn check(
     allow_full_database(kept, knowledge, findings);
     for member in kept.stopped() {
         let name = &member.view.name;
-        let text = RefusalText {
-            seen: format!("{name} is down"),
-            must: "all other members must be healthy while the member list changes".to_owned(),
-            fix: format!("start it on its host. If it cannot start, replace it too by adding -replace={name}"),
-        };
-        findings.refuse(PlanRule::MembersHealthy, Some(member.view), text, None);
+        findings.rule(PlanRule::MembersHealthy).member(member.view).refuse(Finding {
+            observed: format!("{name} is down"),
+            expected: "all other members must be healthy while the member list changes",
+            hint: format!("start it on its host. If it cannot start, replace it too by adding -replace={name}"),
+        });
     }
     for change in &changes.all {
         check_identity(change, changes, findings);
@@ -117,7 +108,7 @@ fn allow_full_database(kept: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
             "the database may be too large for its quota, and this plan makes no room. If etcd rejects writes afterwards, {}",
             health::alarm_hint(health::NO_SPACE)
         );
-        findings.warn(PlanRule::QuotaRoom, None, text, None);
+        findings.rule(PlanRule::QuotaRoom).warn(text);
     }
 }
 
@@ -129,27 +120,26 @@ fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
         MemberState::Silent { kind, .. } => !kind.is_unresponsive(),
         _ => false,
     };
-    let kept = changes.kept.iter().filter(|member| may_serve(member.standing)).count();
+    let kept = changes.kept.iter().filter(|member| may_serve(member.status)).count();
     let (up, quorum) = (kept + changes.all.iter().filter(|change| change.is_voting()).count(), voters / 2 + 1);
     let text = if up < quorum {
-        RefusalText {
-            seen: format!("{up} of {voters} voters are declared and serving; quorum is {quorum}"),
-            must: "the cluster must have quorum to change its member list".to_owned(),
-            fix: "declare all members, and start those that have their data. If a majority is lost, run `quorate \
-                  recover`"
-                .to_owned(),
+        Finding {
+            observed: format!("{up} of {voters} voters are declared and serving; quorum is {quorum}"),
+            expected: "the cluster must have quorum to change its member list",
+            hint: "declare all members, and start those that have their data. If a majority is lost, run `quorate \
+                   recover`",
         }
     } else if kept == 0 {
-        RefusalText {
-            seen: "every serving member would be removed or replaced".to_owned(),
-            must: "at least one serving member must stay, because new members copy their data from it".to_owned(),
-            fix: "keep one member for now, and change it in a second apply".to_owned(),
+        Finding {
+            observed: "every serving member would be removed or replaced".to_owned(),
+            expected: "at least one serving member must stay, because new members copy their data from it",
+            hint: "keep one member for now, and change it in a second apply",
         }
     } else {
         findings.pass(PlanRule::MembershipQuorum, format!("{up} of {voters} voters are serving; quorum is {quorum}"));
         return true;
     };
-    findings.refuse(PlanRule::MembershipQuorum, None, text, None);
+    findings.rule(PlanRule::MembershipQuorum).refuse(text);
     false
 }
 
@@ -157,20 +147,18 @@ fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
 fn check_identity(change: &Change<'_>, changes: &Changes<'_>, findings: &mut Findings) {
     let (name, view) = (change.name(), Some(change.member.view));
     if let Some(entry) = change.entry.filter(|entry| !entry.name.is_empty() && entry.name != name.as_str()) {
-        let text = RefusalText {
-            seen: format!("the member labeled {name} in the spec is named {} ({}) in etcd", entry.name, entry.id),
-            must: "the label of a `member` block must be the member's name in etcd".to_owned(),
-            fix: "correct the block's label or its address".to_owned(),
-        };
-        findings.refuse(PlanRule::MemberNamed, view, text, None);
+        findings.rule(PlanRule::MemberNamed).member(view).refuse(Finding {
+            observed: format!("the member labeled {name} in the spec is named {} ({}) in etcd", entry.name, entry.id),
+            expected: "the label of a `member` block must be the member's name in etcd",
+            hint: "correct the block's label or its address",
+        });
     }
     if let Some(etcd) = change.member.etcd().filter(|etcd| change.retires && etcd.cluster_id != changes.cluster_id) {
-        let text = RefusalText {
-            seen: format!("{name} is serving in cluster {}, not in {}", etcd.cluster_id, changes.cluster_id),
-            must: "quorate never stops a member of another cluster".to_owned(),
-            fix: "check its address. If that is right, stop the member on its host, then plan again".to_owned(),
-        };
-        findings.refuse(PlanRule::OneCluster, view, text, None);
+        findings.rule(PlanRule::OneCluster).member(view).refuse(Finding {
+            observed: format!("{name} is serving in cluster {}, not in {}", etcd.cluster_id, changes.cluster_id),
+            expected: "quorate never stops a member of another cluster",
+            hint: "check its address. If that is right, stop the member on its host, then plan again",
+        });
     }
     if change.entry.is_some() && !change.retires {
         let text = format!(
@@ -178,7 +166,7 @@ fn check_identity(change: &Change<'_>, changes: &Changes<'_>, findings: &mut Fin
              disable etcd there",
             change.declared.address
         );
-        findings.warn(PlanRule::MemberRetired, Some(name), text, None);
+        findings.rule(PlanRule::MemberRetired).member(name).warn(text);
     }
 }
 
@@ -186,13 +174,11 @@ fn check_identity(change: &Change<'_>, changes: &Changes<'_>, findings: &mut Fin
 fn check_leader(changes: &Changes<'_>, findings: &mut Findings) {
     let is_leader = |change: &&Change<'_>| change.entry.is_some_and(|entry| Some(entry.id) == changes.leader_id);
     if let Some(change) = changes.all.iter().find(is_leader).filter(|change| !change.is_voting()) {
-        let text = RefusalText {
-            seen: format!("{} is the leader, but quorate cannot query it", change.name()),
-            must: "leadership must move before the leader is removed".to_owned(),
-            fix: "if it has just failed, wait for the election. Otherwise stop it, or run `etcdctl move-leader`"
-                .to_owned(),
-        };
-        findings.refuse(PlanRule::OneLeader, Some(change.member.view), text, None);
+        findings.rule(PlanRule::OneLeader).member(change.member.view).refuse(Finding {
+            observed: format!("{} is the leader, but quorate cannot query it", change.name()),
+            expected: "leadership must move before the leader is removed",
+            hint: "if it has just failed, wait for the election. Otherwise stop it, or run `etcdctl move-leader`",
+        });
     }
 }
 
@@ -205,8 +191,8 @@ fn check_version(
 ) {
     let (version, features) = (&changes.version, knowledge.features(&changes.version));
     let mut refuse = |seen: String, must: &str, fix: &str| {
-        let text = RefusalText { seen, must: must.to_owned(), fix: fix.to_owned() };
-        findings.refuse(PlanRule::MembershipSupported, None, text, None);
+        let text = Finding { observed: seen, expected: must, hint: fix };
+        findings.rule(PlanRule::MembershipSupported).refuse(text);
     };
     if !features.has(Feature::V3Api) {
         let fix = "upgrade with the current members first, or change the member list with etcdctl";
@@ -231,7 +217,7 @@ fn check_version(
         );
     }
     let text = format!("{version} has no learners, so a new member counts toward quorum before it has caught up");
-    findings.warn(PlanRule::MembershipSupported, None, text, None);
+    findings.rule(PlanRule::MembershipSupported).warn(text);
 }
 
 fn warn_of_size(changes: &Changes<'_>, findings: &mut Findings) {
@@ -239,8 +225,8 @@ fn warn_of_size(changes: &Changes<'_>, findings: &mut Findings) {
     if voters.is_multiple_of(2) {
         let text =
             format!("the cluster will have {voters} voters, which tolerate no more failures than {}", voters - 1);
-        findings.warn(PlanRule::OddVoters, None, text, None);
+        findings.rule(PlanRule::OddVoters).warn(text);
     } else if voters == 1 {
-        findings.warn(PlanRule::OddVoters, None, "the cluster will have one voter, and tolerate no failure", None);
+        findings.rule(PlanRule::OddVoters).warn("the cluster will have one voter, and tolerate no failure");
     }
 }

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use super::Purpose;
 use super::changes::Changes;
 use super::joining::Joiners;
-use crate::plan::checks::findings::Findings;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::spec::listed;
 use crate::spec::model::{HoldPoint, Rollout};
 
@@ -36,5 +35,5 @@ pub fn warn(
     if removes_serving && !joiners.is_empty() && rollout.hold_before != Some(HoldPoint::Remove) {
         text.push_str(". To update them after the additions, set hold_before = \"remove\" in the `rollout` block");
     }
-    findings.warn(PlanRule::ClientUrls, None, text, None);
+    findings.rule(PlanRule::ClientUrls).warn(text);
 }

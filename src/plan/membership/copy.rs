@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::derive::{Model, replace_word};
+use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{MemberFacts, OptionSource};
-use crate::observe::settings::{SettingsFile, SettingsKind};
 use crate::plan::steps::settings::at_start;
-use crate::runtime::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::settings::{self, RequiredOptions};
+use crate::site::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::spec::model::Member;
 use crate::units::without_secrets;
 
@@ -71,7 +71,7 @@ pub fn copy_service(
         return Err(Obstacle::Fixed { option: option.clone(), why: "the edit would have no effect".to_owned() });
     }
 
-    let binary = spec.site().map(|site| site.binary).unwrap_or_else(|_| facts.binary.path.clone());
+    let binary = spec.locate().map(|site| site.binary).unwrap_or_else(|_| facts.binary.path.clone());
     let adapted = |file: &SettingsFile| replace_word(&adapt_other_lines(model, new, file), &facts.binary.path, &binary);
     let (unit, rest) = rewrite.after.files.split_first().ok_or(Obstacle::Unread)?;
     let files = rest.iter().filter_map(|file| {

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, ListedMember, MemberFacts};
-use crate::observe::settings::SettingsKind;
+use crate::facts::inventory::ListedMember;
+use crate::facts::settings::SettingsKind;
 use crate::plan::checks::options::host_of;
-use crate::plan::survey::{MemberState, Survey};
-use crate::runtime::UnitTemplate;
-use crate::spec::model::{Cluster, Member, Ownership, Runtime};
-use crate::units::{Version, is_secret};
+use crate::plan::prelude::*;
+use crate::site::UnitTemplate;
+use crate::spec::model::{Member, Ownership, Runtime};
+use crate::units::is_secret;
 
 /// The options that a new member gets from its own block, or must not have.
 const NOT_COPIED: [&str; 11] = [
@@ -79,7 +78,7 @@ pub(crate) fn derived_cluster(
     knowledge: &Knowledge,
 ) -> Option<Cluster> {
     let survey = Survey::from_inventory(inventory);
-    if cluster.runtime.is_managed() || !matches!(survey.member(&new.name)?.standing, MemberState::Absent { .. }) {
+    if cluster.runtime.is_managed() || !matches!(survey.member(&new.name)?.status, MemberState::Absent { .. }) {
         return None;
     }
     let model = Model::find(cluster, &survey)?;

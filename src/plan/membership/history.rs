@@ -2,11 +2,8 @@
 
 use std::borrow::Borrow;
 
-use crate::observe::inventory::{Alarm, Inventory};
-use crate::plan::model::{Action, Kind, Plan};
-use crate::plan::survey::{MemberState, Survey};
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
+use crate::facts::inventory::Alarm;
+use crate::plan::prelude::*;
 
 /// How an earlier run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +31,7 @@ impl History {
         let (declared, mut replaced) = (cluster.sealed(), Vec::new());
         for (plan, outcome) in runs {
             let (plan, has_succeeded) = (plan.borrow(), outcome == RunOutcome::Succeeded);
-            let is_apply = matches!(plan.kind, Kind::Membership | Kind::Certificates | Kind::Upgrade | Kind::Downgrade);
+            let is_apply = plan.kind.is_phase_of_apply();
             if !is_apply || plan.declared != declared || (has_succeeded && plan.later.is_empty()) {
                 break;
             }
@@ -48,7 +45,7 @@ impl History {
     /// must finish its upgrade, which a second replacement would block. A member that is broken again is not done.
     pub fn split_done(&self, replace: &[MemberName], inventory: &Inventory) -> (Vec<MemberName>, Vec<MemberName>) {
         let survey = Survey::from_inventory(inventory);
-        let is_intact = |name: &MemberName| match survey.member(name).map(|member| member.standing) {
+        let is_intact = |name: &MemberName| match survey.member(name).map(|member| member.status) {
             Some(MemberState::Serving { etcd, .. }) => etcd.alarms.iter().all(|alarm| alarm.kind != Alarm::CORRUPT),
             // The upgrade may have stopped it.
             Some(MemberState::Stopped { facts }) => !self.has_failed && !facts.data_dir.lacks_log,

@@ -5,21 +5,18 @@ use std::collections::BTreeMap;
 use super::changes::{Change, Changes};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
-use super::{Purpose, only, trial};
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{HostFacts, MemberFacts, OptionSource};
-use crate::plan::checks::findings::{Findings, RefusalText};
+use super::{Purpose, trial};
+use crate::facts::inventory::OptionSource;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{disk_space, safe_start};
-use crate::plan::model::{CreateAction, ReleasePin, Retirement};
-use crate::plan::rules::PlanRule;
+use crate::plan::create;
+use crate::plan::model::{CreateAction, Retirement};
+use crate::plan::prelude::*;
 use crate::plan::steps::settings::at_start;
 use crate::plan::steps::upgrade::release_size;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, create};
-use crate::runtime::{Trial, render_unit};
-use crate::spec::model::{Cluster, Member};
-use crate::units::{HIDDEN, MemberName, Version};
+use crate::site::{Trial, render_unit};
+use crate::spec::model::Member;
+use crate::units::HIDDEN;
 
 /// A member that joins.
 pub struct Joiner {
@@ -60,12 +57,11 @@ pub fn prepare(
         peers.retain(|(name, _)| name != change.name());
         let joiner = match (change.member.host(), change.member.facts()) {
             (None, _) => {
-                let text = RefusalText {
-                    seen: change.member.view.host.why().unwrap_or_default().to_owned(),
-                    must: "the host of a new member must be reachable".to_owned(),
-                    fix: "if the host is lost, set the member's `address` to another one".to_owned(),
-                };
-                findings.refuse(PlanRule::HostReachable, Some(change.member.view), text, None);
+                findings.rule(PlanRule::HostReachable).member(change.member.view).refuse(Finding {
+                    observed: change.member.view.host.why().unwrap_or_default().to_owned(),
+                    expected: "the host of a new member must be reachable",
+                    hint: "if the host is lost, set the member's `address` to another one",
+                });
                 None
             }
             (_, Some(facts)) if !input.cluster.runtime.is_managed() => {
@@ -106,7 +102,7 @@ fn created(
     let is_for_later =
         |option: &str| !input.knowledge.has_flag(option, &changes.version) && changes.version != input.cluster.version;
     cluster.settings.retain(|option, _| !is_for_later(option));
-    let (whole, inventory) = (input, only(input.inventory, |name| name == change.name()));
+    let (whole, inventory) = (input, input.inventory.only(|name| name == change.name()));
     let (input, survey) =
         (&Input { cluster: &cluster, inventory: &inventory, ..*input }, Survey::from_inventory(&inventory));
 
@@ -135,7 +131,7 @@ fn created(
         check_instance(whole, change, host, findings);
     }
     let trial_of_copy = if copies { copy_files(whole, change.declared, &mut action, findings) } else { None };
-    let wal_dir = action.spec.site().ok().and_then(|site| site.wal_dir);
+    let wal_dir = action.spec.locate().ok().and_then(|site| site.wal_dir);
     let urls = |option: &str, default: &Vec<String>| {
         cluster.settings.get(option).map_or_else(|| default.clone(), |it| split(it))
     };
@@ -166,7 +162,7 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
             let needs = dependencies(&copied);
             if !needs.is_empty() {
                 let text = format!("the host of {name} must have what its copied unit refers to: {}", needs.join("; "));
-                findings.warn(PlanRule::MemberFiles, Some(name), text, None);
+                findings.rule(PlanRule::MemberFiles).member(name).warn(text);
             }
             action.spec.copied = Some(copied);
             action.unit_file = render_unit(&action.spec).ok();
@@ -177,7 +173,7 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
                 "{name} gets quorate's own unit with the options of {from} as flags. The files of {from} cannot be \
                  copied, because {obstacle}"
             );
-            findings.warn(PlanRule::MemberFiles, Some(name), text, None);
+            findings.rule(PlanRule::MemberFiles).member(name).warn(text);
             None
         }
     }
@@ -215,12 +211,11 @@ fn check_host(cluster: &Cluster, change: &Change<'_>, host: &HostFacts, findings
     host.managed.take_if(|_| change.retires);
     let found = create::conflicts(cluster, &host);
     if !found.is_empty() {
-        let text = RefusalText {
-            seen: format!("the host of the new member {} has {}", change.name(), found.join(", and ")),
-            must: "a member is added only on a host with no trace of another etcd".to_owned(),
-            fix: "check the member's address and `unit`. If these are no longer needed, remove them by hand".to_owned(),
-        };
-        findings.refuse(PlanRule::HostsEmpty, Some(change.member.view), text, None);
+        findings.rule(PlanRule::HostsEmpty).member(change.member.view).refuse(Finding {
+            observed: format!("the host of the new member {} has {}", change.name(), found.join(", and ")),
+            expected: "a member is added only on a host with no trace of another etcd",
+            hint: "check the member's address and `unit`. If these are no longer needed, remove them by hand",
+        });
     }
 }
 
@@ -261,7 +256,7 @@ fn with_own_unit(
     check_no_secret(change, &first_start, findings);
     safe_start::check_force_new_cluster(&change.member, findings);
     check_certificate_files(change.member.view, &facts.certificates, "correct the file on its host", findings);
-    let inventory = only(input.inventory, |other| other == name);
+    let inventory = input.inventory.only(|other| other == name);
     create::disks_mounted(&Survey::from_inventory(&inventory), findings);
     let data = &facts.data_dir;
     let on_failure = Retirement { data_dir: data.path.clone(), wal_dir: data.wal_dir.clone(), keeps_service: true };
@@ -303,10 +298,9 @@ fn check_no_secret(change: &Change<'_>, args: &[String], findings: &mut Findings
 }
 
 fn refuse(change: &Change<'_>, seen: String, fix: &str, findings: &mut Findings) {
-    let text = RefusalText {
-        seen: format!("{} cannot join: {seen}", change.name()),
-        must: "a member must be able to start before the member list changes".to_owned(),
-        fix: fix.to_owned(),
-    };
-    findings.refuse(PlanRule::MemberCanJoin, Some(change.member.view), text, None);
+    findings.rule(PlanRule::MemberCanJoin).member(change.member.view).refuse(Finding {
+        observed: format!("{} cannot join: {seen}", change.name()),
+        expected: "a member must be able to start before the member list changes",
+        hint: fix,
+    });
 }

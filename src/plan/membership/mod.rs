@@ -19,51 +19,45 @@ pub(crate) mod recover;
 mod steps;
 mod trial;
 
-use std::collections::BTreeSet;
-
-use crate::observe::inventory::{Inventory, ListedMember};
-use crate::plan::checks::findings::Findings;
+use crate::facts::inventory::ListedMember;
 use crate::plan::checks::{disk_space, quota, safe_start};
-use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::data_swap;
+use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome, Releases};
 use crate::plan::path::releases;
+use crate::plan::prelude::*;
 use crate::plan::steps::backup;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, create, replacing};
-use crate::units::{MemberName, Version};
 
 use changes::Changes;
 pub(crate) use derive::derived_cluster;
 pub(crate) use history::{History, RunOutcome};
 
 /// Returns the plan, or `None` if the membership is as declared. `input.inventory` includes the absent members.
-pub(crate) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option<Result<Plan, Vec<Refusal>>> {
+pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathered) -> Outcome<Option<Plan>> {
     let survey = Survey::from_inventory(input.inventory);
-    let mut refusals = replacing::refusals(input.inventory);
-    refusals.extend(checks::replaceable(input.cluster, &survey, replace));
-    if !refusals.is_empty() {
-        return (!replace.is_empty()).then_some(Err(refusals));
+    let mut findings = Findings { refusals: data_swap::refusals(input.inventory), ..Findings::default() };
+    findings.refusals.extend(checks::replaceable(input.cluster, &survey, replace));
+    if !findings.refusals.is_empty() && replace.is_empty() {
+        return Ok(None);
     }
+    findings.stop_if_refused()?;
     let Some(changes) = Changes::find(input, &survey, replace) else {
-        let refusals = checks::absent_voters_down(input.cluster, &survey);
-        return (!refusals.is_empty()).then_some(Err(refusals));
+        findings.refusals = checks::absent_voters_down(input.cluster, &survey);
+        findings.stop_if_refused()?;
+        return Ok(None);
     };
     // At its next start, such a member would expel the ones that this plan adds.
-    let mut findings = Findings::default();
     changes.kept.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
-    if !findings.refusals.is_empty() {
-        return Some(Err(findings.refusals));
-    }
-    Some(plan_changes(input, &changes, Purpose::Apply))
+    findings.stop_if_refused()?;
+    gathered.require([Need::Lookup(Lookup::NewMembers)])?;
+    let wanted = (&wanted_releases(input, &changes), FOR_BACKUP);
+    gathered.plan(input, wanted, |input| plan_changes(input, &changes, Purpose::Apply)).map(Some)
 }
 
-/// Returns the releases to fetch before planning: the running one, and those of the later rungs.
-pub(crate) fn wanted_releases(input: &Input<'_>, replace: &[MemberName]) -> BTreeSet<(Version, String)> {
-    let survey = Survey::from_inventory(input.inventory);
-    let Some(changes) = Changes::find(input, &survey, replace) else { return BTreeSet::new() };
-    let (cluster, inventory) = projection::afterwards(input, &changes);
+/// Returns the running release, and those of the later rungs.
+fn wanted_releases(input: &Input<'_>, changes: &Changes<'_>) -> Releases {
+    let (cluster, inventory) = projection::afterwards(input, changes);
     let mut wanted = releases::wanted_releases(&cluster, &inventory, input.knowledge);
-    let hosts = input.inventory.members.iter().filter_map(|view| view.host.known());
-    wanted.extend(hosts.map(|host| (changes.version.clone(), host.arch.clone())));
+    wanted.extend(releases::for_each_host(input.inventory, std::slice::from_ref(&changes.version)));
     wanted
 }
 
@@ -94,15 +88,13 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) 
     let needs_release = |name: &MemberName| {
         changes.joining().any(|change| change.name() == name) || backup.as_ref().is_some_and(|it| it.member == *name)
     };
-    let hosts = only(input.inventory, needs_release);
+    let hosts = input.inventory.only(needs_release);
     let running = Input { cluster: &kept_cluster, inventory: &hosts, ..*input };
     let pins = releases::pins(&running, &Survey::from_inventory(&hosts), &mut findings);
     let joiners = joining::prepare(input, changes, (&pins, purpose), &mut findings);
     let db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();
     disk_space::check_joins(changes.joining().map(|change| &change.member), db_size.unwrap_or_default(), &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
 
     clients::warn(&input.cluster.rollout, changes, &joiners, purpose, &mut findings);
     let later = match purpose {
@@ -113,27 +105,10 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) 
     // A stopped survivor may have an alarm that nobody can report.
     let no_space = purpose != Purpose::Apply || quota::is_exhausted(&kept, input.knowledge);
     let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits, no_space);
-    let mut plan = create::assemble(input, &kept, findings, steps, pins.into_values().cloned().collect());
-    plan.kind = Kind::Membership;
-    plan.later = later;
-
-    let summary = &mut plan.summary;
-    (summary.from, summary.to) = (Some(changes.version.clone()), changes.version.clone());
-    summary.members = changes.list.len();
-    summary.leader = changes.leader.cloned();
-    summary.db_size = db_size;
-    summary.revision = kept.serving().filter_map(|(_, etcd)| etcd.revision).max();
-    (summary.v2_keys, summary.v3_keys) = kept.serving().next().map_or((None, None), |(_, it)| (it.v2_keys, it.v3_keys));
-    for rung in &mut plan.rungs {
-        (rung.from, rung.to) = (Some(changes.version.minor()), changes.version.minor());
-        rung.clients = vec!["update the endpoints of clients: a removed member stops serving at once".to_owned()];
-    }
+    let kind = if purpose == Purpose::Apply { Kind::Membership } else { Kind::Recover };
+    let clients = vec!["update the endpoints of clients: a removed member stops serving at once".to_owned()];
+    let draft = Draft::at(kind, &changes.version).steps(steps, clients).releases(pins.into_values()).later(later);
+    let mut plan = draft.finish(input, &kept, findings);
+    (plan.summary.members, plan.summary.leader) = (changes.list.len(), changes.leader.cloned());
     Ok(plan)
-}
-
-/// Returns the inventory of some of the members.
-fn only(inventory: &Inventory, is_wanted: impl Fn(&MemberName) -> bool) -> Inventory {
-    let mut some = inventory.clone();
-    some.members.retain(|view| is_wanted(&view.name));
-    some
 }

@@ -3,18 +3,16 @@
 
 use super::changes::{Change, Changes};
 use super::derive::{derived_cluster, replace_word};
-use super::only;
-use crate::observe::inventory::{Alarm, HostFacts, Inventory, ListedMember, MemberView, Observed};
-use crate::plan::checks::findings::Findings;
-use crate::plan::model::{Foreseen, Refusal};
-use crate::plan::rules::PlanRule;
-use crate::plan::{Input, create};
-use crate::spec::model::{Cluster, Member};
+use crate::facts::inventory::{Alarm, ListedMember, Observed};
+use crate::plan::create;
+use crate::plan::model::Foreseen;
+use crate::plan::prelude::*;
+use crate::spec::model::Member;
 use crate::units::MemberId;
 
 /// Returns the members that do not change, as if they were the whole cluster, declared at the running version.
 pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
-    let mut inventory = only(input.inventory, |name| changes.kept.iter().any(|member| member.view.name == *name));
+    let mut inventory = input.inventory.only(|name| changes.kept.iter().any(|member| member.view.name == *name));
     let successor = changes.kept.iter().find_map(|member| Some(member.etcd()?.member_id));
     for view in &mut inventory.members {
         let Observed::Known(etcd) = &mut view.etcd else { continue };
@@ -100,23 +98,12 @@ pub fn forecast(
     let is_repair = changes.all.iter().any(|change| change.entry.is_some() && !change.is_up());
     match crate::plan::plan(&Input { cluster: &cluster, inventory: &inventory, ..*input }) {
         Ok(plan) if plan.is_empty() => Ok(Vec::new()),
-        Ok(plan) => {
-            for warning in plan.warnings {
-                if !findings.warnings.contains(&warning) {
-                    findings.warnings.push(warning);
-                }
-            }
-            let (to, estimate) = (plan.summary.to, plan.summary.estimate);
-            let from = plan.summary.from.unwrap_or_else(|| to.clone());
-            let first =
-                plan.rungs.into_iter().map(|rung| Foreseen { from: from.clone(), to: to.clone(), rung, estimate });
-            Ok(first.chain(plan.later).collect())
-        }
+        Ok(plan) => Ok(plan.into_forecast(&mut findings.warnings)),
         Err(refusals) if !is_repair && changes.version != cluster.version => Err(refusals),
         Err(refusals) => {
             for refusal in refusals {
                 let text = format!("only the members change, because the rest would be refused: {}", refusal.seen);
-                findings.warn(PlanRule::MembershipFirst, None, text, None);
+                findings.rule(PlanRule::MembershipFirst).warn(text);
             }
             Ok(Vec::new())
         }

@@ -4,19 +4,14 @@ use std::collections::BTreeMap;
 
 use super::changes::{Change, Changes};
 use super::joining::Joiner;
-use crate::knowledge::Feature;
-use crate::observe::settings::SettingsChange;
-use crate::plan::model::{
-    Action, BackupAction, Gate, Joining, MembershipAction, MembershipChange, Moment, ReleasePin, Retirement, Step, Undo,
-};
+use crate::plan::create;
+use crate::plan::model::{BackupAction, Joining, MembershipAction, MembershipChange, Moment, Retirement};
+use crate::plan::prelude::*;
 use crate::plan::steps::backup;
-use crate::plan::steps::upgrade::{StepList, release_size};
-use crate::plan::summary::estimate;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, create};
-use crate::runtime::Trial;
-use crate::spec::model::{HoldPoint, Toggle};
-use crate::units::{Bytes, MemberId, MemberName, Span};
+use crate::plan::steps::upgrade::release_size;
+use crate::site::Trial;
+use crate::spec::model::HoldPoint;
+use crate::units::MemberId;
 
 /// etcd refuses a membership change until its members have been connected for this long (`HealthInterval`).
 const CONNECTED_FOR: Span = Span::from_secs(5);
@@ -25,7 +20,7 @@ const CONNECTED_FOR: Span = Span::from_secs(5);
 struct Builder<'a> {
     input: &'a Input<'a>,
     changes: &'a Changes<'a>,
-    steps: StepList,
+    steps: Vec<Step>,
     /// The peer URLs of all voters.
     voters: Vec<String>,
     /// The voters that are serving.
@@ -51,7 +46,7 @@ pub fn build(
     let mut builder = Builder {
         input,
         changes,
-        steps: StepList::default(),
+        steps: Vec::new(),
         voters: voters.flat_map(|listed| listed.peer_urls.clone()).collect(),
         serving: changes.kept.iter().map(|member| member.view.name.clone()).chain(up).collect(),
         corrupt: changes.corrupt.clone(),
@@ -65,12 +60,7 @@ pub fn build(
     // This comes before the changes, because a plan without those would not catch up on it.
     for (name, edit) in edits {
         let why = "if it ever starts without data, it must not create a cluster of the former members";
-        builder.push(
-            action(&name, MembershipChange::SetInitialCluster(edit)),
-            why,
-            Undo::NothingToUndo,
-            estimate::SHORT,
-        );
+        builder.steps.push(Step::new(action(&name, MembershipChange::SetInitialCluster(edit)), why));
     }
     // etcd adds no member while a voter is down, so all of those leave first.
     for change in changes.all.iter().filter(|change| !change.is_up()) {
@@ -82,7 +72,7 @@ pub fn build(
     for change in &changes.all {
         if held == Some(change.name()) {
             let why = "clients must know the remaining members before this one stops serving";
-            builder.push(action(change.name(), MembershipChange::Hold), why, Undo::NothingToUndo, Span::default());
+            builder.steps.push(Step::new(action(change.name(), MembershipChange::Hold), why).takes(Span::default()));
         }
         if change.is_up() {
             builder.leave(change);
@@ -92,7 +82,7 @@ pub fn build(
         }
     }
     builder.compare();
-    builder.steps.list
+    builder.steps
 }
 
 impl<'a> Builder<'a> {
@@ -120,25 +110,20 @@ impl<'a> Builder<'a> {
 
     fn back_up(&mut self, action: Option<BackupAction>, kept: &Survey<'_>, why: &str) {
         let Some(action) = action else { return };
-        let (gates, duration) = ((vec![self.gate()], Vec::new()), backup::estimate(&action, kept));
-        self.steps.push(Action::Backup(action), why.to_owned(), gates, Undo::NothingToUndo, duration);
+        let duration = backup::estimate(&action, kept);
+        self.steps.push(Step::new(Action::Backup(action), why).before(vec![self.gate()]).takes(duration));
     }
 
     fn disarm(&mut self) {
         let Some(through) = self.serving.first().filter(|_| !self.corrupt.is_empty()).cloned() else { return };
         let before = vec![self.gate()];
         let disarm = action(&through, MembershipChange::DisarmCorrupt { members: std::mem::take(&mut self.corrupt) });
-        let (why, gates) = ("the corrupt member has left, but etcd keeps its alarm", (before, vec![self.gate()]));
-        self.steps.push(disarm, why.to_owned(), gates, Undo::NothingToUndo, estimate::SHORT);
+        let why = "the corrupt member has left, but etcd keeps its alarm";
+        self.steps.push(Step::new(disarm, why).before(before).after(vec![self.gate()]));
     }
 
     fn has(&self, feature: Feature) -> bool {
         self.input.knowledge.features(&self.changes.version).has(feature)
-    }
-
-    /// Adds a step without gates.
-    fn push(&mut self, action: Action, why: &str, undo: Undo, duration: Span) {
-        self.steps.push(action, why.to_owned(), (Vec::new(), Vec::new()), undo, duration);
     }
 
     /// Adds the steps that may still find a problem while nothing has changed.
@@ -157,11 +142,12 @@ impl<'a> Builder<'a> {
             let (folder, programs) = (self.input.cluster.runtime.store(), create::programs(pins.values().copied()));
             let duration = estimate::transfer(pins.values().map(|pin| release_size(pin)).max().unwrap_or_default());
             let stage = Action::Stage { version: version.clone(), members, folder, programs };
-            self.push(stage, "members change at the version that the cluster runs", Undo::NothingToUndo, duration);
+            let why = "members change at the version that the cluster runs";
+            self.steps.push(Step::new(stage, why).takes(duration));
         }
         if !created.is_empty() {
             let why = "finds any option that etcd rejects before the member list changes";
-            self.push(Action::Preflight { version, members: created }, why, Undo::NothingToUndo, estimate::SHORT);
+            self.steps.push(Step::new(Action::Preflight { version, members: created }, why));
         }
         for (name, joiner) in joiners {
             self.trial(name, joiner.trial.clone());
@@ -170,13 +156,13 @@ impl<'a> Builder<'a> {
             let peers = self.changes.kept.iter().map(|member| member.view.name.clone()).collect();
             let check = MembershipChange::CheckPeers { peer_urls: joiner.peer_urls.clone(), peers };
             let why = "finds a wrong address or a firewall before the member list changes";
-            self.push(action(name, check), why, Undo::NothingToUndo, estimate::SHORT);
+            self.steps.push(Step::new(action(name, check), why));
         }
     }
 
     fn trial(&mut self, name: &MemberName, trial: Trial) {
         let why = "shows that its binary, account, options and disk work before the member list changes";
-        self.push(action(name, MembershipChange::Trial(trial)), why, Undo::NothingToUndo, estimate::SHORT);
+        self.steps.push(Step::new(action(name, MembershipChange::Trial(trial)), why));
     }
 
     fn leave(&mut self, change: &Change<'_>) {
@@ -193,8 +179,7 @@ impl<'a> Builder<'a> {
                 (true, true) => "it never finished joining, so it is added again from scratch",
             };
             let remove = action(name, MembershipChange::Remove { id: entry.id, transferee });
-            let gates = (before, vec![self.gate()]);
-            self.steps.push(remove, why.to_owned(), gates, Undo::AddAgain, estimate::SHORT);
+            self.steps.push(Step::new(remove, why).before(before).after(vec![self.gate()]).undo(Undo::AddAgain));
         }
         if change.retires {
             let runtime = &self.input.cluster.runtime;
@@ -205,7 +190,7 @@ impl<'a> Builder<'a> {
                 keeps_service: !runtime.is_managed(),
             };
             let why = "it is not in the member list, so the cluster can no longer use its data";
-            self.push(action(name, MembershipChange::Retire(retirement)), why, Undo::MoveBack, estimate::SHORT);
+            self.steps.push(Step::new(action(name, MembershipChange::Retire(retirement)), why).undo(Undo::MoveBack));
         }
     }
 
@@ -213,7 +198,7 @@ impl<'a> Builder<'a> {
         let Joiner { peer_urls, create, trial_of_copy, first_start, on_failure, .. } = joiner;
         if let Some(create) = create {
             let why = "it is created before it is added, so that it can start at once";
-            self.push(Action::CreateMember(Box::new(create)), why, Undo::RemoveCreated, estimate::SHORT);
+            self.steps.push(Step::new(Action::CreateMember(Box::new(create)), why).undo(Undo::RemoveCreated));
         }
         if let Some(trial) = trial_of_copy {
             self.trial(name, trial);
@@ -234,14 +219,15 @@ impl<'a> Builder<'a> {
         let copying = estimate::transfer(self.db_size).duration();
         let duration = Span::from(copying + estimate::START.duration() + soak.duration().max(CONNECTED_FOR.duration()));
         let join = action(name, MembershipChange::Join(Joining { peer_urls, as_learner, first_start, on_failure }));
-        self.steps.push(join, why.to_owned(), (before, after), Undo::RemoveAgain, duration);
+        self.steps.push(Step::new(join, why).before(before).after(after).undo(Undo::RemoveAgain).takes(duration));
     }
 
     fn compare(&mut self) {
         let is_wanted = self.input.cluster.rollout.compare_hashes == Toggle::On && self.has(Feature::HashKv);
         if is_wanted && self.changes.joining().next().is_some() {
             let (compare, duration) = (Action::CompareData { moment: Moment::AtTheEnd }, estimate::read(self.db_size));
-            self.push(compare, "new members must hold the same data as the others", Undo::NothingToUndo, duration);
+            let why = "new members must hold the same data as the others";
+            self.steps.push(Step::new(compare, why).takes(duration));
         }
     }
 }

@@ -4,13 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::derive::flags;
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{ContainerFacts, MemberFacts};
+use crate::facts::inventory::ContainerFacts;
 use crate::plan::model::CreateAction;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings::at_start;
 use crate::plan::{host_of, layout};
-use crate::runtime::{Trial, TrialProgram};
-use crate::units::{MemberName, Version};
+use crate::site::{Trial, TrialProgram};
 
 type Options<'a> = BTreeMap<&'a str, &'a str>;
 

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::inventory::V2Entries;
+use crate::facts::inventory::V2Entries;
 use crate::plan::model::{
     DefragAction, MemberAction, MemberReplacement, ReplaceAction, Replacement, RestoreAction, RestoreSource,
 };
-use crate::runtime::CreateSpec;
+use crate::site::CreateSpec;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::inventory::ListedMembers;
+use crate::facts::inventory::ListedMembers;
 use crate::units::{Bytes, MemberId, MemberName, Minor, RaftIndex, Sha256, Span, Version};
 
 /// A condition that must pass. [`crate::execute`] evaluates it with a pure function of a fresh observation.

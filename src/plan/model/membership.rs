@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::settings::SettingsChange;
-use crate::runtime::Trial;
+use crate::facts::settings::SettingsChange;
+use crate::site::Trial;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,7 +171,7 @@ impl super::Plan {
     /// Returns a `-replace` option for each member that the plan removes and adds again.
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);
-        let replaced = names.filter(|name| self.kind == super::Kind::Membership && self.removes(name));
+        let replaced = names.filter(|name| self.kind.only_changes_members() && self.removes(name));
         replaced.map(|name| format!("-replace={name}"))
     }
 

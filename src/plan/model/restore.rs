@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use crate::facts::inventory::HashKv;
 use crate::knowledge::RestoreMeans;
-use crate::observe::inventory::HashKv;
 use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, Sha256, Version};
 
 /// The backup to restore, and what it contains.

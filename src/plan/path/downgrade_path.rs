@@ -8,17 +8,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Downgrade, Knowledge, Rung};
-use crate::observe::inventory::MemberView;
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::knowledge::{Downgrade, Rung};
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::requirements;
-use crate::plan::path::target::{Direction, Transition, describe_versions, runs};
+use crate::plan::path::target::{Direction, describe_versions, runs};
 use crate::plan::path::unsupported_downgrade;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::Cluster;
-use crate::units::{MemberName, Minor, Version};
 
 /// Returns the rung to downgrade, if reaching `to` is a downgrade: the cluster version is one minor version above it,
 /// or equal to it with some members above.
@@ -42,7 +38,7 @@ pub fn source_release(rung: &Rung, survey: &Survey<'_>) -> Version {
 
 /// Returns the version that a member runs, or would start with.
 fn release_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
-    match member.standing {
+    match member.status {
         MemberState::Serving { etcd, .. } => Some(&etcd.server_version),
         MemberState::Stopped { facts } => facts.binary.version.as_ref(),
         _ => None,
@@ -50,7 +46,13 @@ fn release_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
 }
 
 /// Returns the downgrade along `rung`, or `None` if it is refused.
-pub fn way(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) -> Option<Transition> {
+pub fn path(
+    to: &Version,
+    live: Minor,
+    rung: &Rung,
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+) -> Option<Transition> {
     let before = findings.refusals.len();
     let enabled_target = survey.downgrade_to();
     check_other_downgrade(to, live, enabled_target, findings);
@@ -72,7 +74,7 @@ pub fn way(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings
         left,
         cluster_version_behind: to.minor() != live,
         direction: Direction::Down,
-        told_down_to: enabled_target,
+        downgrade_target: enabled_target,
     })
 }
 
@@ -84,18 +86,12 @@ fn check_other_downgrade(to: &Version, live: Minor, enabled_target: Option<Minor
     else {
         return;
     };
-    findings.refuse(
-        PlanRule::DowngradeUnderWay,
-        None,
-        RefusalText {
-            seen: format!(
+    findings.rule(PlanRule::DowngradeUnderWay).refuse(Finding { observed: format!(
                 "a downgrade to {enabled_target} is enabled in etcd; the cluster version is {live}, and the spec declares {to}"
             ),
-            must: "a downgrade must be finished or canceled before another starts".to_owned(),
-            fix: format!("to finish it, declare a {enabled_target} release; to cancel it, declare a {live} release; then apply"),
-        },
-        None,
-    );
+expected: "a downgrade must be finished or canceled before another starts",
+hint: format!("to finish it, declare a {enabled_target} release; to cancel it, declare a {live} \
+                     release; then apply") });
 }
 
 /// Returns whether all members have the newer minor version and nothing holds the cluster version back. It may then
@@ -107,43 +103,33 @@ pub fn about_to_move(live: Minor, rung: &Rung, survey: &Survey<'_>) -> bool {
 }
 
 fn refuse_about_to_move(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::ClusterVersionAboutToMove,
-        None,
-        RefusalText {
-            seen: format!(
-                "the spec declares {to}, and the cluster version is still {live} ({})",
-                describe_versions(survey)
-            ),
-            must: format!(
-                "the cluster version advances to {} within seconds of all members running it, and an older binary \
-                 installed in the meantime would not start",
-                rung.to
-            ),
-            fix: format!("declare a {} release and apply to finish the upgrade, then downgrade", rung.to),
-        },
-        None,
-    );
+    findings.rule(PlanRule::ClusterVersionAboutToMove).refuse(Finding {
+        observed: format!(
+            "the spec declares {to}, and the cluster version is still {live} ({})",
+            describe_versions(survey)
+        ),
+        expected: format!(
+            "the cluster version advances to {} within seconds of all members running it, and an older binary \
+             installed in the meantime would not start",
+            rung.to
+        ),
+        hint: format!("declare a {} release and apply to finish the upgrade, then downgrade", rung.to),
+    });
 }
 
 /// Checks that a member runs one of the rung's two minor versions, and that a stopped member can start on its installed
 /// binary.
 fn check_member_version(member: &SurveyedMember<'_>, live: Minor, rung: &Rung, findings: &mut Findings) {
     let Some(release) = release_of(member) else { return };
-    let is_down = matches!(member.standing, MemberState::Stopped { .. });
+    let is_down = matches!(member.status, MemberState::Stopped { .. });
     let is_between = release.minor() == rung.from || release.minor() == rung.to;
     let name = &member.view.name;
     if !is_down && !is_between {
-        findings.refuse(
-            PlanRule::MembersNearClusterVersion,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{name} runs {release}, but the downgrade is from {} to {}", rung.to, rung.from),
-                must: format!("every member must run a {} or {} release", rung.to, rung.from),
-                fix: format!("move {name} to the release that the others run, then plan again"),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MembersNearClusterVersion).member(member.view).refuse(Finding {
+            observed: format!("{name} runs {release}, but the downgrade is from {} to {}", rung.to, rung.from),
+            expected: format!("every member must run a {} or {} release", rung.to, rung.from),
+            hint: format!("move {name} to the release that the others run, then plan again"),
+        });
     }
     // The older binary exits at startup until the cluster version is lowered, and a stopped member prevents it from
     // being lowered.
@@ -151,25 +137,20 @@ fn check_member_version(member: &SurveyedMember<'_>, live: Minor, rung: &Rung, f
     if is_down && (!is_between || too_early) {
         let path = member.facts().map_or("its binary", |facts| facts.binary.path.as_str());
         let wanted = if is_between { rung.to } else { live };
-        findings.refuse(
-            PlanRule::BinaryOnDisk,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{name} is down, and {path} is {release}, but the cluster version is {live}"),
-                must: match too_early {
-                    true => format!(
-                        "a {} binary must not start before the cluster version is {}: it would exit at once, and the \
-                         cluster version cannot change while a member is down",
-                        rung.from, rung.from
-                    ),
-                    false => {
-                        format!("a stopped member must start on a {} or {} release", rung.to, rung.from)
-                    }
-                },
-                fix: format!("restore the {wanted} binary that it ran at that path, then plan again"),
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+            observed: format!("{name} is down, and {path} is {release}, but the cluster version is {live}"),
+            expected: match too_early {
+                true => format!(
+                    "a {} binary must not start before the cluster version is {}: it would exit at once, and the \
+                     cluster version cannot change while a member is down",
+                    rung.from, rung.from
+                ),
+                false => {
+                    format!("a stopped member must start on a {} or {} release", rung.to, rung.from)
+                }
             },
-            None,
-        );
+            hint: format!("restore the {wanted} binary that it ran at that path, then plan again"),
+        });
     }
 }
 
@@ -181,16 +162,17 @@ fn refuse_older_patch(to: &Version, survey: &Survey<'_>, findings: &mut Findings
         .collect();
     let Some(newest) = newer.iter().map(|(_, etcd)| &etcd.server_version).max() else { return };
     let names: Vec<MemberName> = newer.iter().map(|(view, _)| view.name.clone()).collect();
-    findings.refuse(
-        PlanRule::NoStepDown,
-        if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
-        RefusalText {
-            seen: format!("{} already at {newest}, but the spec declares {to}", names_with_verb(&names, "is", "are")),
-            must: "a member must not move to an older patch of the same minor version".to_owned(),
-            fix: format!("declare {newest} or a newer patch; otherwise {}", unsupported_downgrade::alternatives(to)),
-        },
-        None,
-    );
+    findings
+        .rule(PlanRule::NoStepDown)
+        .member(if let [(view, _)] = newer.as_slice() { Some(*view) } else { None })
+        .refuse(Finding {
+            observed: format!(
+                "{} already at {newest}, but the spec declares {to}",
+                names_with_verb(&names, "is", "are")
+            ),
+            expected: "a member must not move to an older patch of the same minor version",
+            hint: format!("declare {newest} or a newer patch; otherwise {}", unsupported_downgrade::alternatives(to)),
+        });
 }
 
 /// Returns the name of the fact that describes etcd's downgrade API for a downgrade to `to`.
@@ -202,7 +184,7 @@ pub fn downgrade_fact_name(knowledge: &Knowledge, to: Minor) -> String {
 /// Checks the observed cluster against the downgrade's requirements in `modules/etcd`.
 pub fn check(
     rung: &Rung,
-    way: &Transition,
+    path: &Transition,
     survey: &Survey<'_>,
     (cluster, knowledge): (&Cluster, &Knowledge),
     findings: &mut Findings,
@@ -213,66 +195,63 @@ pub fn check(
         None => format!("etcd supports downgrading a {} cluster to {}", rung.to, rung.from),
     };
     findings.pass(PlanRule::WayDownKnown, format!("{method}; no data is lost"));
-    if let Some(minimum) = downgrade.old_at_least.as_ref().filter(|minimum| way.to < **minimum) {
-        findings.refuse(
-            &downgrade.fact,
-            None,
-            RefusalText {
-                seen: format!("the spec declares {}", way.to),
-                must: format!("the target of this downgrade must be {minimum} or newer. {}", downgrade.fact.what),
-                fix: format!(
+    if let Some(minimum) = downgrade.old_at_least.as_ref().filter(|minimum| path.to < **minimum) {
+        findings
+            .rule(&downgrade.fact)
+            .source(downgrade.fact.sources.first().map(ToString::to_string).as_deref())
+            .refuse(Finding {
+                observed: format!("the spec declares {}", path.to),
+                expected: format!("the target of this downgrade must be {minimum} or newer. {}", downgrade.fact.what),
+                hint: format!(
                     "declare {minimum} or a newer patch; otherwise {}",
-                    unsupported_downgrade::alternatives(&way.to)
+                    unsupported_downgrade::alternatives(&path.to)
                 ),
-            },
-            downgrade.fact.sources.first().map(ToString::to_string).as_deref(),
-        );
+            });
     }
-    requirements::check_downgrade(downgrade, way, survey, findings);
-    let meets_minimum = downgrade.old_at_least.as_ref().is_none_or(|minimum| way.to >= *minimum);
+    requirements::check_downgrade(downgrade, path, survey, findings);
+    let meets_minimum = downgrade.old_at_least.as_ref().is_none_or(|minimum| path.to >= *minimum);
     if let Some(option) = rung.compatibility_option().filter(|_| meets_minimum) {
-        check_downgrade_option(way, survey, (downgrade, option), (cluster, knowledge), findings);
+        check_downgrade_option(path, survey, (downgrade, option), (cluster, knowledge), findings);
     }
 }
 
 /// Checks that every member will have the option that lets the older binary join. The newer version does not recognize
 /// it, so quorate has to set it together with the binary.
 fn check_downgrade_option(
-    way: &Transition,
+    path: &Transition,
     survey: &Survey<'_>,
     (downgrade, option): (&Downgrade, &str),
     (cluster, knowledge): (&Cluster, &Knowledge),
     findings: &mut Findings,
 ) {
     let lacks_option = |member: &&SurveyedMember<'_>| {
-        let after = settings::after(cluster, way, member, knowledge);
-        way.left.contains(&member.view.name)
+        let after = settings::after(cluster, path, member, knowledge);
+        path.left.contains(&member.view.name)
             && after.is_some_and(|facts| facts.option(option).is_none_or(|set| set.value == "false"))
     };
     // A member whose settings cannot be rewritten gets its own refusal. The others share one, because a spec change
     // fixes them all.
     let mut fixable_in_spec = Vec::new();
     let mut refuse = |member: Option<&MemberView>, names: &[MemberName], fix: String| {
-        findings.refuse(
-            &downgrade.fact,
-            member,
-            RefusalText {
-                seen: format!("{} the option {option}", names_with_verb(names, "lacks", "lack")),
-                must: format!(
+        findings
+            .rule(&downgrade.fact)
+            .member(member)
+            .source(downgrade.fact.sources.first().map(ToString::to_string).as_deref())
+            .refuse(Finding {
+                observed: format!("{} the option {option}", names_with_verb(names, "lacks", "lack")),
+                expected: format!(
                     "{} exits at startup in a cluster that was at {} unless it has this option, which {} does not \
                      recognize",
-                    way.to,
-                    way.live_minor(),
-                    way.from
+                    path.to,
+                    path.live_minor(),
+                    path.from
                 ),
-                fix,
-            },
-            downgrade.fact.sources.first().map(ToString::to_string).as_deref(),
-        );
+                hint: fix,
+            });
     };
     for member in survey.members.iter().filter(lacks_option) {
         let name = &member.view.name;
-        let proposed = settings::proposed(cluster, way, member, knowledge);
+        let proposed = settings::proposed(cluster, path, member, knowledge);
         match proposed.iter().flat_map(|rewrite| &rewrite.unfit).find(|unfit| unfit.option == option) {
             Some(unfit) => refuse(
                 Some(member.view),
@@ -286,7 +265,7 @@ fn check_downgrade_option(
         let fix = format!(
             "set settings = \"rewrite\" in the `rollout` block to have quorate set {option} when it installs the {} \
              binary",
-            way.to
+            path.to
         );
         refuse(None, &fixable_in_spec, fix);
     }

@@ -1,6 +1,6 @@
 //! Chooses the image of a release.
 
-use crate::observe::inventory::{Inventory, MemberView};
+use crate::facts::inventory::{Inventory, MemberView};
 use crate::spec::model::{Cluster, ReleaseSource, UrlSource};
 use crate::units::{Version, image};
 

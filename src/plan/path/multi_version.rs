@@ -4,23 +4,19 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Check as Demand, FlagState, Knowledge, Rung as KnownRung};
-use crate::observe::inventory::{EtcdFacts, EtcdProcess, HostFacts, Inventory, MemberView, Observed};
+use crate::facts::inventory::{EtcdProcess, Observed};
+use crate::knowledge::{Check as Demand, FlagState, Rung as KnownRung};
 use crate::plan::checks::declared::refuse_setting;
-use crate::plan::checks::findings::Findings;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::requirements::applies;
-use crate::plan::model::{Check, Foreseen, Plan, Refusal};
+use crate::plan::model::Check;
 use crate::plan::path::{downgrade_path, target};
-use crate::plan::rules::PlanRule;
-use crate::plan::steps::settings;
+use crate::plan::plan_leg;
+use crate::plan::prelude::*;
 use crate::plan::steps::v2_content::Restart;
-use crate::plan::steps::{upgrade, v2_content};
-use crate::plan::survey::Survey;
-use crate::plan::{Input, plan_leg};
+use crate::plan::steps::{settings, upgrade, v2_content};
 use crate::settings::{RequiredOptions, rewrite};
-use crate::spec::model::{Cluster, SettingsPolicy, Toggle, Verify};
-use crate::units::{Bytes, MemberName, Minor, Version};
+use crate::spec::model::Verify;
 
 /// Returns the versions to install in order, ending with the declared one. Returns only the declared version if it is
 /// one leg away, or if there is no path to it; planning that leg then reports the problem.
@@ -278,23 +274,14 @@ fn minimum_patch_for(refusal: &Refusal, (from, to): (Minor, &Version), input: &I
     })
 }
 
-fn add_forecast(plan: &mut Plan, next: Plan) {
-    let summary = next.summary;
-    for rung in next.rungs {
-        let from = summary.from.clone().unwrap_or_else(|| summary.to.clone());
-        plan.later.push(Foreseen { from, to: summary.to.clone(), estimate: summary.estimate, rung });
-    }
+fn add_forecast(plan: &mut Plan, mut next: Plan) {
     // A check that is the same for all rungs is listed once.
-    for check in next.checks {
+    for check in std::mem::take(&mut next.checks) {
         if !plan.checks.contains(&check) {
-            plan.checks.push(Check { text: format!("to {}: {}", summary.to, check.text), ..check });
+            plan.checks.push(Check { text: format!("to {}: {}", next.summary.to, check.text), ..check });
         }
     }
-    for warning in next.warnings {
-        if !plan.warnings.contains(&warning) {
-            plan.warnings.push(warning);
-        }
-    }
+    plan.later.extend(next.into_forecast(&mut plan.warnings));
 }
 
 /// Predicts the inventory once all members run `cluster.version` and the cluster version has followed.

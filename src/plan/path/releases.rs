@@ -2,18 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::Inventory;
-use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::model::{Action, Plan, Refusal, ReleasePin};
 use crate::plan::path::multi_version;
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::{backup, repair};
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::spec::model::{Cluster, ReleaseSource, Verify};
-use crate::units::Version;
+use crate::spec::model::{ReleaseSource, Verify};
 
 /// Returns the declared release for the architecture of each observed host.
 pub fn declared_releases(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<(Version, String)> {
@@ -29,7 +21,7 @@ pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Kno
     wanted
 }
 
-fn for_each_host(inventory: &Inventory, versions: &[Version]) -> BTreeSet<(Version, String)> {
+pub(crate) fn for_each_host(inventory: &Inventory, versions: &[Version]) -> BTreeSet<(Version, String)> {
     let hosts = inventory.members.iter().filter_map(|member| member.host.known());
     hosts.flat_map(|host| versions.iter().map(|version| (version.clone(), host.arch.clone()))).collect()
 }
@@ -48,19 +40,14 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
                 }
                 found.insert(arch.to_owned(), pin);
             }
-            None => findings.refuse(
-                PlanRule::ReleaseAvailable,
-                None,
-                RefusalText {
-                    seen: why_missing(input, &input.cluster.version, arch),
-                    must: format!(
-                        "etcd {} for linux-{arch} must be available from a declared source",
-                        input.cluster.version
-                    ),
-                    fix: missing_release_hint(input).to_owned(),
-                },
-                None,
-            ),
+            None => findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+                observed: why_missing(input, &input.cluster.version, arch),
+                expected: format!(
+                    "etcd {} for linux-{arch} must be available from a declared source",
+                    input.cluster.version
+                ),
+                hint: missing_release_hint(input).to_owned(),
+            }),
         }
     }
     found
@@ -77,24 +64,40 @@ pub(in crate::plan) fn missing_release_hint(input: &Input<'_>) -> &'static str {
     }
 }
 
-/// Returns the errors from fetching one release. Other missing releases get their own refusals.
+/// A release that could not be fetched.
+#[derive(Debug, Clone)]
+pub(crate) struct MissingRelease {
+    pub version: Version,
+    pub arch: String,
+    pub reason: String,
+}
+
+impl MissingRelease {
+    /// The exported [`Input::missing_releases`] holds only strings, so each one starts with the key of its release.
+    pub fn to_exported(&self) -> String {
+        exported_key(&self.version, &self.arch) + &self.reason
+    }
+}
+
+fn exported_key(version: &Version, arch: &str) -> String {
+    format!("{version}/{arch}: ")
+}
+
+/// Returns why one release is missing. Other missing releases get their own refusals.
 pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
-    let number = version.to_string();
-    let is_number = |word: &str| word.trim_matches(|c: char| c.is_ascii_punctuation()) == number;
-    let is_for_version = |why: &&String| why.split_whitespace().any(is_number);
-    let own: Vec<&str> = input.missing_releases.iter().filter(is_for_version).map(String::as_str).collect();
-    match (own.as_slice(), input.missing_releases) {
-        ([], []) => format!("etcd {version} for linux-{arch} is not available"),
-        ([], all) => all.join("; "),
-        (own, _) => own.join("; "),
+    let key = exported_key(version, arch);
+    match input.missing_releases.iter().find_map(|missing| missing.strip_prefix(&key)) {
+        Some(reason) => reason.to_owned(),
+        None if input.missing_releases.is_empty() => format!("etcd {version} for linux-{arch} is not available"),
+        None => input.missing_releases.join("; "),
     }
 }
 
 /// Checks that the running release is available for a downgrade's test restore, because the older release cannot read
 /// its backup.
-pub fn check_test_restore_release(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
-    let tools = backup::tools(input.cluster, way);
-    if *tools == way.to {
+pub fn check_test_restore_release(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
+    let tools = backup::tools(input.cluster, path);
+    if *tools == path.to {
         return;
     }
     let Some(action) = backup::action(input.cluster, survey, input.knowledge, tools) else { return };
@@ -103,21 +106,15 @@ pub fn check_test_restore_release(input: &Input<'_>, survey: &Survey<'_>, way: &
     if input.releases.iter().any(|pin| pin.version == *tools && pin.arch == arch) {
         return;
     }
-    findings.refuse(
-        PlanRule::ReleaseAvailable,
-        None,
-        RefusalText {
-            seen: why_missing(input, tools, arch),
-            must: format!(
-                "the running release, etcd {tools} for linux-{arch}, must be available from a declared source: the \
-                 test restore needs it, because {} cannot read its backup",
-                way.to
-            ),
-            fix: "check the `release` blocks, or set verify = \"hash\" in the `backup` block to skip the test restore"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+        observed: why_missing(input, tools, arch),
+        expected: format!(
+            "the running release, etcd {tools} for linux-{arch}, must be available from a declared source: the test \
+             restore needs it, because {} cannot read its backup",
+            path.to
+        ),
+        hint: "check the `release` blocks, or set verify = \"hash\" in the `backup` block to skip the test restore",
+    });
 }
 
 /// Returns the releases that the plan's test restores need on a controller of architecture `arch`, and that it has not
@@ -137,18 +134,17 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
     let mut findings = Findings::default();
     for (version, _) in test_restore_releases(plan, arch) {
         let Some(pin) = input.releases.iter().find(|pin| pin.version == version && pin.arch == arch) else {
-            let words = RefusalText {
-                seen: why_missing(input, &version, arch),
-                must: format!(
+            findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+                observed: why_missing(input, &version, arch),
+                expected: format!(
                     "etcd {version} for linux-{arch} must be available, because the test restore runs on this \
                      machine, which is {arch}"
                 ),
-                fix: format!(
+                hint: format!(
                     "{}; or set verify = \"hash\" in the `backup` block to skip the test restore",
                     missing_release_hint(input)
                 ),
-            };
-            findings.refuse(PlanRule::ReleaseAvailable, None, words, None);
+            });
             continue;
         };
         if pin.checked == "first-use" {
@@ -156,20 +152,15 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
         }
         plan.releases.push(pin.clone());
     }
-    plan.warnings.extend(findings.warnings);
-    if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
+    plan.warnings.append(&mut findings.warnings);
+    findings.stop_if_refused()
 }
 
 fn warn_first_use(pin: &ReleasePin, findings: &mut Findings) {
     let digest = pin.archive_sha256.map_or_else(|| "…".to_owned(), |digest| digest.to_string());
-    findings.warn(
-        PlanRule::ReleaseChecksum,
-        None,
-        format!(
-            "the checksum of {} ({}) is unverified, so it is trusted on first use and pinned in this plan. Pin it in \
-             the spec: sha256 = {{ \"{}-{}\" = \"{digest}\" }}",
-            pin.version, pin.source, pin.version, pin.arch
-        ),
-        None,
-    );
+    findings.rule(PlanRule::ReleaseChecksum).warn(format!(
+        "the checksum of {} ({}) is unverified, so it is trusted on first use and pinned in this plan. Pin it in the \
+         spec: sha256 = {{ \"{}-{}\" = \"{digest}\" }}",
+        pin.version, pin.source, pin.version, pin.arch
+    ));
 }

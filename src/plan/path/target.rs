@@ -2,14 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Knowledge, ReleaseStatus, Rung};
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::knowledge::{ReleaseStatus, Rung};
 use crate::plan::path::{downgrade_path, unsupported_downgrade};
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::{Cluster, PreReleases, SettingsPolicy};
-use crate::units::{MemberName, Minor, Version};
+use crate::spec::model::PreReleases;
 
 /// The transition from the cluster's current state to the declared version.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +21,7 @@ pub struct Transition {
     pub cluster_version_behind: bool,
     pub direction: Direction,
     /// The target minor version of the downgrade that is enabled in etcd (`downgrade enable`), if any.
-    pub told_down_to: Option<Minor>,
+    pub downgrade_target: Option<Minor>,
 }
 
 /// Whether members get a newer release or an older one.
@@ -37,6 +34,12 @@ pub enum Direction {
 }
 
 impl Transition {
+    /// Returns a pass over the members in `left` that keeps their version.
+    pub(crate) fn restart(version: &Version, left: BTreeSet<MemberName>) -> Self {
+        let (from, to) = (version.clone(), version.clone());
+        Self { from, to, left, cluster_version_behind: false, direction: Direction::Up, downgrade_target: None }
+    }
+
     /// Returns whether nothing is left to do.
     pub fn is_done(&self) -> bool {
         self.left.is_empty() && !self.cluster_version_behind && !self.cancels()
@@ -48,7 +51,7 @@ impl Transition {
 
     /// Returns whether the run must cancel an enabled downgrade, which would hold the cluster version below the target.
     pub fn cancels(&self) -> bool {
-        !self.is_downgrade() && self.told_down_to.is_some_and(|minor| minor < self.to.minor())
+        !self.is_downgrade() && self.downgrade_target.is_some_and(|minor| minor < self.to.minor())
     }
 
     /// Returns the knowledge about the rung that is upgraded or downgraded.
@@ -95,7 +98,7 @@ pub fn find(
     };
     let live = minor_of_new_cluster(survey).unwrap_or(cluster_version.minor());
     if let Some(rung) = downgrade_path::rung(to.minor(), live, survey, knowledge) {
-        return downgrade_path::way(to, live, rung, survey, findings);
+        return downgrade_path::path(to, live, rung, survey, findings);
     }
     if to.minor() < live {
         unsupported_downgrade::refuse(cluster, live, (survey, knowledge), findings);
@@ -115,7 +118,7 @@ pub fn find(
     let from = survey.serving().map(|(_, etcd)| &etcd.server_version).min().cloned().unwrap_or_else(|| to.clone());
     // All members may run the new binary before the cluster version has advanced, so the rung still starts from `live`.
     // A stopped member may be what holds it back.
-    let down = survey.members.iter().filter_map(|member| match member.standing {
+    let down = survey.members.iter().filter_map(|member| match member.status {
         MemberState::Stopped { facts } => facts.binary.version.clone().filter(|version| version.minor() == live),
         _ => None,
     });
@@ -139,7 +142,7 @@ pub fn find(
         left,
         cluster_version_behind,
         direction: Direction::Up,
-        told_down_to: survey.downgrade_to(),
+        downgrade_target: survey.downgrade_to(),
     })
 }
 
@@ -155,7 +158,7 @@ fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> 
 /// Returns the members' minor version if one of them was created but has never served. Such a member holds a new
 /// cluster's version at etcd's minimum, although no upgrade is in progress.
 pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
-    let never_served = |member: &SurveyedMember<'_>| match member.standing {
+    let never_served = |member: &SurveyedMember<'_>| match member.status {
         MemberState::Stopped { facts } | MemberState::NeverStarted { facts } => !facts.data_dir.has_member,
         _ => false,
     };
@@ -164,7 +167,7 @@ pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
 }
 
 pub fn runs(member: &SurveyedMember<'_>, to: &Version) -> bool {
-    matches!(member.standing, MemberState::Serving { etcd, .. } if etcd.server_version == *to)
+    matches!(member.status, MemberState::Serving { etcd, .. } if etcd.server_version == *to)
         && !member.binary_was_replaced()
 }
 
@@ -173,7 +176,11 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
     let version = &cluster.version;
     let mut refuse = |seen: String, fix: String, source: Option<String>| {
         let must = "the declared version must be a known good release".to_owned();
-        findings.refuse(PlanRule::ReleaseKnown, None, RefusalText { seen, must, fix }, source.as_deref());
+        findings.rule(PlanRule::ReleaseKnown).source(source.as_deref()).refuse(Finding {
+            observed: seen,
+            expected: must,
+            hint: fix,
+        });
     };
     match knowledge.release_status(version) {
         ReleaseStatus::Latest => {
@@ -184,14 +191,11 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
             for defect in mentions {
                 text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
             }
-            findings.warn(PlanRule::ReleaseKnown, None, text, None);
+            findings.rule(PlanRule::ReleaseKnown).warn(text);
         }
-        ReleaseStatus::NewerPatch { latest } => findings.warn(
-            PlanRule::ReleaseKnown,
-            None,
-            format!("{version} is newer than {latest}, the latest patch known to this version of quorate"),
-            None,
-        ),
+        ReleaseStatus::NewerPatch { latest } => findings
+            .rule(PlanRule::ReleaseKnown)
+            .warn(format!("{version} is newer than {latest}, the latest patch known to this version of quorate")),
         ReleaseStatus::KnownBad { defects } => {
             let why: Vec<_> = defects.iter().map(|defect| defect.fact.what.as_str()).collect();
             let instead = defects.iter().map(|defect| &defect.use_instead).max();
@@ -220,7 +224,7 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
             match cluster.rollout.pre_releases {
                 PreReleases::Allow => {
                     let text = format!("{seen}; the final release may not be able to read its data");
-                    findings.warn(PlanRule::ReleaseKnown, None, text, None);
+                    findings.rule(PlanRule::ReleaseKnown).warn(text);
                 }
                 PreReleases::Refuse => refuse(
                     seen,
@@ -242,18 +246,12 @@ fn refuse_cluster_version(survey: &Survey<'_>, seen: String, findings: &mut Find
             format!("{}: {version}", view.name)
         })
         .collect();
-    findings.refuse(
-        PlanRule::ClusterVersionDecided,
-        None,
-        RefusalText {
-            seen: format!("{seen} ({})", reported.join(", ")),
-            must: "the cluster version must be decided and the same on all members before planning".to_owned(),
-            fix: "wait a few seconds and plan again; if the problem persists, find the member whose peer URL does not \
-                 respond to /version"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::ClusterVersionDecided).refuse(Finding {
+        observed: format!("{seen} ({})", reported.join(", ")),
+        expected: "the cluster version must be decided and the same on all members before planning",
+        hint: "wait a few seconds and plan again; if the problem persists, find the member whose peer URL does not \
+               respond to /version",
+    });
 }
 
 pub fn describe_versions(survey: &Survey<'_>) -> String {
@@ -266,17 +264,16 @@ fn refuse_skipped_minor(to: &Version, live: Minor, next: Option<Minor>, survey: 
         Some(next) => format!("declare a {next} release and apply it first, then continue from there"),
         None => format!("use a knowledge directory that has the rungs from {live} onward"),
     };
-    findings.refuse(
-        PlanRule::OneMinorAtATime,
-        None,
-        RefusalText {
-            seen: format!("the spec declares {to}, but the cluster version is {live} ({})", describe_versions(survey)),
-            must: "a cluster must be upgraded one minor version at a time; etcd does not support skipping one, but \
-                 does not prevent it either"
-                .to_owned(),
-            fix: format!("{fix} (this knowledge directory has no release for one of the intermediate minor versions)"),
+    findings.rule(PlanRule::OneMinorAtATime).source("https://etcd.io/docs/latest/upgrades/upgrading-etcd/").refuse(
+        Finding {
+            observed: format!(
+                "the spec declares {to}, but the cluster version is {live} ({})",
+                describe_versions(survey)
+            ),
+            expected: "a cluster must be upgraded one minor version at a time; etcd does not support skipping one, but \
+                       does not prevent it either",
+            hint: format!("{fix} (this knowledge directory has no release for one of the intermediate minor versions)"),
         },
-        Some("https://etcd.io/docs/latest/upgrades/upgrading-etcd/"),
     );
 }
 
@@ -288,7 +285,7 @@ pub fn oldest_downgraded<'a>(survey: &Survey<'a>, live: Minor, knowledge: &Knowl
 /// Returns the member's running or installed version, if it is below the cluster version and the member has the option
 /// to accept that. An interrupted downgrade leaves this state.
 fn downgraded_version<'a>(member: &SurveyedMember<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
-    let (facts, version) = match member.standing {
+    let (facts, version) = match member.status {
         MemberState::Serving { etcd, .. } => (member.facts()?, &etcd.server_version),
         MemberState::Stopped { facts } => (facts, facts.binary.version.as_ref()?),
         _ => return None,
@@ -308,62 +305,52 @@ fn check_member_version(
     if downgraded_version(member, live, knowledge).is_some() {
         return;
     }
-    if let MemberState::Stopped { facts } = member.standing
+    if let MemberState::Stopped { facts } = member.status
         && let Some(version) = facts.binary.version.as_ref()
         && version.minor() != live
         && version.minor() != to.minor()
     {
-        findings.refuse(
-            PlanRule::BinaryOnDisk,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "{} is down, and {} is {version}, but the cluster version is {live}",
-                    member.view.name, facts.binary.path
-                ),
-                must: match to.minor() {
-                    next if next == live => format!("a stopped member must start on a {live} release"),
-                    next => format!("a stopped member must start on a {live} or {next} release"),
-                },
-                fix: format!("restore the {live} binary that it ran at that path, then plan again"),
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} is down, and {} is {version}, but the cluster version is {live}",
+                member.view.name, facts.binary.path
+            ),
+            expected: match to.minor() {
+                next if next == live => format!("a stopped member must start on a {live} release"),
+                next => format!("a stopped member must start on a {live} or {next} release"),
             },
-            None,
-        );
+            hint: format!("restore the {live} binary that it ran at that path, then plan again"),
+        });
     }
     let Some(etcd) = member.etcd() else {
         return;
     };
     let running = &etcd.server_version;
     if running.minor() != live && running.minor() != to.minor() {
-        findings.refuse(
-            PlanRule::MembersNearClusterVersion,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "{} runs {running}, but the cluster version is {live} and the spec declares {to}",
-                    member.view.name
-                ),
-                must: match to.minor() == live {
-                    true => format!("every member must run a {live} release, because the spec declares one"),
-                    false => {
-                        format!("every member must run a {live} release or a release of the declared {}", to.minor())
-                    }
-                },
-                fix: if running.minor() > live && knowledge.next_minor(live) != Some(running.minor()) {
-                    format!(
-                        "{} has skipped a minor version: restore a {live} binary at the path that it starts from, \
-                         restart it, then plan again",
-                        member.view.name
-                    )
-                } else {
-                    format!(
-                        "declare a {} release to finish the upgrade, or run `quorate rollback` to return to {live}",
-                        running.minor()
-                    )
-                },
+        findings.rule(PlanRule::MembersNearClusterVersion).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} runs {running}, but the cluster version is {live} and the spec declares {to}",
+                member.view.name
+            ),
+            expected: match to.minor() == live {
+                true => format!("every member must run a {live} release, because the spec declares one"),
+                false => {
+                    format!("every member must run a {live} release or a release of the declared {}", to.minor())
+                }
             },
-            None,
-        );
+            hint: if running.minor() > live && knowledge.next_minor(live) != Some(running.minor()) {
+                format!(
+                    "{} has skipped a minor version: restore a {live} binary at the path that it starts from, restart \
+                     it, then plan again",
+                    member.view.name
+                )
+            } else {
+                format!(
+                    "declare a {} release to finish the upgrade, or run `quorate rollback` to return to {live}",
+                    running.minor()
+                )
+            },
+        });
     }
 }
 
@@ -378,14 +365,12 @@ fn refuse_older_release(survey: &Survey<'_>, to: &Version, live: Minor, findings
     };
     let per_member: Vec<_> =
         newer.iter().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version)).collect();
-    findings.refuse(
-        PlanRule::NoStepDown,
-        if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
-        RefusalText {
-            seen: format!("{} already, but the spec declares {to}", per_member.join(", ")),
-            must: "a member must not move to an older release than it runs".to_owned(),
-            fix: format!("declare {newest} or a newer patch; otherwise {}", unsupported_downgrade::alternatives(to)),
-        },
-        None,
-    );
+    findings
+        .rule(PlanRule::NoStepDown)
+        .member(if let [(view, _)] = newer.as_slice() { Some(*view) } else { None })
+        .refuse(Finding {
+            observed: format!("{} already, but the spec declares {to}", per_member.join(", ")),
+            expected: "a member must not move to an older release than it runs",
+            hint: format!("declare {newest} or a newer patch; otherwise {}", unsupported_downgrade::alternatives(to)),
+        });
 }

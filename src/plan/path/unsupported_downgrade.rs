@@ -1,12 +1,7 @@
 //! The refusal for a declared version that is below the live one and that etcd cannot downgrade to.
 
-use crate::knowledge::Knowledge;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::path::target::describe_versions;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::Survey;
-use crate::spec::model::Cluster;
-use crate::units::{Minor, Version};
+use crate::plan::prelude::*;
 
 /// Refuses the downgrade and lists the remaining options.
 pub fn refuse(cluster: &Cluster, live: Minor, (survey, knowledge): (&Survey<'_>, &Knowledge), findings: &mut Findings) {
@@ -23,16 +18,11 @@ pub fn refuse(cluster: &Cluster, live: Minor, (survey, knowledge): (&Survey<'_>,
     // Cite the rollback source of the rung that would have to be reversed.
     let rung = knowledge.rungs().iter().find(|rung| rung.from == to.minor());
     let source = rung.and_then(|rung| rung.rollback.fact.sources.first());
-    findings.refuse(
-        PlanRule::NoStepDown,
-        None,
-        RefusalText {
-            seen: format!("the spec declares {to}, but the cluster version is {live} ({})", describe_versions(survey)),
-            must: format!("{etcd_limit}; an older binary would refuse to start, or start and misbehave"),
-            fix: format!("{declare}; otherwise {}", alternatives(to)),
-        },
-        source.map(ToString::to_string).as_deref(),
-    );
+    findings.rule(PlanRule::NoStepDown).source(source.map(ToString::to_string).as_deref()).refuse(Finding {
+        observed: format!("the spec declares {to}, but the cluster version is {live} ({})", describe_versions(survey)),
+        expected: format!("{etcd_limit}; an older binary would refuse to start, or start and misbehave"),
+        hint: format!("{declare}; otherwise {}", alternatives(to)),
+    });
 }
 
 /// Describes the commands that can return to `to` without a downgrade, and their cost.

@@ -2,32 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::inventory::{ListedMember, MemberFacts};
+use crate::facts::inventory::ListedMember;
 use crate::plan::checks::advice;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
+use crate::plan::model::{CreateAction, RestoreMember};
+use crate::plan::prelude::*;
 use crate::plan::restore::RestoreInput;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, create, layout};
-use crate::spec::model::Cluster;
-use crate::units::{MemberName, is_below};
+use crate::plan::{create, layout};
+use crate::units::is_below;
 
 /// Returns the actions that create the absent members.
 pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
     let mut absent = Vec::new();
     for member in &survey.members {
-        match member.standing {
-            MemberState::HostUnknown { why } => findings.refuse(
-                PlanRule::HostReachable,
-                Some(member.view),
-                RefusalText {
-                    seen: why.to_owned(),
-                    must: "every host must be reachable, because either all members are restored or none".to_owned(),
-                    fix: "bring the host back online, or declare the member at another address".to_owned(),
+        match member.status {
+            MemberState::HostUnknown { why } => findings.rule(PlanRule::HostReachable).member(member.view).refuse(
+                Finding {
+                    observed: why,
+                    expected: "every host must be reachable, because either all members are restored or none",
+                    hint: "bring the host back online, or declare the member at another address",
                 }
                 .with_hints(&member.view.failure.hints),
-                None,
             ),
             MemberState::Absent { host } => {
                 let remains = create::leftovers(input.cluster, host);
@@ -37,20 +31,14 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
                     } else {
                         remains.join(", ")
                     };
-                    findings.refuse(
-                        PlanRule::MemberFound,
-                        Some(member.view),
-                        RefusalText {
-                            seen,
-                            must: "a restored member must already exist (`adopt = true`), or have an empty host on \
-                                 which quorate can create it (`adopt = false`)"
-                                .to_owned(),
-                            fix: advice::for_moved_manifest(host).unwrap_or_else(|| {
-                                "install etcd as on the other hosts, or remove its remains from the host".to_owned()
-                            }),
-                        },
-                        None,
-                    );
+                    findings.rule(PlanRule::MemberFound).member(member.view).refuse(Finding {
+                        observed: seen,
+                        expected: "a restored member must already exist (`adopt = true`), or have an empty host on \
+                                   which quorate can create it (`adopt = false`)",
+                        hint: advice::for_moved_manifest(host).unwrap_or_else(|| {
+                            "install etcd as on the other hosts, or remove its remains from the host".to_owned()
+                        }),
+                    });
                 } else {
                     absent.push(&member.view.name);
                 }
@@ -77,18 +65,13 @@ pub(super) fn members(
         let name = &member.view.name;
         let facts = member.facts();
         if let Some(own) = facts.and_then(|facts| facts.option("name")).filter(|own| own.value != name.as_str()) {
-            findings.refuse(
-                PlanRule::MemberName,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("the member is configured with the name {}", own.value),
-                    must: "a restored member must have its declared name".to_owned(),
-                    fix: format!("declare it as member \"{}\"", own.value),
-                },
-                None,
-            );
+            findings.rule(PlanRule::MemberName).member(member.view).refuse(Finding {
+                observed: format!("the member is configured with the name {}", own.value),
+                expected: "a restored member must have its declared name",
+                hint: format!("declare it as member \"{}\"", own.value),
+            });
         }
-        if let MemberState::HostUnknown { .. } = member.standing {
+        if let MemberState::HostUnknown { .. } = member.status {
             // The data location is unknown, so there is nothing to check.
             continue;
         }
@@ -146,16 +129,11 @@ pub(super) fn binaries(
         }
         let new = pins.get(&host.arch).and_then(|pin| pin.binaries.get("etcd"));
         let (Some(old), Some(version)) = (facts.binary.sha256, &facts.binary.version) else {
-            findings.refuse(
-                PlanRule::BinaryOnDisk,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("{} is not an etcd binary that runs on this host", facts.binary.path),
-                    must: format!("quorate must be able to identify the member's binary before replacing it with {to}"),
-                    fix: format!("install etcd {to} at that path"),
-                },
-                None,
-            );
+            findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(Finding {
+                observed: format!("{} is not an etcd binary that runs on this host", facts.binary.path),
+                expected: format!("quorate must be able to identify the member's binary before replacing it with {to}"),
+                hint: format!("install etcd {to} at that path"),
+            });
             continue;
         };
         let Some(new) = new else { continue };
@@ -184,16 +162,11 @@ fn refuse_nested_wal_dir(member: &SurveyedMember<'_>, (data, wal): (&str, &str),
         Some(_) => "stop the member, move its WAL, set wal-dir, and start it; then restore",
         None => "declare a different wal-dir in `settings`, or remove it",
     };
-    findings.refuse(
-        PlanRule::WalDir,
-        Some(member.view),
-        RefusalText {
-            seen: format!("its WAL is in {wal}, inside its data directory {data}"),
-            must: format!("a restored member's WAL must be in {usual} or outside the data directory"),
-            fix: fix.to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::WalDir).member(member.view).refuse(Finding {
+        observed: format!("its WAL is in {wal}, inside its data directory {data}"),
+        expected: format!("a restored member's WAL must be in {usual} or outside the data directory"),
+        hint: fix,
+    });
 }
 
 /// Refuses if the undeclared members have a quorum. They are not stopped, so they would keep serving next to the
@@ -204,38 +177,24 @@ pub(super) fn refuse_undeclared_quorum(input: &Input<'_>, survey: &Survey<'_>, f
     if voting.len() < survey.quorum() {
         return;
     }
-    findings.refuse(
-        PlanRule::MemberNotDeclared,
-        None,
-        RefusalText {
-            seen: format!(
+    findings.rule(PlanRule::MemberNotDeclared).refuse(Finding { observed: format!(
                 "{} of {} voters are not declared: {}. They would be neither stopped nor restored",
                 voting.len(),
                 survey.voters(),
                 voting.join(", ")
             ),
-            must:
-                "undeclared members must not have a quorum, or the old cluster keeps serving next to the restored one"
-                    .to_owned(),
-            fix: "declare them, or remove them from the cluster first (`etcdctl member remove`)".to_owned(),
-        },
-        None,
-    );
+expected: "undeclared members must not have a quorum, or the old cluster keeps serving next to the restored one",
+hint: "declare them, or remove them from the cluster first (`etcdctl member remove`)" });
 }
 
 pub(super) fn warn_undeclared(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     for undeclared in not_declared(input, survey) {
-        findings.warn(
-            PlanRule::MemberNotDeclared,
-            None,
-            format!(
-                "{} ({}) is a member of the existing cluster but is not declared, so it is neither stopped nor \
-                 restored. Make sure that it is not running",
-                undeclared.name,
-                undeclared.peer_urls.join(", ")
-            ),
-            None,
-        );
+        findings.rule(PlanRule::MemberNotDeclared).warn(format!(
+            "{} ({}) is a member of the existing cluster but is not declared, so it is neither stopped nor restored. \
+             Make sure that it is not running",
+            undeclared.name,
+            undeclared.peer_urls.join(", ")
+        ));
     }
 }
 

@@ -9,26 +9,24 @@ mod resume;
 mod revisions;
 mod steps;
 
-use std::collections::BTreeMap;
-
-use crate::knowledge::{KeySpace, Knowledge, RestoreMeans, RestoreRule};
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::knowledge::{KeySpace, RestoreMeans, RestoreRule};
 use crate::plan::checks::{disk_space, health, hosts, safe_start};
-use crate::plan::model::{
-    CheckOutcome, Kind, PLAN_FORMAT, Plan, Proof, Refusal, ReleasePin, RestoreSource, Rung, Step, Summary,
-};
-use crate::plan::path::releases::pins;
+use crate::plan::data_swap;
+use crate::plan::data_swap::Notes;
+use crate::plan::model::{Proof, RestoreSource, Rung};
+use crate::plan::needs::{Gathered, Lookup, Need, Outcome};
+use crate::plan::path::releases::{declared_releases, pins};
 use crate::plan::path::target;
-use crate::plan::path::target::{Direction, Transition};
-use crate::plan::replacing::Notes;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::start;
 use crate::plan::steps::upgrade::release_size;
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey};
-use crate::plan::{Input, basis, replacing};
-use crate::runtime::room_for_restore;
-use crate::units::{Bytes, Version};
+use crate::site::room_for_restore;
+
+const FOR_CLIENTS: [&str; 2] = [
+    "the cluster is unavailable from when all members are stopped until they are started: a few seconds, or longer for \
+     a large database",
+    "connections are dropped, existing watches and leases are lost, and clients must reconnect",
+];
 
 /// The inputs of a restore plan, in addition to those of every plan.
 #[derive(Clone, Copy)]
@@ -49,6 +47,14 @@ pub enum Begin {
     Anew,
 }
 
+/// Like [`plan`]. The controller needs the release too, to test-restore or assemble the backup.
+pub(crate) fn decide(from: &RestoreInput<'_>, gathered: &Gathered) -> Outcome {
+    gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
+    let mut wanted = declared_releases(from.input.cluster, from.input.inventory);
+    wanted.insert((from.input.cluster.version.clone(), gathered.controller_arch.clone()));
+    gathered.plan(&from.input, (&wanted, &[]), |input| plan(&RestoreInput { input: *input, ..*from }))
+}
+
 /// Returns the restore plan, or every reason to refuse.
 pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let input = &from.input;
@@ -64,7 +70,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let under_way = marker.map(|note| resume::with_actual_phase(note, &survey, &mut findings));
     // During a replacement, some members may serve their new data and others their old. Otherwise, never move aside the
     // data of another cluster's member, because the spec may have a wrong address.
-    if replacing::notes(input.inventory) == Notes::None {
+    if data_swap::notes(input.inventory) == Notes::None {
         health::one_cluster(&survey, &mut findings);
     }
     target::known_release(input.cluster, input.knowledge, &mut findings);
@@ -102,7 +108,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         survey: &survey,
         backup,
         means,
-        tells_phase: under_way.as_ref().is_some_and(|note| Some(note.phase) != recorded_phase),
+        records_phase: under_way.as_ref().is_some_and(|note| Some(note.phase) != recorded_phase),
         id: under_way.as_ref().and_then(|note| note.id.clone()),
         replacement: resume::replacement(from, &survey, under_way.as_ref(), &members, &binaries),
         members,
@@ -111,7 +117,10 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         pins: &pins,
     };
     let steps = steps::steps(&ingredients);
-    Ok(assemble(from, &survey, findings, steps, &pins))
+    let to = &input.cluster.version;
+    let rung = Rung { clients: FOR_CLIENTS.map(str::to_owned).into(), ..Rung::new(None, to.minor(), steps) };
+    let draft = Draft::new(Kind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
+    Ok(draft.releases(pins.values().copied()).finish(input, &survey, findings))
 }
 
 /// Checks units, certificates and pending configuration, to find anything that would keep a member from restarting
@@ -121,18 +130,11 @@ fn hosts_ready(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
         return;
     }
     // The binaries of stopped members are checked when their replacement is planned.
-    let up = survey.members.iter().filter(|member| !matches!(member.standing, MemberState::Stopped { .. }));
+    let up = survey.members.iter().filter(|member| !matches!(member.status, MemberState::Stopped { .. }));
     let to = &input.cluster.version;
     let left = up.map(|member| member.view.name.clone()).collect();
-    let way = Transition {
-        from: to.clone(),
-        to: to.clone(),
-        left,
-        cluster_version_behind: false,
-        direction: Direction::Up,
-        told_down_to: None,
-    };
-    hosts::check(input.cluster, survey, &way, input.knowledge, findings);
+    let path = Transition::restart(to, left);
+    hosts::check(input.cluster, survey, &path, input.knowledge, findings);
 }
 
 /// Returns the key space that selects the restore rule. A v2 restore covers both, because it includes the v3 database.
@@ -142,7 +144,6 @@ fn key_space(with_v2_keys: bool) -> KeySpace {
 
 /// Returns whether a backup, with or without v2 keys, is known to be restorable from the version that took it into
 /// `to`.
-#[must_use]
 pub fn is_known(knowledge: &Knowledge, taken_by: &Version, with_v2_keys: bool, to: &Version) -> bool {
     knowledge.restore_rule(key_space(with_v2_keys), taken_by, to).is_some()
 }
@@ -158,23 +159,21 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
     let rules: Vec<&RestoreRule> = knowledge.restore_rules(saves, &backup.version).collect();
     let into: Vec<String> = rules.iter().map(|rule| rule.into.to_string()).collect();
     let what = if saves == KeySpace::V2 { "v2 keys" } else { "v3 keys" };
-    findings.refuse(
-        PlanRule::RestoreKnown,
-        None,
-        RefusalText {
-            seen: format!(
+    findings
+        .rule(PlanRule::RestoreKnown)
+        .source(rules.first().and_then(|rule| rule.fact.sources.first()).map(ToString::to_string).as_deref())
+        .refuse(Finding {
+            observed: format!(
                 "the spec declares {to}, but the backup {} has {what} from {}",
                 backup.id,
                 backup.written_by()
             ),
-            must: "the declared version must be known to support restoring this backup".to_owned(),
-            fix: match into.as_slice() {
+            expected: "the declared version must be known to support restoring this backup",
+            hint: match into.as_slice() {
                 [] => format!("restore it by hand; quorate knows no method for {what} from {}", backup.version.minor()),
                 into => format!("declare a version in {}", into.join(", ")),
             },
-        },
-        rules.first().and_then(|rule| rule.fact.sources.first()).map(ToString::to_string).as_deref(),
-    );
+        });
     None
 }
 
@@ -187,7 +186,7 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
         (Some(now), Some(v3)) if now > v3.revision => format!(" ({} revisions)", now.0 - v3.revision.0),
         _ => String::new(),
     };
-    let has_existing_data = survey.members.iter().any(|member| match member.standing {
+    let has_existing_data = survey.members.iter().any(|member| match member.status {
         MemberState::HostUnknown { .. } => true,
         MemberState::Absent { host } => host.data_without_member.as_ref().is_some_and(|data| data.has_member),
         _ => member.facts().is_some_and(|facts| facts.data_dir.has_member),
@@ -204,31 +203,25 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
             format!("the restored cluster will not contain any write made since {}{behind}", backup.taken_at)
         }
     };
-    findings.warn(PlanRule::RestoreLosesWrites, None, lost, None);
+    findings.rule(PlanRule::RestoreLosesWrites).warn(lost);
     revisions::warn(from, now, resumed, findings);
     let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
     if backup.v2.is_none() && v2_keys > 0 {
-        findings.warn(
-            PlanRule::V2KeysNotInBackup,
-            None,
-            format!("the cluster has {v2_keys} v2 keys, but the backup has none"),
-            None,
-        );
+        findings
+            .rule(PlanRule::V2KeysNotInBackup)
+            .warn(format!("the cluster has {v2_keys} v2 keys, but the backup has none"));
     }
     for alarm in backup.v3.iter().flat_map(|v3| &v3.alarms) {
         let text = format!(
             "the backup contains a {alarm} alarm, so the restored cluster rejects writes until you fix the cause and \
              run `etcdctl alarm disarm`"
         );
-        findings.warn(PlanRule::BackupHoldsAlarm, None, text, None);
+        findings.rule(PlanRule::BackupHoldsAlarm).warn(text);
     }
     if is_foreign {
-        findings.warn(
-            PlanRule::BackupOfAnotherCluster,
-            None,
-            format!("the backup was taken from cluster {}", backup.cluster),
-            None,
-        );
+        findings
+            .rule(PlanRule::BackupOfAnotherCluster)
+            .warn(format!("the backup was taken from cluster {}", backup.cluster));
     }
     let other = survey.cluster_id().zip(backup.cluster_id).filter(|(live, backup_id)| live != backup_id && !is_foreign);
     if let Some((live, backup_id)) = other {
@@ -236,15 +229,12 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
             "the backup has cluster ID {backup_id}, but this cluster has {live}: it predates a restore, or is from \
              another cluster with the same name"
         );
-        findings.warn(PlanRule::BackupOfAnotherCluster, None, text, None);
+        findings.rule(PlanRule::BackupOfAnotherCluster).warn(text);
     }
     if backup.proof == Proof::Manifest {
-        findings.warn(
-            PlanRule::BackupNotTried,
-            None,
-            "the spec sets verify = \"hash\", so the backup was not verified by a test restore",
-            None,
-        );
+        findings
+            .rule(PlanRule::BackupNotTried)
+            .warn("the spec sets verify = \"hash\", so the backup was not verified by a test restore");
     }
 }
 
@@ -254,62 +244,4 @@ pub fn existing_version(survey: &Survey<'_>) -> Option<Version> {
     running.or_else(|| survey.members.iter().filter_map(|member| member.facts()?.binary.version.clone()).max())
 }
 
-fn assemble(
-    from: &RestoreInput<'_>,
-    survey: &Survey<'_>,
-    findings: Findings,
-    steps: Vec<Step>,
-    pins: &BTreeMap<String, &ReleasePin>,
-) -> Plan {
-    let input = &from.input;
-    let any = survey.serving().next().map(|(_, etcd)| etcd);
-    let to = input.cluster.version.clone();
-    let mut checks = findings.checks;
-    checks.sort_by_key(|check| check.outcome != CheckOutcome::Passed);
-    let db_size: Option<Bytes> = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max();
-    Plan {
-        format: PLAN_FORMAT,
-        made_by: env!("CARGO_PKG_VERSION").to_owned(),
-        kind: Kind::Restore,
-        cluster: input.cluster.name.clone(),
-        state_dir: input.state_dir.to_owned(),
-        modules_dir: input.modules_dir.map(std::path::Path::to_owned),
-        declared: input.cluster.sealed(),
-        basis: basis::from_inventory(input.inventory),
-        summary: Summary {
-            from: existing_version(survey),
-            to: to.clone(),
-            members: survey.members.len(),
-            leader: survey.leader().cloned(),
-            db_size,
-            v2_keys: any.and_then(|etcd| etcd.v2_keys),
-            v3_keys: any.and_then(|etcd| etcd.v3_keys),
-            revision: survey.serving().filter_map(|(_, etcd)| etcd.revision).max(),
-            estimate: estimate::total(steps.iter()),
-        },
-        releases: pins.values().map(|pin| (*pin).clone()).collect(),
-        rungs: vec![Rung {
-            from: None,
-            to: to.minor(),
-            steps,
-            no_return: None,
-            clients: vec![
-                "the cluster is unavailable from when all members are stopped until they are started: a few seconds, \
-                 or longer for a large database"
-                    .to_owned(),
-                "connections are dropped, existing watches and leases are lost, and clients must reconnect".to_owned(),
-            ],
-            advisories: Vec::new(),
-        }],
-        given: Vec::new(),
-        untold: Vec::new(),
-        spec_dir: None,
-        later: Vec::new(),
-        checks,
-        warnings: findings.warnings,
-    }
-}
-
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::existing_version as version_there;
+crate::units::renamed!(self: existing_version as version_there);

@@ -1,11 +1,9 @@
 //! Decides whether a restore can bump the revision, and warns about the effect on watchers if it does not.
 
-use crate::knowledge::{Feature, Knowledge};
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::model::RestoreSource;
+use crate::plan::prelude::*;
 use crate::plan::restore::RestoreInput;
-use crate::plan::rules::PlanRule;
-use crate::units::{Revision, Version};
+use crate::units::Revision;
 
 /// Bumps are recommended in multiples of this. It covers a week at 1,500 writes a second.
 const BUMP_UNIT: u64 = 1_000_000_000;
@@ -19,7 +17,7 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     let Some((seen, fix)) = bump_obstacle(from.backup, knowledge, to) else { return };
     let must = "-bump-revision needs a restore tool that has --bump-revision and --mark-compacted".to_owned();
     let fix = format!("{fix}, or restore without -bump-revision and restart every client that watches keys");
-    findings.refuse(PlanRule::BumpRevisionSupported, None, RefusalText { seen, must, fix }, None);
+    findings.rule(PlanRule::BumpRevisionSupported).refuse(Finding { observed: seen, expected: must, hint: fix });
 }
 
 /// Returns why this backup cannot be restored into `to` with a bump, and a hint.
@@ -74,5 +72,5 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
                 .to_owned()
         }
     };
-    findings.warn(PlanRule::RevisionsGoBack, None, text, None);
+    findings.rule(PlanRule::RevisionsGoBack).warn(text);
 }

@@ -3,18 +3,16 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::inventory::Alarm;
 use crate::knowledge::RestoreMeans;
-use crate::observe::inventory::{Alarm, MemberFacts};
+use crate::plan::create;
 use crate::plan::model::{
-    Action, BinaryChange, CreateAction, DowngradeOrder, Gate, Proof, ReleasePin, ReplaceAction, Replacement,
-    ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, StepId, Undo,
+    CreateAction, DowngradeOrder, Proof, ReplaceAction, Replacement, ReplacementPhase, RestoreAction, RestoreMember,
+    RestoreSource,
 };
 use crate::plan::path::downgrade_path;
+use crate::plan::prelude::*;
 use crate::plan::restore::resume;
-use crate::plan::summary::estimate;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, create};
-use crate::units::{MemberName, Sha256, Span, Version};
 
 /// The decisions that the steps are built from.
 pub struct StepInputs<'a> {
@@ -23,7 +21,7 @@ pub struct StepInputs<'a> {
     pub backup: &'a RestoreSource,
     pub means: RestoreMeans,
     /// The marker files on the hosts do not record the current phase yet.
-    pub tells_phase: bool,
+    pub records_phase: bool,
     /// The ID of the run whose restore is being finished.
     pub id: Option<String>,
     pub members: BTreeMap<MemberName, RestoreMember>,
@@ -33,24 +31,17 @@ pub struct StepInputs<'a> {
     pub pins: &'a BTreeMap<String, &'a ReleasePin>,
 }
 
-/// Returns all steps, numbered.
+/// Returns all steps.
 pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     let mut steps = Vec::new();
     if resume::replaces(&from.replacement) {
         add_preparation(from, &mut steps);
         stop_and_replace(from, &mut steps);
-    } else if from.tells_phase {
+    } else if from.records_phase {
         steps.push(mark_starting_step(from));
     }
     start_and_verify(from, &mut steps);
-    for (number, step) in (1..).zip(&mut steps) {
-        step.id = StepId(number);
-    }
     steps
-}
-
-fn step(action: Action, why: &str, undo: Undo, estimate: Span) -> Step {
-    Step { id: StepId(0), action, why: why.to_owned(), before: Vec::new(), after: Vec::new(), undo, estimate }
 }
 
 /// Adds the preparation steps, which do not affect clients.
@@ -60,36 +51,23 @@ fn add_preparation(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let programs = programs(from);
     if !programs.is_empty() {
         let folder = cluster.runtime.store();
-        steps.push(step(
-            Action::Stage { version: cluster.version.clone(), members: names(from), folder, programs },
-            "the programs that later steps need are staged and verified on all hosts",
-            Undo::NothingToUndo,
-            estimate::transfer(size),
-        ));
+        let why = "the programs that later steps need are staged and verified on all hosts";
+        let stage = Action::Stage { version: cluster.version.clone(), members: names(from), folder, programs };
+        steps.push(Step::new(stage, why).takes(estimate::transfer(size)));
     }
     steps.extend(create::preflight(&cluster.version, &from.to_make));
     for create in &from.to_make {
-        steps.push(step(
-            Action::CreateMember(Box::new(create.clone())),
-            "the member does not exist yet, so it is created, and started only once it has its data",
-            Undo::RemoveCreated,
-            Span::from_secs(1),
-        ));
+        let why = "the member does not exist yet, so it is created, and started only once it has its data";
+        let action = Action::CreateMember(Box::new(create.clone()));
+        steps.push(Step::new(action, why).undo(Undo::RemoveCreated));
     }
     let changed: Vec<MemberName> = from.binaries.keys().cloned().collect();
     if !changed.is_empty() {
-        steps.push(step(
-            Action::Preflight { version: cluster.version.clone(), members: changed.clone() },
-            "an option that this version does not recognize would keep the member from starting",
-            Undo::NothingToUndo,
-            Span::from_secs(1),
-        ));
-        steps.push(step(
-            Action::Prepare { members: changed },
-            "the current binary is kept, and the swap becomes a single rename",
-            Undo::NothingToUndo,
-            estimate::read(size),
-        ));
+        let why = "an option that this version does not recognize would keep the member from starting";
+        let action = Action::Preflight { version: cluster.version.clone(), members: changed.clone() };
+        steps.push(Step::new(action, why));
+        let why = "the current binary is kept, and the swap becomes a single rename";
+        steps.push(Step::new(Action::Prepare { members: changed }, why).takes(estimate::read(size)));
     }
     let why = match from.means {
         RestoreMeans::ForceNewCluster => {
@@ -98,18 +76,14 @@ fn add_preparation(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         }
         _ => "every member is restored from the same file, with a new cluster ID, while the members are still running",
     };
-    steps.push(step(
-        Action::LayRestored(Box::new(RestoreAction {
-            id: from.id.clone(),
-            backup: from.backup.id.clone(),
-            version: cluster.version.clone(),
-            means: from.means,
-            members: from.members.clone(),
-        })),
-        why,
-        Undo::NothingToUndo,
-        estimate::backup(from.backup.size(), crate::spec::model::Verify::Restore),
-    ));
+    let action = Action::LayRestored(Box::new(RestoreAction {
+        id: from.id.clone(),
+        backup: from.backup.id.clone(),
+        version: cluster.version.clone(),
+        means: from.means,
+        members: from.members.clone(),
+    }));
+    steps.push(Step::new(action, why).takes(estimate::backup(from.backup.size(), crate::spec::model::Verify::Restore)));
 }
 
 /// Returns the programs needed on the hosts: the restore tool, `etcd` if a binary is replaced, or all programs for a
@@ -138,51 +112,39 @@ fn stop_and_replace(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         .map(|member| member.view.name.clone())
         .collect();
     if !existing.is_empty() {
-        steps.push(step(
-            Action::StopAll { members: existing, timeout: rollout.stop_timeout },
-            "no member may serve the old data while others serve the restored data",
-            Undo::StopAgain,
-            Span::from_secs(1),
-        ));
+        let why = "no member may serve the old data while others serve the restored data";
+        let stop = Action::StopAll { members: existing, timeout: rollout.stop_timeout };
+        steps.push(Step::new(stop, why).undo(Undo::StopAgain));
     }
-    steps.push(step(
-        Action::MarkReplacement(Box::new(from.replacement.clone())),
-        "the marker files show later runs that a restore is in progress, and block other operations",
-        Undo::MoveBack,
-        Span::from_secs(1),
-    ));
+    let why = "the marker files show later runs that a restore is in progress, and block other operations";
+    let action = Action::MarkReplacement(Box::new(from.replacement.clone()));
+    steps.push(Step::new(action, why).undo(Undo::MoveBack));
     for (name, replacement) in &from.replacement.members {
         let replacement = crate::plan::model::MemberReplacement {
             // There is no binary change if the right binary is already installed.
             binary: from.binaries.get(name).cloned(),
             ..replacement.clone()
         };
-        steps.push(step(
-            Action::ReplaceData(Box::new(ReplaceAction {
-                member: name.clone(),
-                id: from.id.clone(),
-                from: version_of(from, name),
-                to: from.replacement.to.clone(),
-                replacement,
-            })),
-            "the existing data is moved aside and kept, and the restored data is renamed into place",
-            Undo::MoveBack,
-            Span::from_secs(1),
-        ));
+        let why = "the existing data is moved aside and kept, and the restored data is renamed into place";
+        let action = Action::ReplaceData(Box::new(ReplaceAction {
+            member: name.clone(),
+            id: from.id.clone(),
+            from: version_of(from, name),
+            to: from.replacement.to.clone(),
+            replacement,
+        }));
+        steps.push(Step::new(action, why).undo(Undo::MoveBack));
     }
     steps.push(mark_starting_step(from));
 }
 
 fn mark_starting_step(from: &StepInputs<'_>) -> Step {
-    step(
-        Action::MarkReplacement(Box::new(Replacement {
-            phase: ReplacementPhase::Starting,
-            ..from.replacement.clone()
-        })),
-        "records that all members have their restored data, before any is started",
-        Undo::MoveBack,
-        Span::from_secs(1),
-    )
+    let why = "records that all members have their restored data, before any is started";
+    let action = Action::MarkReplacement(Box::new(Replacement {
+        phase: ReplacementPhase::Starting,
+        ..from.replacement.clone()
+    }));
+    Step::new(action, why).undo(Undo::MoveBack)
 }
 
 fn version_of(from: &StepInputs<'_>, name: &MemberName) -> Version {
@@ -195,12 +157,12 @@ fn version_of(from: &StepInputs<'_>, name: &MemberName) -> Version {
 fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let rollout = &from.input.cluster.rollout;
     let (within, all) = (rollout.ready_timeout, names(from));
-    let mut start = step(
+    let mut start = Step::new(
         Action::StartTogether { members: all.clone() },
         "the members have identical data and need each other for quorum",
-        Undo::StopAgain,
-        estimate::START,
-    );
+    )
+    .undo(Undo::StopAgain)
+    .takes(estimate::START);
     start.after.extend(all.iter().filter_map(|name| {
         let (member, version) = (name.clone(), from.replacement.to.clone());
         Some(Gate::RunsVersion { member, version, sha256: binary_of(from, name)?, within })
@@ -213,34 +175,21 @@ fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     steps.push(start);
     if let Some(to) = from.backup.v3.as_ref().and_then(|v3| v3.told_down_to) {
         let fact = downgrade_path::downgrade_fact_name(from.input.knowledge, to);
-        steps.push(step(
-            Action::CancelDowngrade(DowngradeOrder { to, fact, within: rollout.version_timeout }),
-            "the backup records a downgrade in progress, which would hold the cluster version back",
-            Undo::NothingToUndo,
-            estimate::SHORT,
-        ));
+        let why = "the backup records a downgrade in progress, which would hold the cluster version back";
+        let action = Action::CancelDowngrade(DowngradeOrder { to, fact, within: rollout.version_timeout });
+        steps.push(Step::new(action, why));
     }
     let (version, minor) = (from.replacement.to.clone(), from.replacement.to.minor());
-    let mut finish = step(
-        Action::Finish { version, minor },
-        "every member must report the cluster version",
-        Undo::NothingToUndo,
-        estimate::VERSION_MOVES,
-    );
+    let mut finish = Step::new(Action::Finish { version, minor }, "every member must report the cluster version")
+        .takes(estimate::VERSION_MOVES);
     finish.after.push(Gate::ClusterVersion { minor, within: rollout.version_timeout });
     steps.push(finish);
-    steps.push(step(
-        Action::CompareRestored { backup: Box::new(from.backup.clone()) },
-        "each member's data must match the backup exactly",
-        Undo::NothingToUndo,
-        estimate::read(from.backup.size()),
-    ));
-    steps.push(step(
-        Action::EndReplacement { gives_up: None, members: from.replacement.members.clone() },
-        "the restore is complete, so other commands are allowed again",
-        Undo::NothingToUndo,
-        Span::from_secs(1),
-    ));
+    let why = "each member's data must match the backup exactly";
+    let action = Action::CompareRestored { backup: Box::new(from.backup.clone()) };
+    steps.push(Step::new(action, why).takes(estimate::read(from.backup.size())));
+    let why = "the restore is complete, so other commands are allowed again";
+    let action = Action::EndReplacement { gives_up: None, members: from.replacement.members.clone() };
+    steps.push(Step::new(action, why));
 }
 
 /// Returns whether the backup may contain a NOSPACE alarm. Without a test restore that is unknown.

@@ -2,15 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::options;
 use crate::plan::layout;
-use crate::plan::model::{BinaryChange, ReleasePin};
+use crate::plan::path::releases::why_missing;
+use crate::plan::prelude::*;
 use crate::plan::rollback::RollbackInput;
-use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::units::{Sha256, Version};
 
 /// The rule that is violated if the old binary is missing or has changed.
 #[doc(hidden)]
@@ -72,7 +69,7 @@ pub fn version<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
 }
 
 fn refuse_unobserved(member: &SurveyedMember<'_>, findings: &mut Findings) {
-    let (rule, seen, fix) = match member.standing {
+    let (rule, seen, fix) = match member.status {
         MemberState::HostUnknown { why } => (
             PlanRule::HostReachable,
             why.to_owned(),
@@ -89,16 +86,13 @@ fn refuse_unobserved(member: &SurveyedMember<'_>, findings: &mut Findings) {
             "install the release that the other members run, then run this command again",
         ),
     };
-    findings.refuse(
-        rule,
-        Some(member.view),
-        RefusalText {
-            seen,
-            must: "every member's version must be known, because the rollback covers all of them".to_owned(),
-            fix: fix.to_owned(),
+    findings.rule(rule).member(member.view).refuse(
+        Finding {
+            observed: seen,
+            expected: "every member's version must be known, because the rollback covers all of them",
+            hint: fix,
         }
         .with_hints(if member.host().is_none() { &member.view.failure.hints } else { &[] }),
-        None,
     );
 }
 
@@ -159,7 +153,7 @@ pub fn swap_back_change(
                      than it had",
                     member.view.host_label, member.view.name
                 );
-                findings.warn(PlanRule::OldBinaryKept, Some(&member.view.name), text, None);
+                findings.rule(PlanRule::OldBinaryKept).member(member.view).warn(text);
             }
             (release.sha256, staged)
         }
@@ -194,7 +188,7 @@ fn warn_unverified(
         member.view.host_label,
         kept.short()
     );
-    findings.warn(PlanRule::OldBinaryKept, Some(&member.view.name), text, None);
+    findings.rule(PlanRule::OldBinaryKept).member(member.view).warn(text);
 }
 
 /// Returns the file name suffix that the host script gives a second build of the same version.
@@ -208,24 +202,18 @@ fn refuse_changed(
     (kept, on_host): (Sha256, Sha256),
     findings: &mut Findings,
 ) {
-    findings.refuse(
-        PlanRule::OldBinaryKept,
-        Some(member.view),
-        RefusalText {
-            seen: format!(
-                "the etcd {to} binary kept on {} has changed: its sha256 is {}, but was {} when it was kept",
-                member.view.host_label,
-                on_host.short(),
-                kept.short()
-            ),
-            must: format!("{path} must be the binary that {} ran before", member.view.name),
-            fix: format!(
-                "restore the etcd {to} binary at that path (mode 0755), and remove {path}.sha256 if it is a \
-                 different build"
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::OldBinaryKept).member(member.view).refuse(Finding {
+        observed: format!(
+            "the etcd {to} binary kept on {} has changed: its sha256 is {}, but was {} when it was kept",
+            member.view.host_label,
+            on_host.short(),
+            kept.short()
+        ),
+        expected: format!("{path} must be the binary that {} ran before", member.view.name),
+        hint: format!(
+            "restore the etcd {to} binary at that path (mode 0755), and remove {path}.sha256 if it is a different build"
+        ),
+    });
 }
 
 fn refuse_not_kept(
@@ -235,19 +223,12 @@ fn refuse_not_kept(
     findings: &mut Findings,
 ) {
     let mut seen = format!("etcd {to} was not kept on {}", member.view.host_label);
-    for missing in from.input.missing_releases {
-        seen.push_str(&format!(", and its release is unavailable: {missing}"));
+    if let Some(host) = member.host().filter(|_| !from.input.missing_releases.is_empty()) {
+        seen.push_str(&format!(", and its release is unavailable: {}", why_missing(&from.input, to, &host.arch)));
     }
-    findings.refuse(
-        PlanRule::OldBinaryKept,
-        Some(member.view),
-        RefusalText {
-            seen,
-            must: format!("the previous binary of {} must be at {staged}", member.view.name),
-            fix: format!(
-                "copy etcd {to} to that path (mode 0755), or pass the version to roll back to with -to VERSION"
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::OldBinaryKept).member(member.view).refuse(Finding {
+        observed: seen,
+        expected: format!("the previous binary of {} must be at {staged}", member.view.name),
+        hint: format!("copy etcd {to} to that path (mode 0755), or pass the version to roll back to with -to VERSION"),
+    });
 }

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::facts::inventory::RollbackPointFacts;
 use crate::knowledge::{RollbackMethod, Rung};
-use crate::observe::inventory::RollbackPointFacts;
 use crate::plan::rollback::binaries::MemberVersions;
 use crate::plan::rollback::{BackupTaken, RollbackInput, points};
 use crate::plan::survey::Survey;
@@ -57,13 +57,13 @@ impl PointSet {
 pub fn collect(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
-    ground: &MemberVersions,
+    versions: &MemberVersions,
     to: &Version,
     rung: &Rung,
 ) -> Choices {
     Choices {
         cluster: from.input.cluster.name.clone(),
-        from: ground.newest.clone(),
+        from: versions.newest.clone(),
         to: to.clone(),
         cluster_version: rung.to,
         no_swap: rung.rollback.fact.what.clone(),
@@ -85,7 +85,7 @@ fn version_to_declare(from: &RollbackInput<'_>, to: &Version, rung: &Rung) -> Op
 
 fn downgrade(rung: &Rung) -> Option<String> {
     let is_downgrade =
-        |way: &RollbackMethod| matches!(way, RollbackMethod::DowngradeApi | RollbackMethod::NextVersionCompatible);
+        |path: &RollbackMethod| matches!(path, RollbackMethod::DowngradeApi | RollbackMethod::NextVersionCompatible);
     rung.rollback.after_completion.iter().any(is_downgrade).then_some(())?;
     rung.downgrade.as_ref().map(|downgrade| downgrade.fact.what.clone())
 }

@@ -7,27 +7,24 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{hosts, safe_start};
+use crate::plan::data_swap;
+use crate::plan::data_swap::{has_run_since, may_have_served, why_touched};
 use crate::plan::model::{
-    DataCopy, MemberReplacement, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase,
+    DataCopy, MemberReplacement, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
 };
-use crate::plan::path::target::{Direction, Transition};
-use crate::plan::replacing;
-use crate::plan::replacing::{has_run_since, may_have_served, why_touched};
+use crate::plan::path::target::Direction;
+use crate::plan::prelude::*;
 use crate::plan::rollback::binaries::{self, MemberVersions};
 use crate::plan::rollback::steps::{cancel_steps, steps};
 use crate::plan::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, assemble, points};
-use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::units::{MemberName, Version};
 
 /// Plans a new rollback from the existing rollback points.
 pub fn begin(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
-    ground: &MemberVersions,
+    versions: &MemberVersions,
     to: &Version,
     mut findings: Findings,
 ) -> Result<Rollback, Vec<Refusal>> {
@@ -40,9 +37,7 @@ pub fn begin(
     };
     hosts_ready(from, survey, &mut findings);
     let members = replacements(from, survey, &set, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     let quorum = set.members.len() / 2 + 1;
     let names: Vec<MemberName> = set.members.iter().map(|(name, _)| name.clone()).collect();
     let replacement = Replacement {
@@ -50,7 +45,7 @@ pub fn begin(
         kind: ReplacementKind::Rollback,
         id: None,
         phase: ReplacementPhase::Replacing,
-        from: ground.newest.clone(),
+        from: versions.newest.clone(),
         to: to.clone(),
         over: None,
         source: set.runs().join(", "),
@@ -61,9 +56,9 @@ pub fn begin(
         member_list: Vec::new(),
         members,
     };
-    warn_of_loss(&set, ground, &mut findings);
+    warn_of_loss(&set, versions, &mut findings);
     let steps = steps(from.input.cluster, survey, &replacement);
-    let plan = assemble(from, survey, (&ground.newest, to), findings, steps, clients(&set));
+    let plan = assemble(&from.input, survey, (&versions.newest, to), findings, steps, clients(&set));
     Ok(Rollback::Plan(Box::new(plan)))
 }
 
@@ -74,15 +69,13 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
         check_marker(member, note, &mut findings);
     }
     if note.members.len() != survey.members.len() {
-        replacing::refuse_wrong(&["the marker file lists different members than the spec".to_owned()], &mut findings);
+        data_swap::refuse_wrong(&["the marker file lists different members than the spec".to_owned()], &mut findings);
     }
     safe_start::check_disks_mounted(survey, note, &mut findings);
     if let Some(asked) = from.asked.to.as_ref().filter(|asked| **asked != note.to) {
         refuse_other_target(asked, note, &mut findings);
     }
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     if from.asked.by == RollbackMethod::Cancel {
         return cancel(from, survey, note, findings);
     }
@@ -95,26 +88,16 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
     if phase != ReplacementPhase::Replacing {
         safe_start::check_replaced_data(survey, note, &mut findings);
     }
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
-    findings.warn(
-        PlanRule::ReplacementUnderWay,
-        None,
-        format!(
-            "run {} was interrupted while replacing the data of all members; this plan finishes the rollback to {}",
-            note.id.as_deref().unwrap_or("?"),
-            note.to
-        ),
-        None,
-    );
+    findings.stop_if_refused()?;
+    findings.rule(PlanRule::ReplacementUnderWay).warn(format!(
+        "run {} was interrupted while replacing the data of all members; this plan finishes the rollback to {}",
+        note.id.as_deref().unwrap_or("?"),
+        note.to
+    ));
     if loses_writes {
-        findings.warn(
-            PlanRule::WritesLost,
-            None,
-            format!("{}; those writes will be lost", describe_new_writes(survey, note)),
-            None,
-        );
+        findings
+            .rule(PlanRule::WritesLost)
+            .warn(format!("{}; those writes will be lost", describe_new_writes(survey, note)));
     }
     let note = &Replacement { phase, ..note.clone() };
     let steps = steps(from.input.cluster, survey, note);
@@ -123,7 +106,7 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
         false => "the cluster is unavailable until the last steps, because members are down or not all rolled back yet"
             .to_owned(),
     }];
-    Ok(Rollback::Plan(Box::new(assemble(from, survey, (&note.from, &note.to), findings, steps, clients))))
+    Ok(Rollback::Plan(Box::new(assemble(&from.input, survey, (&note.from, &note.to), findings, steps, clients))))
 }
 
 /// Describes the writes that members may have accepted since the interruption, which the rollback points lack.
@@ -140,20 +123,15 @@ fn refuse_write_loss(survey: &Survey<'_>, note: &Replacement, findings: &mut Fin
     } else {
         ""
     };
-    findings.refuse(
-        PlanRule::ServedMeanwhile,
-        None,
-        RefusalText {
-            seen: describe_new_writes(survey, note),
-            must: "acknowledged writes are discarded only at your explicit request".to_owned(),
-            fix: format!(
-                "run `quorate rollback -points` to finish the rollback to {}. The later writes are lost, but remain \
-                 in the data that is moved aside{cancel}",
-                note.to
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::ServedMeanwhile).refuse(Finding {
+        observed: describe_new_writes(survey, note),
+        expected: "acknowledged writes are discarded only at your explicit request",
+        hint: format!(
+            "run `quorate rollback -points` to finish the rollback to {}. The later writes are lost, but remain in the \
+             data that is moved aside{cancel}",
+            note.to
+        ),
+    });
 }
 
 /// Plans the cancellation of a replacement, which removes the marker files and the staged copies.
@@ -164,26 +142,20 @@ pub fn cancel(
     mut findings: Findings,
 ) -> Result<Rollback, Vec<Refusal>> {
     if let Some(seen) = why_touched(survey, note) {
-        findings.refuse(
-            PlanRule::ReplacementUnderWay,
-            None,
-            RefusalText {
-                seen,
-                must: "a replacement can be canceled only if every member is confirmed to still have its original data"
-                    .to_owned(),
-                fix: format!("finish it with `{}`", note.command()),
-            },
-            None,
-        );
+        findings.rule(PlanRule::ReplacementUnderWay).refuse(Finding {
+            observed: seen,
+            expected: "a replacement can be canceled only if every member is confirmed to still have its original data",
+            hint: format!("finish it with `{}`", note.command()),
+        });
         return Err(findings.refusals);
     }
     if survey.stopped().next().is_some() {
         let text = "some members are down and stay down; start them afterward with `quorate apply`";
-        findings.warn(PlanRule::MembersDown, None, text, None);
+        findings.rule(PlanRule::MembersDown).warn(text);
     }
     let steps = cancel_steps(note);
     let clients = vec!["no impact: no member is stopped".to_owned()];
-    Ok(Rollback::Plan(Box::new(assemble(from, survey, (&note.from, &note.from), findings, steps, clients))))
+    Ok(Rollback::Plan(Box::new(assemble(&from.input, survey, (&note.from, &note.from), findings, steps, clients))))
 }
 
 /// Returns the phase to resume from. No other member may run before the first quorum has served: if its host starts
@@ -202,30 +174,26 @@ fn resume_phase(survey: &Survey<'_>, note: &Replacement) -> ReplacementPhase {
 fn check_marker(member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
     let (name, Some(facts)) = (&member.view.name, member.facts()) else {
         let why = member.view.host.why().unwrap_or("the member was not found on its host");
-        findings.refuse(
-            PlanRule::HostReachable,
-            Some(member.view),
-            RefusalText {
-                seen: why.to_owned(),
-                must: "every host must be reachable, because the data of all members is replaced together".to_owned(),
-                fix: "make the host reachable over `ssh` with the spec's connection settings, then run this command \
-                     again"
-                    .to_owned(),
+        findings.rule(PlanRule::HostReachable).member(member.view).refuse(
+            Finding {
+                observed: why,
+                expected: "every host must be reachable, because the data of all members is replaced together",
+                hint: "make the host reachable over `ssh` with the spec's connection settings, then run this command \
+                       again",
             }
             .with_hints(&member.view.failure.hints),
-            None,
         );
         return;
     };
     let Some(planned) = note.members.get(name) else {
-        replacing::refuse_wrong(&[format!("the marker file does not list {name}")], findings);
+        data_swap::refuse_wrong(&[format!("the marker file does not list {name}")], findings);
         return;
     };
     let data = &facts.data_dir;
     let is_point = |copy: &DataCopy| {
         data.rollback_points.iter().any(|point| point.path == copy.data && point.wal_path == copy.wal)
     };
-    let mut refuse = |what: &str| replacing::refuse_wrong(&[format!("{name}: {what}")], findings);
+    let mut refuse = |what: &str| data_swap::refuse_wrong(&[format!("{name}: {what}")], findings);
     if planned.data_dir != data.path || planned.wal_dir.as_ref() != data.outer_wal_dir() {
         refuse("the data directory in the marker file differs from the configured one");
     }
@@ -246,46 +214,36 @@ fn check_marker(member: &SurveyedMember<'_>, note: &Replacement, findings: &mut 
 }
 
 fn refuse_other_target(asked: &Version, note: &Replacement, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::RollbackTarget,
-        None,
-        RefusalText {
-            seen: format!("-to {asked} was given, but a rollback to {} is in progress", note.to),
-            must: "the rollback in progress must be finished first".to_owned(),
-            fix: "run `quorate rollback` without -to".to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::RollbackTarget).refuse(Finding {
+        observed: format!("-to {asked} was given, but a rollback to {} is in progress", note.to),
+        expected: "the rollback in progress must be finished first",
+        hint: "run `quorate rollback` without -to",
+    });
 }
 
 fn refuse_points(to: &Version, why: &[String], findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::RollbackPoints,
-        None,
-        RefusalText {
-            seen: why.join("; "),
-            must: format!(
-                "every member must have a rollback point for {to}, because none may keep data from the newer version"
-            ),
-            fix: format!("restore a backup instead: declare version = \"{to}\", then run `quorate restore BACKUP`"),
-        },
-        None,
-    );
+    findings.rule(PlanRule::RollbackPoints).refuse(Finding {
+        observed: why.join("; "),
+        expected: format!(
+            "every member must have a rollback point for {to}, because none may keep data from the newer version"
+        ),
+        hint: format!("restore a backup instead: declare version = \"{to}\", then run `quorate restore BACKUP`"),
+    });
 }
 
 /// Runs the host checks that precede any stop: units, certificates and the next start.
 fn hosts_ready(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     let cluster = from.input.cluster;
     let left = survey.members.iter().map(|member| member.view.name.clone()).collect();
-    let way = Transition {
+    let path = Transition {
         from: cluster.version.clone(),
         to: cluster.version.clone(),
         left,
         cluster_version_behind: false,
         direction: Direction::Up,
-        told_down_to: None,
+        downgrade_target: None,
     };
-    hosts::check(cluster, survey, &way, from.input.knowledge, findings);
+    hosts::check(cluster, survey, &path, from.input.knowledge, findings);
 }
 
 fn replacements(
@@ -320,32 +278,26 @@ fn replacements(
     members
 }
 
-fn warn_of_loss(set: &PointSet, ground: &MemberVersions, findings: &mut Findings) {
+fn warn_of_loss(set: &PointSet, versions: &MemberVersions, findings: &mut Findings) {
     let entries = match set.lost {
         Some(entries) => format!("up to {entries} raft log entries"),
         None => "an unknown number of entries".to_owned(),
     };
-    findings.warn(
-        PlanRule::WritesLost,
-        None,
-        format!(
-            "every write since the newest rollback point ({}) is lost: {entries}. The lost data stays on each host \
-             in the data directory that is moved aside, but etcd {} cannot read it",
-            set.taken_last(),
-            set.version
-        ),
-        None,
-    );
+    findings.rule(PlanRule::WritesLost).warn(format!(
+        "every write since the newest rollback point ({}) is lost: {entries}. The lost data stays on each host in the \
+         data directory that is moved aside, but etcd {} cannot read it",
+        set.taken_last(),
+        set.version
+    ));
     if set.runs().len() > 1 {
-        findings.warn(
-            PlanRule::RollbackPoints,
-            None,
-            format!("the rollback points come from {} runs: {}", set.runs().len(), set.runs().join(", ")),
-            None,
-        );
+        findings.rule(PlanRule::RollbackPoints).warn(format!(
+            "the rollback points come from {} runs: {}",
+            set.runs().len(),
+            set.runs().join(", ")
+        ));
     }
-    if !ground.all_serve {
-        findings.warn(PlanRule::MembersDown, None, format!("not all members respond: {}", ground.each), None);
+    if !versions.all_serve {
+        findings.rule(PlanRule::MembersDown).warn(format!("not all members respond: {}", versions.each));
     }
 }
 

@@ -23,16 +23,13 @@ pub(super) use steps::has_process;
 pub(super) use swap_back::health_gates_by_name;
 
 use crate::knowledge::Rung;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{health, safe_start};
-use crate::plan::model::{Kind, PLAN_FORMAT, Plan, Refusal, ReplacementKind, Rung as PlannedRung, Step, Summary};
-use crate::plan::replacing::{self, Notes};
-use crate::plan::rules::PlanRule;
+use crate::plan::data_swap::{self, Notes};
+use crate::plan::model::ReplacementKind;
+use crate::plan::needs::{Gathered, Need, Outcome};
+use crate::plan::prelude::*;
 use crate::plan::steps::readd;
-use crate::plan::summary::estimate;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::plan::{Input, basis};
-use crate::units::{MemberName, Minor, Revision, Sha256, Version};
+use crate::units::Revision;
 use binaries::MemberVersions;
 
 /// The rollback that the user requested.
@@ -119,7 +116,6 @@ impl<'a> RollbackInput<'a> {
 
 /// Returns whether the spec implies a lossless rollback: it declares the release that some members still run, others
 /// run a newer one, and the cluster version has not advanced.
-#[must_use]
 pub fn is_declared(input: &Input<'_>) -> bool {
     let (survey, to) = (Survey::from_inventory(input.inventory), &input.cluster.version);
     let runs = |is_wanted: fn(&Version, &Version) -> bool| {
@@ -128,14 +124,36 @@ pub fn is_declared(input: &Input<'_>) -> bool {
     cluster_version(&survey) == Some(to.minor()) && runs(Version::eq) && runs(Version::gt)
 }
 
+/// What the state records about earlier changes of the version. The fields are those of [`RollbackInput`].
+#[derive(Debug, Default)]
+pub(crate) struct PastChanges {
+    pub runs: Vec<LastRun>,
+    pub backups: BTreeMap<Version, BackupTaken>,
+    pub is_unverified: bool,
+}
+
+/// Like [`plan`]. It needs releases only if the old binaries were not kept.
+pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gathered) -> Outcome<Rollback> {
+    gathered.require([Need::PastChanges(asked.to.clone())])?;
+    let PastChanges { runs, backups, is_unverified } = &gathered.past;
+    let from = RollbackInput { input: *input, runs, backups, asked, is_unproved: *is_unverified };
+    Ok(match plan(&from) {
+        Err(refusals) if refusals.iter().all(|refusal| refusal.is(PlanRule::OldBinaryKept)) => {
+            let with_releases = |input: &Input<'_>| plan(&RollbackInput { input: *input, ..from });
+            gathered.with_releases(input, &wanted_releases(&from), with_releases)??
+        }
+        first => first?,
+    })
+}
+
 /// Plans the rollback, or returns every reason to refuse.
 pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
     let survey = Survey::from_inventory(from.input.inventory);
-    match replacing::notes(from.input.inventory) {
+    match data_swap::notes(from.input.inventory) {
         Notes::None => {}
         Notes::Wrong(why) => {
             let mut findings = Findings::default();
-            replacing::refuse_wrong(&why, &mut findings);
+            data_swap::refuse_wrong(&why, &mut findings);
             return Err(findings.refusals);
         }
         Notes::One(note) if note.kind == ReplacementKind::Rollback => return from_points::finish(from, &survey, &note),
@@ -145,7 +163,7 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
         Notes::One(note) if note.kind == ReplacementKind::Restore && from.asked.by == RollbackMethod::Cancel => {
             return from_points::cancel(from, &survey, &note, Findings::default());
         }
-        Notes::One(_) => return Err(replacing::refusals(from.input.inventory)),
+        Notes::One(_) => return Err(data_swap::refusals(from.input.inventory)),
     }
     if from.asked.by == RollbackMethod::Cancel {
         return Ok(Rollback::Nothing("there is no rollback in progress to cancel".to_owned()));
@@ -163,33 +181,32 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
     if is_one_cluster && refuse_during_downgrade(from, &survey, &mut findings) {
         return Err(findings.refusals);
     }
-    let Some(ground) = MemberVersions::from_survey(&survey, &mut findings) else {
+    let Some(versions) = MemberVersions::from_survey(&survey, &mut findings) else {
         return Err(findings.refusals);
     };
-    let to = match target(from, &survey, &ground, &mut findings) {
+    let to = match target(from, &survey, &versions, &mut findings) {
         Target::To(to) => to,
         Target::Nothing(why) => return Ok(Rollback::Nothing(why)),
         Target::Refused => return Err(findings.refusals),
     };
-    match situation(from, &survey, &ground, &to, &mut findings) {
-        Some(Situation::Mixed) => swap_back::plan(from, &survey, &ground, &to, findings),
+    match situation(from, &survey, &versions, &to, &mut findings) {
+        Some(Situation::Mixed) => swap_back::plan(from, &survey, &versions, &to, findings),
         Some(Situation::Completed { rung }) => match from.asked.by {
-            RollbackMethod::Points => from_points::begin(from, &survey, &ground, &to, findings),
+            RollbackMethod::Points => from_points::begin(from, &survey, &versions, &to, findings),
             RollbackMethod::Swap | RollbackMethod::Cancel => {
-                Ok(Rollback::Choices(Box::new(choices::collect(from, &survey, &ground, &to, rung))))
+                Ok(Rollback::Choices(Box::new(choices::collect(from, &survey, &versions, &to, rung))))
             }
         },
-        Some(Situation::Down) => from_points::begin(from, &survey, &ground, &to, findings),
+        Some(Situation::Down) => from_points::begin(from, &survey, &versions, &to, findings),
         None => Err(findings.refusals),
     }
 }
 
 /// Returns the releases to fetch because a host did not keep the old binary, by version and architecture.
-#[must_use]
 pub fn wanted_releases(from: &RollbackInput<'_>) -> BTreeSet<(Version, String)> {
     let (survey, mut findings) = (Survey::from_inventory(from.input.inventory), Findings::default());
-    let Some(ground) = MemberVersions::from_survey(&survey, &mut findings) else { return BTreeSet::new() };
-    let Target::To(to) = target(from, &survey, &ground, &mut findings) else { return BTreeSet::new() };
+    let Some(versions) = MemberVersions::from_survey(&survey, &mut findings) else { return BTreeSet::new() };
+    let Target::To(to) = target(from, &survey, &versions, &mut findings) else { return BTreeSet::new() };
     let changed = survey.members.iter().filter(|member| !binaries::is_on(member, &to));
     let hosts = changed.filter_map(SurveyedMember::host).filter(|host| !host.staged.contains_key(&to));
     hosts.map(|host| (to.clone(), host.arch.clone())).collect()
@@ -209,23 +226,18 @@ fn refuse_during_downgrade(from: &RollbackInput<'_>, survey: &Survey<'_>, findin
     let Some(newest) = above.iter().max() else { return false };
     let lower = from.last().map(|last| &last.to).filter(|version| version.minor() == to);
     let lower = lower.map_or_else(|| format!("to a {to} release"), |version| format!("= \"{version}\""));
-    findings.refuse(
-        PlanRule::DowngradeUnderWay,
-        None,
-        RefusalText {
-            seen: format!(
-                "a downgrade to {to} is in progress, and {} of {} members still run {newest}",
-                above.len(),
-                survey.members.len()
-            ),
-            must: "a downgrade must be finished or canceled by declaring a version in the spec".to_owned(),
-            fix: format!(
-                "to cancel it without losing data, set version = \"{newest}\" and run `quorate apply`; to finish it, \
-                 set version {lower} and run `quorate apply`"
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::DowngradeUnderWay).refuse(Finding {
+        observed: format!(
+            "a downgrade to {to} is in progress, and {} of {} members still run {newest}",
+            above.len(),
+            survey.members.len()
+        ),
+        expected: "a downgrade must be finished or canceled by declaring a version in the spec",
+        hint: format!(
+            "to cancel it without losing data, set version = \"{newest}\" and run `quorate apply`; to finish it, set \
+             version {lower} and run `quorate apply`"
+        ),
+    });
     true
 }
 
@@ -237,21 +249,21 @@ enum Target {
 
 /// Returns the version to roll back to: the requested one, otherwise the oldest in a mixed cluster, otherwise the
 /// version before the last run, otherwise that of the rollback points.
-fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &MemberVersions, findings: &mut Findings) -> Target {
-    let newest = &ground.newest;
+fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, versions: &MemberVersions, findings: &mut Findings) -> Target {
+    let newest = &versions.newest;
     if let Some(asked) = &from.asked.to {
         if asked > newest {
             refuse_newer_target(asked, newest, findings);
             return Target::Refused;
         }
-        return if ground.all_run(asked) { already_at(from, ground, asked) } else { Target::To(asked.clone()) };
+        return if versions.all_run(asked) { already_at(from, versions, asked) } else { Target::To(asked.clone()) };
     }
-    if ground.oldest < *newest {
-        if ground.different > 2 {
-            refuse_ambiguous_target(ground, findings);
+    if versions.oldest < *newest {
+        if versions.different > 2 {
+            refuse_ambiguous_target(versions, findings);
             return Target::Refused;
         }
-        return Target::To(ground.oldest.clone());
+        return Target::To(versions.oldest.clone());
     }
     if let Some(last) = from.last() {
         if last.to == *newest && last.from < *newest {
@@ -263,10 +275,10 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &MemberVersions
                  \"{0}\" and apply",
                 last.from
             );
-            return nothing_or_start(from, ground, newest, why);
+            return nothing_or_start(from, versions, newest, why);
         }
         if last.from == *newest {
-            return already_at(from, ground, newest);
+            return already_at(from, versions, newest);
         }
     }
     match points::newest_version_below(survey, newest) {
@@ -276,51 +288,41 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &MemberVersions
                 "all members run {newest}, and no recorded run or rollback point shows the previous version (pass it \
                  with `-to VERSION`)"
             );
-            nothing_or_start(from, ground, newest, why)
+            nothing_or_start(from, versions, newest, why)
         }
     }
 }
 
 /// Handles a cluster whose members all have `version`. A member that an interrupted upgrade or rollback left stopped is
 /// started. Using rollback points would needlessly lose later writes.
-fn already_at(from: &RollbackInput<'_>, ground: &MemberVersions, version: &Version) -> Target {
+fn already_at(from: &RollbackInput<'_>, versions: &MemberVersions, version: &Version) -> Target {
     if from.is_unproved && from.asked.by == RollbackMethod::Swap {
         return Target::To(version.clone());
     }
-    nothing_or_start(from, ground, version, format!("all members already run {version}"))
+    nothing_or_start(from, versions, version, format!("all members already run {version}"))
 }
 
-fn nothing_or_start(from: &RollbackInput<'_>, ground: &MemberVersions, version: &Version, why: String) -> Target {
-    if !ground.all_serve && from.asked.by == RollbackMethod::Swap {
+fn nothing_or_start(from: &RollbackInput<'_>, versions: &MemberVersions, version: &Version, why: String) -> Target {
+    if !versions.all_serve && from.asked.by == RollbackMethod::Swap {
         return Target::To(version.clone());
     }
     Target::Nothing(why)
 }
 
 fn refuse_newer_target(asked: &Version, newest: &Version, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::RollbackTarget,
-        None,
-        RefusalText {
-            seen: format!("-to {asked} is newer than {newest}, the newest version that a member runs"),
-            must: "the target of a rollback must be an older version".to_owned(),
-            fix: format!("to upgrade, declare version = \"{asked}\" in the spec and apply"),
-        },
-        None,
-    );
+    findings.rule(PlanRule::RollbackTarget).refuse(Finding {
+        observed: format!("-to {asked} is newer than {newest}, the newest version that a member runs"),
+        expected: "the target of a rollback must be an older version",
+        hint: format!("to upgrade, declare version = \"{asked}\" in the spec and apply"),
+    });
 }
 
-fn refuse_ambiguous_target(ground: &MemberVersions, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::RollbackTarget,
-        None,
-        RefusalText {
-            seen: format!("members run {} different versions: {}", ground.different, ground.each),
-            must: "the version to roll back to must be unambiguous".to_owned(),
-            fix: "pass -to VERSION".to_owned(),
-        },
-        None,
-    );
+fn refuse_ambiguous_target(versions: &MemberVersions, findings: &mut Findings) {
+    findings.rule(PlanRule::RollbackTarget).refuse(Finding {
+        observed: format!("members run {} different versions: {}", versions.different, versions.each),
+        expected: "the version to roll back to must be unambiguous",
+        hint: "pass -to VERSION",
+    });
 }
 
 /// The state of the cluster between the two versions.
@@ -337,13 +339,13 @@ enum Situation<'k> {
 fn situation<'k>(
     from: &RollbackInput<'k>,
     survey: &Survey<'_>,
-    ground: &MemberVersions,
+    versions: &MemberVersions,
     to: &Version,
     findings: &mut Findings,
 ) -> Option<Situation<'k>> {
-    let newest = &ground.newest;
+    let newest = &versions.newest;
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
-        findings.refuse(rule, None, RefusalText { seen, must: must.to_owned(), fix }, None);
+        findings.rule(rule).refuse(Finding { observed: seen, expected: must, hint: fix });
     };
     let rung = from.input.knowledge.rung(to.minor(), newest.minor());
     if rung.is_none() && to.minor() != newest.minor() {
@@ -390,7 +392,7 @@ fn situation<'k>(
         };
         refuse(
             PlanRule::ClusterAnswers,
-            format!("no member responds: {}", ground.each),
+            format!("no member responds: {}", versions.each),
             "at least one member must respond, because only a member can report whether the cluster version has \
              advanced",
             format!("{start}{points}"),
@@ -424,7 +426,7 @@ fn situation<'k>(
         return None;
     }
     let undeclared = undeclared(survey);
-    if ground.all_serve_newest && !undeclared.is_empty() {
+    if versions.all_serve_newest && !undeclared.is_empty() {
         refuse(
             PlanRule::MemberDeclared,
             format!(
@@ -437,7 +439,7 @@ fn situation<'k>(
         );
         return None;
     }
-    if ground.all_serve_newest {
+    if versions.all_serve_newest {
         refuse(
             PlanRule::ClusterVersionAboutToMove,
             format!("all members run {newest}, but the cluster version is still {live}"),
@@ -463,19 +465,12 @@ fn allows_swap_back(from: &RollbackInput<'_>, findings: &mut Findings) -> bool {
     if from.asked.by == RollbackMethod::Swap {
         return true;
     }
-    findings.refuse(
-        PlanRule::PointsNeeded,
-        None,
-        RefusalText {
-            seen: "-points was given, but the cluster version has not advanced".to_owned(),
-            must:
-                "a rollback must not lose writes if it can avoid that, and here the old binaries can be swapped back \
-                 one at a time"
-                    .to_owned(),
-            fix: "run `quorate rollback` without -points".to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::PointsNeeded).refuse(Finding {
+        observed: "-points was given, but the cluster version has not advanced",
+        expected: "a rollback must not lose writes if it can avoid that, and here the old binaries can be swapped back \
+                   one at a time",
+        hint: "run `quorate rollback` without -points",
+    });
     false
 }
 
@@ -483,57 +478,15 @@ fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
     survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor)).flatten()
 }
 
-/// Builds the plan from its steps.
 pub(super) fn assemble(
-    from: &RollbackInput<'_>,
+    input: &Input<'_>,
     survey: &Survey<'_>,
-    versions: (&Version, &Version),
+    (from, to): (&Version, &Version),
     findings: Findings,
     steps: Vec<Step>,
     clients: Vec<String>,
 ) -> Plan {
-    let (newest, to) = versions;
-    let input = &from.input;
-    let any = survey.serving().next().map(|(_, etcd)| etcd);
-    let estimate = estimate::total(steps.iter());
-    Plan {
-        format: PLAN_FORMAT,
-        made_by: env!("CARGO_PKG_VERSION").to_owned(),
-        kind: Kind::Rollback,
-        cluster: input.cluster.name.clone(),
-        state_dir: input.state_dir.to_owned(),
-        modules_dir: input.modules_dir.map(std::path::Path::to_owned),
-        declared: input.cluster.sealed(),
-        basis: basis::from_inventory(input.inventory),
-        summary: Summary {
-            from: Some(newest.clone()),
-            to: to.clone(),
-            members: survey.members.len(),
-            leader: survey.leader().cloned(),
-            db_size: survey.serving().filter_map(|(_, etcd)| etcd.db_size).max(),
-            v2_keys: any.and_then(|etcd| etcd.v2_keys),
-            v3_keys: any.and_then(|etcd| etcd.v3_keys),
-            revision: survey.serving().filter_map(|(_, etcd)| etcd.revision).max(),
-            estimate,
-        },
-        releases: Vec::new(),
-        rungs: vec![PlannedRung {
-            from: Some(newest.minor()),
-            to: to.minor(),
-            steps,
-            no_return: None,
-            clients,
-            advisories: Vec::new(),
-        }],
-        given: Vec::new(),
-        untold: Vec::new(),
-        spec_dir: None,
-        later: Vec::new(),
-        checks: findings.checks,
-        warnings: findings.warnings,
-    }
+    Draft::new(Kind::Rollback, Some(from), to).steps(steps, clients).finish(input, survey, findings)
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{RollbackMethod as By, RollbackRequest as Asked};
+crate::units::renamed!(self: RollbackMethod as By, RollbackRequest as Asked);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::RollbackPointFacts;
+use crate::facts::inventory::RollbackPointFacts;
 use crate::plan::rollback::PointSet;
 use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::{ClusterId, MemberName, Version};

@@ -1,48 +1,32 @@
 //! The steps that replace a whole cluster's data and start it again, from the phase recorded on the hosts.
 
-use crate::plan::model::{
-    Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
-    Step, Undo,
-};
-use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, StepList};
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey};
-use crate::spec::model::{Cluster, OnFailure};
-use crate::units::{MemberName, Sha256};
+use crate::plan::model::{MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role};
+use crate::plan::prelude::*;
+use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
+use crate::spec::model::OnFailure;
 
 /// Returns the remaining steps for the replacement's current phase.
 pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) -> Vec<Step> {
-    let mut steps = StepList::default();
+    let mut steps = Vec::new();
     if replacement.phase == ReplacementPhase::Replacing {
         add_preparation(survey, replacement, &mut steps);
         replace(cluster, replacement, &mut steps);
-        mark(replacement, ReplacementPhase::Starting, &mut steps);
+        steps.push(mark(replacement, ReplacementPhase::Starting));
     }
     start(cluster, survey, replacement, &mut steps);
     end(cluster, survey, replacement, &mut steps);
-    steps.list
+    steps
 }
 
-fn add_preparation(survey: &Survey<'_>, replacement: &Replacement, steps: &mut StepList) {
+fn add_preparation(survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
     let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
     let size = replacement.members.values().map(|member| member.size).max().unwrap_or_default();
-    push(
-        steps,
-        Action::Preflight { version: replacement.to.clone(), members: members.clone() },
-        "finds options that the old binary does not recognize before any member is stopped",
-        Undo::NothingToUndo,
-        Vec::new(),
-    );
-    push(
-        steps,
-        Action::ReadyData { id: replacement.id.clone(), members: replacement.members.clone() },
-        "copying while the members are running keeps the points intact and shortens the downtime",
-        Undo::NothingToUndo,
-        Vec::new(),
-    );
-    if let Some(step) = steps.list.last_mut() {
-        step.estimate = estimate::read(size);
-    }
+    let why = "finds options that the old binary does not recognize before any member is stopped";
+    let preflight = Action::Preflight { version: replacement.to.clone(), members: members.clone() };
+    steps.push(Step::new(preflight, why));
+    let why = "copying while the members are running keeps the points intact and shortens the downtime";
+    let stage = Action::ReadyData { id: replacement.id.clone(), members: replacement.members.clone() };
+    steps.push(Step::new(stage, why).takes(estimate::read(size)));
     let swapped: Vec<MemberName> = survey
         .members
         .iter()
@@ -55,44 +39,31 @@ fn add_preparation(survey: &Survey<'_>, replacement: &Replacement, steps: &mut S
         .map(|member| member.view.name.clone())
         .collect();
     if !swapped.is_empty() {
-        push(
-            steps,
-            Action::Prepare { members: swapped },
-            "the kept binaries are verified and staged next to the new ones",
-            Undo::NothingToUndo,
-            Vec::new(),
-        );
+        let why = "the kept binaries are verified and staged next to the new ones";
+        steps.push(Step::new(Action::Prepare { members: swapped }, why));
     }
 }
 
-fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut StepList) {
+fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Vec<Step>) {
     let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
-    push(
-        steps,
-        Action::StopAll { members, timeout: cluster.rollout.stop_timeout },
-        "all members are rolled back together, because none may keep data from the newer version",
-        Undo::StopAgain,
-        Vec::new(),
-    );
-    mark(replacement, ReplacementPhase::Replacing, steps);
+    let why = "all members are rolled back together, because none may keep data from the newer version";
+    let stop = Action::StopAll { members, timeout: cluster.rollout.stop_timeout };
+    steps.push(Step::new(stop, why).undo(Undo::StopAgain));
+    steps.push(mark(replacement, ReplacementPhase::Replacing));
     for (name, member) in &replacement.members {
-        push(
-            steps,
-            Action::ReplaceData(Box::new(ReplaceAction {
-                member: name.clone(),
-                id: replacement.id.clone(),
-                from: replacement.from.clone(),
-                to: replacement.to.clone(),
-                replacement: member.clone(),
-            })),
-            "takes two renames and a binary swap, and deletes nothing",
-            Undo::MoveBack,
-            Vec::new(),
-        );
+        let why = "takes two renames and a binary swap, and deletes nothing";
+        let swap = Action::ReplaceData(Box::new(ReplaceAction {
+            member: name.clone(),
+            id: replacement.id.clone(),
+            from: replacement.from.clone(),
+            to: replacement.to.clone(),
+            replacement: member.clone(),
+        }));
+        steps.push(Step::new(swap, why).undo(Undo::MoveBack));
     }
 }
 
-fn mark(replacement: &Replacement, phase: ReplacementPhase, steps: &mut StepList) {
+fn mark(replacement: &Replacement, phase: ReplacementPhase) -> Step {
     let why = match phase {
         ReplacementPhase::Replacing => {
             "if the run is interrupted after this, the next run detects the rollback and either finishes it or refuses"
@@ -101,11 +72,11 @@ fn mark(replacement: &Replacement, phase: ReplacementPhase, steps: &mut StepList
         ReplacementPhase::Joining => "records that the quorum has served, so its writes are never discarded",
     };
     let action = Action::MarkReplacement(Box::new(Replacement { phase, ..replacement.clone() }));
-    push(steps, action, why, Undo::NothingToUndo, Vec::new());
+    Step::new(action, why)
 }
 
 /// Adds the steps that start the members: all of them, except those that an interrupted run already started.
-fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut StepList) {
+fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
     let rollout = &cluster.rollout;
     let resumed = replacement.phase != ReplacementPhase::Replacing;
     let joins = replacement.phase == ReplacementPhase::Joining;
@@ -123,19 +94,17 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
     if !down.is_empty() {
         let mut after: Vec<Gate> = replacement.first.iter().filter_map(runs).collect();
         after.push(Gate::Serving { members: serving.clone(), within: rollout.ready_timeout });
-        push(
-            steps,
-            Action::StartTogether { members: down },
-            "exactly a quorum starts first and includes the longest log, so no other member can win the election and \
-             none of that log is lost",
-            Undo::StopAgain,
-            after,
+        let why = "exactly a quorum starts first and includes the longest log, so no other member can win the election and \
+             none of that log is lost";
+        steps.push(
+            Step::new(Action::StartTogether { members: down }, why)
+                .undo(Undo::StopAgain)
+                .takes(estimate::START)
+                .after(after),
         );
     }
-    mark(replacement, ReplacementPhase::Joining, steps);
-    if let Some(step) = steps.list.last_mut() {
-        step.before = vec![Gate::Serving { members: serving.clone(), within: rollout.ready_timeout }];
-    }
+    let has_served = Gate::Serving { members: serving.clone(), within: rollout.ready_timeout };
+    steps.push(mark(replacement, ReplacementPhase::Joining).before(vec![has_served]));
     for name in &replacement.then {
         if !serving.contains(name) {
             serving.push(name.clone());
@@ -168,27 +137,22 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
         };
         let duration = estimate::member(&action.operations, &after);
         let why = "its log is shorter, so it starts too late to be elected and catches up from the others".to_owned();
-        steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, duration);
+        let change = Action::Member(action);
+        steps.push(Step::new(change, why).after(after).undo(Undo::StopAgain).takes(duration));
     }
 }
 
 /// Returns the steps that cancel a replacement.
 pub fn cancel_steps(replacement: &Replacement) -> Vec<Step> {
-    let mut steps = StepList::default();
-    push(
-        &mut steps,
-        Action::EndReplacement { gives_up: replacement.id.clone(), members: replacement.members.clone() },
-        "no data was replaced, so removing the marker files leaves all members as they were",
-        Undo::NothingToUndo,
-        Vec::new(),
-    );
-    steps.list
+    let why = "no data was replaced, so removing the marker files leaves all members as they were";
+    let end = Action::EndReplacement { gives_up: replacement.id.clone(), members: replacement.members.clone() };
+    vec![Step::new(end, why)]
 }
 
 /// Returns whether the member has a process, whether or not it responds.
 pub fn has_process(survey: &Survey<'_>, name: &MemberName) -> bool {
     let member = survey.member(name);
-    member.is_some_and(|member| matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. }))
+    member.is_some_and(|member| matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. }))
 }
 
 fn binary<'r>(replacement: &'r Replacement, name: &MemberName) -> Option<&'r BinaryChange> {
@@ -199,7 +163,7 @@ fn digest(replacement: &Replacement, name: &MemberName) -> Option<Sha256> {
     binary(replacement, name).map(|binary| binary.new_sha256)
 }
 
-fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut StepList) {
+fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
     let rollout = &cluster.rollout;
     let within = rollout.gate_timeout;
     let mut health_gates = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
@@ -210,35 +174,14 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     if !rollout.soak.is_zero() {
         after.push(Gate::Soak { span: rollout.soak });
     }
-    push(
-        steps,
-        Action::Finish { version: replacement.to.clone(), minor },
-        "all members must be serving at the old cluster version",
-        Undo::NothingToUndo,
-        after,
-    );
+    let why = "all members must be serving at the old cluster version";
+    let finish = Action::Finish { version: replacement.to.clone(), minor };
+    steps.push(Step::new(finish, why).takes(estimate::member(&[], &after)).after(after));
     let size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
-    steps.push(
-        Action::CompareData { moment: Moment::AtTheEnd },
-        "confirms that the start order was correct: all members must hold the same data".to_owned(),
-        (health_gates, Vec::new()),
-        Undo::NothingToUndo,
-        estimate::read(size),
-    );
-    push(
-        steps,
-        Action::EndReplacement { gives_up: None, members: replacement.members.clone() },
-        "the rollback is complete, so other commands are allowed again",
-        Undo::NothingToUndo,
-        Vec::new(),
-    );
-}
-
-fn push(steps: &mut StepList, action: Action, why: &str, undo: Undo, after: Vec<Gate>) {
-    let duration = match &action {
-        Action::StartTogether { .. } => estimate::START,
-        Action::Finish { .. } => estimate::member(&[], &after),
-        _ => estimate::SHORT,
-    };
-    steps.push(action, why.to_owned(), (Vec::new(), after), undo, duration);
+    let why = "confirms that the start order was correct: all members must hold the same data";
+    let compare = Action::CompareData { moment: Moment::AtTheEnd };
+    steps.push(Step::new(compare, why).before(health_gates).takes(estimate::read(size)));
+    let why = "the rollback is complete, so other commands are allowed again";
+    let end = Action::EndReplacement { gives_up: None, members: replacement.members.clone() };
+    steps.push(Step::new(end, why));
 }

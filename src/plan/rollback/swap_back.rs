@@ -3,25 +3,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::settings::SettingsChange;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{health, hosts, quorum};
-use crate::plan::model::{
-    Action, BinaryChange, Gate, MemberAction, Moment, Operation, Plan, Refusal, ReleasePin, Replacement, Role, Step,
-    Undo,
-};
-use crate::plan::path::target::{Direction, Transition};
+use crate::plan::model::{MemberAction, Moment, Operation, Replacement, Role};
+use crate::plan::path::target::Direction;
+use crate::plan::prelude::*;
 use crate::plan::rollback::binaries::{self, MemberVersions, is_on, version};
 use crate::plan::rollback::{Rollback, RollbackInput, assemble};
-use crate::plan::rules::PlanRule;
-use crate::plan::steps::readd;
-use crate::plan::steps::upgrade::{self, StepInputs, StepList, cluster_gates, member_gates};
-use crate::plan::steps::{bring_up, rolling, settings, settle};
+use crate::plan::steps::upgrade::{self, StepInputs, cluster_gates, member_gates};
+use crate::plan::steps::{bring_up, readd, rolling, settings, settle};
 use crate::plan::summary::clients;
-use crate::plan::summary::{estimate, rung};
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::{OnFailure, Toggle};
-use crate::units::Version;
+use crate::plan::summary::rung;
+use crate::spec::model::OnFailure;
 
 /// A member to roll back, and how.
 struct Change<'a> {
@@ -40,14 +32,14 @@ struct Change<'a> {
 pub fn plan(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
-    ground: &MemberVersions,
+    versions: &MemberVersions,
     to: &Version,
     mut findings: Findings,
 ) -> Result<Rollback, Vec<Refusal>> {
     let cluster = from.input.cluster;
-    let way = Transition {
+    let path = Transition {
         from: to.clone(),
-        to: ground.newest.clone(),
+        to: versions.newest.clone(),
         left: survey
             .members
             .iter()
@@ -56,12 +48,12 @@ pub fn plan(
             .collect(),
         cluster_version_behind: false,
         direction: Direction::Up,
-        told_down_to: None,
+        downgrade_target: None,
     };
     let changes: Vec<Change<'_>> = survey
         .members
         .iter()
-        .filter(|member| way.left.contains(&member.view.name))
+        .filter(|member| path.left.contains(&member.view.name))
         .filter_map(|member| {
             let binary = binaries::swap_back_change(from, survey, member, to, &mut findings)?;
             let readd = readd::needed(from.input.knowledge, survey, member, to, &binary);
@@ -77,19 +69,17 @@ pub fn plan(
             })
         })
         .collect();
-    check(from, survey, &way, &changes, &mut findings);
+    check(from, survey, &path, &changes, &mut findings);
     let readded: Vec<_> =
         changes.iter().filter(|change| change.readd.is_some()).map(|change| &change.member.view.name).collect();
     readd::check_rollback(survey, &readded, to, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     let no_releases = BTreeMap::new();
     let ingredients = StepInputs {
         cluster,
         survey,
         knowledge: from.input.knowledge,
-        way: &way,
+        path: &path,
         releases: &no_releases,
         leaves_points: Toggle::Off,
     };
@@ -101,16 +91,16 @@ pub fn plan(
     }
     let steps = steps(&ingredients, changes, to);
     quorum::warn_downtime(cluster, survey, &steps, &mut findings);
-    let mut clients = rung::client_notes(&from.input, &ground.newest, &steps);
+    let mut clients = rung::client_notes(&from.input, &versions.newest, &steps);
     if !readded.is_empty() {
         clients.push(readd::FOR_CLIENTS.to_owned());
     }
-    let plan = assemble(from, survey, (&ground.newest, to), findings, steps, clients);
+    let plan = assemble(&from.input, survey, (&versions.newest, to), findings, steps, clients);
     Ok(Rollback::Plan(Box::new(Plan { releases, ..plan })))
 }
 
 fn is_down_or_unhealthy(member: &SurveyedMember<'_>) -> bool {
-    match member.standing {
+    match member.status {
         MemberState::Serving { etcd, .. } => etcd.unhealthy.is_some(),
         _ => true,
     }
@@ -119,7 +109,7 @@ fn is_down_or_unhealthy(member: &SurveyedMember<'_>) -> bool {
 fn check(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
-    way: &Transition,
+    path: &Transition,
     changes: &[Change<'_>],
     findings: &mut Findings,
 ) {
@@ -148,67 +138,48 @@ fn check(
             refuse_leaderless(survey, findings);
         }
     }
-    hosts::check(from.input.cluster, survey, way, from.input.knowledge, findings);
-    quorum::check(&from.input, survey, way, findings);
+    hosts::check(from.input.cluster, survey, path, from.input.knowledge, findings);
+    quorum::check(&from.input, survey, path, findings);
 }
 
 fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::OneLeader,
-        None,
-        RefusalText {
-            seen: format!(
-                "{} of {} voters are up; quorum is {}",
-                survey.serving_voters().count(),
-                survey.voters(),
-                survey.quorum()
-            ),
-            must: "rolling back one member must be enough for a quorum, because members are rolled back one at a time"
-                .to_owned(),
-            fix: "start a stopped member that has the old binary, or roll one back by hand: copy the kept binary to \
-                 its path and start it"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::OneLeader).refuse(Finding {
+        observed: format!(
+            "{} of {} voters are up; quorum is {}",
+            survey.serving_voters().count(),
+            survey.voters(),
+            survey.quorum()
+        ),
+        expected: "rolling back one member must be enough for a quorum, because members are rolled back one at a time",
+        hint: "start a stopped member that has the old binary, or roll one back by hand: copy the kept binary to its \
+               path and start it",
+    });
 }
 
 fn steps(from: &StepInputs<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> Vec<Step> {
     let leader = from.survey.leader();
     // Stopped members go first: they need no quorum, and may restore it for the running ones.
-    let is_down = |change: &Change<'_>| matches!(change.member.standing, MemberState::Stopped { .. });
+    let is_down = |change: &Change<'_>| matches!(change.member.status, MemberState::Stopped { .. });
     changes.sort_by_key(|change| match (change.needs_recovery, leader == Some(&change.member.view.name)) {
         (true, _) if is_down(change) => 0,
         (true, _) => 1,
         (false, false) => 2,
         (false, true) => 3,
     });
-    let mut steps = StepList::default();
+    let mut steps = Vec::new();
     start_members_on_old_binary(from, to, &mut steps);
     stage(from, &changes, to, &mut steps);
     let members: Vec<_> = changes.iter().map(|change| change.member.view.name.clone()).collect();
     if !members.is_empty() {
-        steps.push(
-            Action::Preflight { version: to.clone(), members: members.clone() },
-            "finds options added since the upgrade that the old binary does not recognize, before any member is \
-             stopped"
-                .to_owned(),
-            (Vec::new(), Vec::new()),
-            Undo::NothingToUndo,
-            estimate::SHORT,
-        );
+        let why = "finds options added since the upgrade that the old binary does not recognize, before any member is \
+                   stopped";
+        steps.push(Step::new(Action::Preflight { version: to.clone(), members: members.clone() }, why));
         let swapped: Vec<_> =
             changes.iter().filter(|change| swaps(change)).map(|change| change.member.view.name.clone()).collect();
         if !swapped.is_empty() {
-            steps.push(
-                Action::Prepare { members: swapped },
-                "the kept binary is verified and staged next to the new one, so the swap is a single rename while \
-                 the member is down"
-                    .to_owned(),
-                (Vec::new(), Vec::new()),
-                Undo::NothingToUndo,
-                estimate::SHORT,
-            );
+            let why = "the kept binary is verified and staged next to the new one, so the swap is a single rename \
+                       while the member is down";
+            steps.push(Step::new(Action::Prepare { members: swapped }, why));
         }
     }
     let health_gates = if changes.iter().any(|change| change.readd.is_some()) {
@@ -228,14 +199,10 @@ fn steps(from: &StepInputs<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> V
     };
     upgrade::finish_at(from, to, (why, health_gates.clone()), &mut steps);
     let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
-    steps.push(
-        Action::CompareData { moment: Moment::AtTheEnd },
-        "all members must hold the same data".to_owned(),
-        (health_gates, Vec::new()),
-        Undo::NothingToUndo,
-        estimate::read(size),
-    );
-    steps.list
+    let why = "all members must hold the same data";
+    let compare = Action::CompareData { moment: Moment::AtTheEnd };
+    steps.push(Step::new(compare, why).before(health_gates).takes(estimate::read(size)));
+    steps
 }
 
 /// Like [`cluster_gates`], but compares the member list by name, because re-added members get new IDs.
@@ -246,9 +213,9 @@ pub fn health_gates_by_name(from: &StepInputs<'_>) -> Vec<Gate> {
 }
 
 /// Adds steps for stopped members that already have the old binary and only have to be started.
-fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut StepList) {
+fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut Vec<Step>) {
     for member in &from.survey.members {
-        let (MemberState::Stopped { facts }, true) = (member.standing, is_on(member, to)) else { continue };
+        let (MemberState::Stopped { facts }, true) = (member.status, is_on(member, to)) else { continue };
         let Some(sha256) = facts.binary.sha256 else { continue };
         let name = member.view.name.clone();
         let settings = settings::rollback_change(member, to);
@@ -272,12 +239,13 @@ fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut 
         let after = member_gates(from, &name, to, sha256);
         let duration = estimate::member(&action.operations, &after);
         let why = format!("{name} is down and already on {to}, so it only has to be started");
-        steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, duration);
+        let change = Action::Member(action);
+        steps.push(Step::new(change, why).after(after).undo(Undo::StopAgain).takes(duration));
     }
 }
 
 /// Stages the old release on hosts that did not keep its binary, as after a manual upgrade.
-fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mut StepList) {
+fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mut Vec<Step>) {
     let not_kept: Vec<_> = changes.iter().filter(|change| change.release.is_some()).collect();
     if not_kept.is_empty() {
         return;
@@ -292,7 +260,7 @@ fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mu
     let why = format!(
         "etcd {to} was not kept on these hosts, so its release is staged and verified before any member is stopped"
     );
-    steps.push(action, why, (Vec::new(), Vec::new()), Undo::NothingToUndo, estimate::transfer(size));
+    steps.push(Step::new(action, why).takes(estimate::transfer(size)));
 }
 
 fn swaps(change: &Change<'_>) -> bool {
@@ -306,12 +274,12 @@ fn member_step(
     change: &Change<'_>,
     to: &Version,
     health_gates: (&[Gate], &[Gate]),
-    steps: &mut StepList,
+    steps: &mut Vec<Step>,
 ) {
     let name = change.member.view.name.clone();
     let rollout = &from.cluster.rollout;
-    let running = version(&change.member).cloned().unwrap_or_else(|| from.way.to.clone());
-    let role = match change.member.standing {
+    let running = version(&change.member).cloned().unwrap_or_else(|| from.path.to.clone());
+    let role = match change.member.status {
         MemberState::Serving { .. } if from.survey.leader() == Some(&name) => Role::Leader,
         MemberState::Serving { .. } => Role::Follower,
         _ => Role::Down,
@@ -357,7 +325,8 @@ fn member_step(
         settings: change.settings.clone(),
     };
     let undo = if change.readd.is_some() { Undo::NothingToUndo } else { Undo::SwapBack };
-    steps.push(Action::Member(action), why, (before, after), undo, duration);
+    let change = Action::Member(action);
+    steps.push(Step::new(change, why).before(before).after(after).undo(undo).takes(duration));
 }
 
 fn operations(from: &StepInputs<'_>, change: &Change<'_>, role: Role, running: &Version) -> Vec<Operation> {
@@ -367,7 +336,7 @@ fn operations(from: &StepInputs<'_>, change: &Change<'_>, role: Role, running: &
         operations.extend(rolling::hand_over(from, running).map(|how| Operation::HandOver { how }));
     }
     // A running process that does not respond must be stopped too.
-    if role != Role::Down || matches!(change.member.standing, MemberState::Silent { .. }) {
+    if role != Role::Down || matches!(change.member.status, MemberState::Silent { .. }) {
         operations.push(Operation::Stop { timeout: rollout.stop_timeout });
     }
     if change.readd.is_some() {

@@ -7,12 +7,9 @@ mod systemd;
 
 pub(super) use container::refuse_launch_problem;
 
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::HostFacts;
-use crate::plan::checks::findings::Findings;
-use crate::plan::survey::SurveyedMember;
-use crate::runtime::{CreateSpec, RuntimeError};
-use crate::spec::model::{Cluster, Runtime};
+use crate::plan::prelude::*;
+use crate::site::{CreateSpec, SiteError};
+use crate::spec::model::Runtime;
 
 pub(super) trait RuntimePlanner {
     /// Checks that this runtime runs the member, and can stop and start it safely.
@@ -28,7 +25,9 @@ pub(super) trait RuntimePlanner {
     fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String;
 
     /// The text of the file that defines a new member's service, if the runtime needs one.
-    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, RuntimeError>;
+    fn service_definition(&self, _spec: &CreateSpec) -> Result<Option<String>, SiteError> {
+        Ok(None)
+    }
 }
 
 pub(super) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {

@@ -1,13 +1,8 @@
 //! Plans for members that Quorate runs as plain processes.
 
 use super::RuntimePlanner;
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::HostFacts;
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, SurveyedMember};
-use crate::runtime::{CreateSpec, RuntimeError};
-use crate::spec::model::{Cluster, Process};
+use crate::plan::prelude::*;
+use crate::spec::model::Process;
 
 impl RuntimePlanner for Process {
     /// Checks that a responding member is the process run from its directory.
@@ -18,27 +13,15 @@ impl RuntimePlanner for Process {
         _knowledge: &Knowledge,
         findings: &mut Findings,
     ) {
-        if let MemberState::Serving { facts, running: None, .. } = member.standing {
-            findings.refuse(
-                PlanRule::MemberInFolder,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("{} responds, but no process is running {}", member.view.name, facts.binary.path),
-                    must:
-                        "the member must be run from its directory, because quorate stops it by stopping that process"
-                            .to_owned(),
-                    fix: "check `dir` in the runtime block, and the member's client URL".to_owned(),
-                },
-                None,
-            );
+        if let MemberState::Serving { facts, running: None, .. } = member.status {
+            findings.rule(PlanRule::MemberInFolder).member(member.view).refuse(Finding { observed: format!("{} \
+                 responds, but no process is running {}", member.view.name, facts.binary.path),
+expected: "the member must be run from its directory, because quorate stops it by stopping that process",
+hint: "check `dir` in the runtime block, and the member's client URL" });
         }
     }
 
     fn read_only_store_hint(&self, store: &str, _host: &HostFacts) -> String {
         format!("make {store} writable by quorate's account")
-    }
-
-    fn service_definition(&self, _spec: &CreateSpec) -> Result<Option<String>, RuntimeError> {
-        Ok(None)
     }
 }

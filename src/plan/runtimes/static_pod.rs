@@ -1,18 +1,15 @@
 //! Plans for members that the kubelet runs as static pods.
 
 use super::RuntimePlanner;
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{HostFacts, MemberFacts, PodFacts};
-use crate::observe::settings::SettingsKind;
+use crate::facts::inventory::PodFacts;
+use crate::facts::settings::SettingsKind;
 use crate::plan::checks::advice;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::path::images::declared_images;
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings;
-use crate::plan::survey::{MemberState, SurveyedMember};
-use crate::runtime::{CreateSpec, RuntimeError, render_manifest};
 use crate::settings::{RequiredOptions, adapted_probes, rewrite};
-use crate::spec::model::{Cluster, SettingsPolicy, StaticPod};
+use crate::site::{CreateSpec, SiteError, render_manifest};
+use crate::spec::model::StaticPod;
 use crate::units::image;
 
 impl RuntimePlanner for StaticPod {
@@ -43,7 +40,7 @@ impl RuntimePlanner for StaticPod {
         "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
     }
 
-    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, RuntimeError> {
+    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {
         render_manifest(spec).map(Some)
     }
 }
@@ -51,9 +48,9 @@ impl RuntimePlanner for StaticPod {
 /// Checks that moving the manifest is what stops and starts the member.
 fn check_pod(pod: &PodFacts, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let mut refuse = |rule, seen: String, must: &str, fix: String| {
-        findings.refuse(rule, Some(member.view), RefusalText { seen, must: must.to_owned(), fix }, None);
+        findings.rule(rule).member(member.view).refuse(Finding { observed: seen, expected: must, hint: fix });
     };
-    let (name, is_serving) = (&member.view.name, matches!(member.standing, MemberState::Serving { .. }));
+    let (name, is_serving) = (&member.view.name, matches!(member.status, MemberState::Serving { .. }));
     if !pod.kubelet_runs {
         let (seen, fix) = (format!("the kubelet is not running on the host of {name}"), "start it there".to_owned());
         refuse(PlanRule::KubeletRunning, seen, "only the kubelet can stop and start a static pod", fix);
@@ -73,12 +70,11 @@ pub(in crate::plan) fn check_strays(member: &SurveyedMember<'_>, findings: &mut 
     let Some(pod) = member.host().and_then(|host| host.pod.as_ref()) else { return };
     for stray in &pod.strays {
         let dir = stray.rsplit_once('/').map_or("", |(dir, _)| dir);
-        let text = RefusalText {
-            seen: format!("{stray} defines the same pod as {}", pod.manifest),
-            must: "only one file may define the pod, or the kubelet brings the old version back".to_owned(),
-            fix: format!("move it out of {dir}"),
-        };
-        findings.refuse(PlanRule::OneManifest, Some(member.view), text, None);
+        findings.rule(PlanRule::OneManifest).member(member.view).refuse(Finding {
+            observed: format!("{stray} defines the same pod as {}", pod.manifest),
+            expected: "only one file may define the pod, or the kubelet brings the old version back",
+            hint: format!("move it out of {dir}"),
+        });
     }
 }
 
@@ -105,7 +101,11 @@ fn check_probes(
         Err(why) => (why, "keep a URL in listen-metrics-urls that the probes can reach"),
     };
     let must = "the probes must keep working, or the kubelet kills the member".to_owned();
-    findings.refuse(PlanRule::ProbesValid, Some(member.view), RefusalText { seen, must, fix: fix.to_owned() }, None);
+    findings.rule(PlanRule::ProbesValid).member(member.view).refuse(Finding {
+        observed: seen,
+        expected: must,
+        hint: fix,
+    });
 }
 
 /// Warns once for all members.
@@ -130,5 +130,5 @@ fn warn_of_kubeadm(cluster: &Cluster, facts: &MemberFacts, findings: &mut Findin
         facts.binary.path,
         settings.join(", and ")
     );
-    findings.warn(PlanRule::KubeadmConfig, None, text, None);
+    findings.rule(PlanRule::KubeadmConfig).warn(text);
 }

@@ -1,17 +1,13 @@
 //! Plans for members that a systemd unit runs.
 
 use super::RuntimePlanner;
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
-use crate::observe::settings::SettingsKind;
+use crate::facts::inventory::{EtcdProcess, UnitFacts};
+use crate::facts::settings::SettingsKind;
 use crate::plan::checks::advice::{self, IN_A_CONTAINER};
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::election_timeout;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, SurveyedMember};
-use crate::runtime::{CreateSpec, RuntimeError, render_unit};
-use crate::spec::model::{Cluster, Member, Systemd};
-use crate::units::Span;
+use crate::plan::prelude::*;
+use crate::site::{CreateSpec, SiteError, render_unit};
+use crate::spec::model::{Member, Systemd};
 
 impl RuntimePlanner for Systemd {
     fn check_member(
@@ -35,7 +31,7 @@ impl RuntimePlanner for Systemd {
         )
     }
 
-    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, RuntimeError> {
+    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {
         render_unit(spec).map(Some)
     }
 }
@@ -51,16 +47,11 @@ fn unit(
         return;
     };
     if !host.systemd {
-        findings.refuse(
-            PlanRule::SystemdThere,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{} is not running systemd", host.hostname),
-                must: "the runtime \"systemd\" needs systemd as the init system of the host".to_owned(),
-                fix: "declare the runtime that the host uses".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::SystemdThere).member(member.view).refuse(Finding {
+            observed: format!("{} is not running systemd", host.hostname),
+            expected: "the runtime \"systemd\" needs systemd as the init system of the host",
+            hint: "declare the runtime that the host uses",
+        });
         return;
     }
     let Some(unit) = &host.unit else {
@@ -72,22 +63,20 @@ fn unit(
         let (stop_verb, be_verb) = if unit.takes_along.len() == 1 { ("stops", "is") } else { ("stop", "are") };
         let dependents = unit.takes_along.join(", ");
         let text = format!("{dependents} {stop_verb} with {}, and {be_verb} restarted after it", unit.name);
-        findings.warn(PlanRule::UnitTakesAlong, Some(&member.view.name), text, None);
+        findings.rule(PlanRule::UnitTakesAlong).member(member.view).warn(text);
     }
     if let Some(line) = member.facts().and_then(pre_start_line_with_binary) {
         let text = format!(
             "{} on {} refers to the binary before each start, and may restore the old one: {line}",
             unit.name, host.hostname
         );
-        findings.warn(PlanRule::UnitLeavesBinary, Some(&member.view.name), text, None);
+        findings.rule(PlanRule::UnitLeavesBinary).member(member.view).warn(text);
     }
     if unit.file_state == "disabled" {
-        findings.warn(
-            PlanRule::UnitEnabled,
-            Some(&member.view.name),
-            format!("{} is not enabled on {}, so the member stays down after a reboot", unit.name, host.hostname),
-            None,
-        );
+        findings.rule(PlanRule::UnitEnabled).member(member.view).warn(format!(
+            "{} is not enabled on {}, so the member stays down after a reboot",
+            unit.name, host.hostname
+        ));
     }
 }
 
@@ -101,7 +90,7 @@ fn pre_start_line_with_binary(facts: &MemberFacts) -> Option<&str> {
 /// Checks the state of the unit. `declared` describes where the spec sets the unit name.
 fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
-        findings.refuse(rule, Some(member.view), RefusalText { seen, must: must.to_owned(), fix }, None);
+        findings.rule(rule).member(member.view).refuse(Finding { observed: seen, expected: must, hint: fix });
     };
     match unit.load_state.as_str() {
         "loaded" => {}
@@ -111,7 +100,7 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
             "the member's unit must be able to start",
             format!("run `systemctl unmask {}`, unless it is masked on purpose", unit.name),
         ),
-        state if !matches!(member.standing, MemberState::Absent { .. }) => refuse(
+        state if !matches!(member.status, MemberState::Absent { .. }) => refuse(
             PlanRule::UnitLoaded,
             format!("{} is \"{state}\"", unit.name),
             "the member's unit must exist and be readable",
@@ -127,7 +116,7 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
             "review the changes, run `systemctl daemon-reload`, and plan again".to_owned(),
         );
     }
-    if let MemberState::Serving { running, .. } = member.standing
+    if let MemberState::Serving { running, .. } = member.status
         && running.is_none_or(|process| process.unit.as_deref() != Some(unit.name.as_str()))
     {
         let seen = match running {
@@ -179,15 +168,14 @@ fn stop_timeout(
         return;
     };
     if timeout < needed {
-        findings.warn(
-            PlanRule::StopTimeout,
-            Some(&member.view.name),
-            format!(
+        findings
+            .rule(PlanRule::StopTimeout)
+            .member(member.view)
+            .source(rule.fact.sources.first().map(ToString::to_string).as_deref())
+            .warn(format!(
                 "{} kills etcd {timeout} after asking it to stop, but transferring leadership may take longer. Set \
                  TimeoutStopSec to at least {needed} (rollout.stop_timeout is {})",
                 unit.name, cluster.rollout.stop_timeout
-            ),
-            rule.fact.sources.first().map(ToString::to_string).as_deref(),
-        );
+            ));
     }
 }

@@ -2,21 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Feature, KeySpace, Knowledge};
-use crate::observe::inventory::EtcdFacts;
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::knowledge::KeySpace;
 use crate::plan::checks::{disk_space, health, restart};
-use crate::plan::model::{
-    Action, BackupAction, Kind, PLAN_FORMAT, Plan, Refusal, Rung, Step, StepId, Summary, Undo, V2Backup, V3Backup,
-};
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::data_swap;
+use crate::plan::model::{BackupAction, Rung, V2Backup, V3Backup};
+use crate::plan::needs::{Gathered, Lookup, Need, Outcome};
+use crate::plan::prelude::*;
 use crate::plan::steps::settle;
 use crate::plan::summary::estimate as estimates;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::plan::{Input, basis, replacing};
-use crate::spec::model::{Cluster, Verify};
-use crate::units::{Bytes, MemberName, Span, Version};
+use crate::spec::model::Verify;
 
 /// The plan of a standalone backup.
 pub struct PlannedBackup {
@@ -48,10 +42,10 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
 
 /// Returns the release whose tools verify the backup before a rung. A downgrade's test restore needs the release that
 /// wrote the data.
-pub fn tools<'w>(cluster: &Cluster, way: &'w Transition) -> &'w Version {
+pub fn tools<'w>(cluster: &Cluster, path: &'w Transition) -> &'w Version {
     match cluster.backup.verify {
-        Verify::Restore if way.is_downgrade() => &way.from,
-        Verify::Restore | Verify::Hash => &way.to,
+        Verify::Restore if path.is_downgrade() => &path.from,
+        Verify::Restore | Verify::Hash => &path.to,
     }
 }
 
@@ -70,21 +64,16 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
     let Some((view, etcd)) = survey.serving().find(|(_, etcd)| lost(etcd)) else {
         return;
     };
-    findings.refuse(
-        PlanRule::V2BackupPossible,
-        None,
-        RefusalText {
-            seen: format!(
-                "there are {} v2 keys on {}, which runs {}",
-                etcd.v2_keys.unwrap_or_default(),
-                view.name,
-                etcd.server_version
-            ),
-            must: "all of the cluster's data must be backed up before any member is stopped".to_owned(),
-            fix: "migrate or remove the v2 keys first; quorate knows no way to back them up on this version".to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::V2BackupPossible).refuse(Finding {
+        observed: format!(
+            "there are {} v2 keys on {}, which runs {}",
+            etcd.v2_keys.unwrap_or_default(),
+            view.name,
+            etcd.server_version
+        ),
+        expected: "all of the cluster's data must be backed up before any member is stopped",
+        hint: "migrate or remove the v2 keys first; quorate knows no way to back them up on this version",
+    });
 }
 
 /// Checks that the test restore can authenticate. The restored copy has the live cluster's users but no TLS, so
@@ -93,21 +82,13 @@ fn check_test_restore_auth(cluster: &Cluster, survey: &Survey<'_>, findings: &mu
     let by_certificate = cluster.client.login.is_none()
         && survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true) && etcd.denied.is_none());
     match cluster.backup.verify {
-        Verify::Restore if by_certificate => findings.refuse(
-            PlanRule::TrialLetIn,
-            None,
-            RefusalText {
-                seen:
-                    "authentication is enabled and the spec sets no `user`, but the test restore cannot authenticate \
-                     by certificate"
-                        .to_owned(),
-                must: "quorate must be able to read the restored copy's keys to compare them".to_owned(),
-                fix: "set `user` and `password` in the `client` block to a user with the root role, or set verify = \
-                     \"hash\" in the `backup` block to skip the test restore"
-                    .to_owned(),
-            },
-            None,
-        ),
+        Verify::Restore if by_certificate => findings.rule(PlanRule::TrialLetIn).refuse(Finding {
+            observed: "authentication is enabled and the spec sets no `user`, but the test restore cannot authenticate \
+                       by certificate",
+            expected: "quorate must be able to read the restored copy's keys to compare them",
+            hint: "set `user` and `password` in the `client` block to a user with the root role, or set verify = \
+                   \"hash\" in the `backup` block to skip the test restore",
+        }),
         Verify::Restore | Verify::Hash => {}
     }
 }
@@ -128,12 +109,16 @@ pub fn estimate(action: &BackupAction, survey: &Survey<'_>) -> Span {
     estimates::backup(Bytes(db.unwrap_or_default().0.saturating_add(v2.unwrap_or_default().0)), action.verify)
 }
 
+/// Like [`plan`], but returns `None` if the release is not available.
+pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Plan>> {
+    gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
+    let planned = gathered.with_releases(input, &plan(input)?.wanted, plan)??;
+    planned.plan.map(|plan| gathered.pin_test_restore_releases(input, plan)).transpose()
+}
+
 /// Plans a standalone backup. The cluster may be unhealthy, as long as a member is serving.
 pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
-    let under_way = replacing::refusals(input.inventory);
-    if !under_way.is_empty() {
-        return Err(under_way);
-    }
+    data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     if !health::all_authorized(&survey, &mut findings) {
@@ -144,9 +129,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     if survey.cluster_id().is_none() {
         health::one_cluster(&survey, &mut findings);
     }
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     let Some(live) = survey.serving_in_cluster().map(|(_, etcd)| etcd.server_version.clone()).min() else {
         refuse_none_serving(&survey, &mut findings);
         return Err(findings.refusals);
@@ -163,12 +146,10 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
         restart::check_data_dir(&source, &mut findings);
     }
     disk_space::check_controller(input, &survey, &action, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     let arch = source.host().map(|host| host.arch.clone()).unwrap_or_default();
-    let wanted = BTreeSet::from([(tools.clone(), arch)]);
-    let plan = (!input.releases.is_empty()).then(|| assemble(input, &survey, action, live, tools));
+    let wanted = BTreeSet::from([(tools, arch)]);
+    let plan = (!input.releases.is_empty()).then(|| assemble(input, &survey, action, &live));
     Ok(PlannedBackup { wanted, plan })
 }
 
@@ -178,21 +159,15 @@ fn require_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findi
         return;
     }
     let (serving, voters, needed) = (survey.serving_voters().count(), survey.voters(), survey.quorum());
-    findings.refuse(
-        PlanRule::BackupThroughQuorum,
-        None,
-        RefusalText {
-            seen: format!("{serving} of {voters} voters are up; quorum is {needed}"),
-            must: "the cluster must have quorum, or there is no way to confirm that the backup has all acknowledged \
-                 writes"
-                .to_owned(),
-            fix: format!(
-                "start the stopped members with `quorate apply`. If they are permanently lost, run `quorate \
-                 recover`, which first copies the data of {source} or a newer member aside"
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::BackupThroughQuorum).refuse(Finding {
+        observed: format!("{serving} of {voters} voters are up; quorum is {needed}"),
+        expected: "the cluster must have quorum, or there is no way to confirm that the backup has all acknowledged \
+                   writes",
+        hint: format!(
+            "start the stopped members with `quorate apply`. If they are permanently lost, run `quorate recover`, \
+             which first copies the data of {source} or a newer member aside"
+        ),
+    });
 }
 
 fn refuse_none_serving(survey: &Survey<'_>, findings: &mut Findings) {
@@ -203,88 +178,42 @@ fn refuse_none_serving(survey: &Survey<'_>, findings: &mut Findings) {
             format!("{}: {}", member.view.name, member.view.etcd.why().unwrap_or("its configuration was not found"))
         })
         .collect();
-    findings.refuse(
-        PlanRule::MemberAnswers,
-        None,
-        RefusalText {
-            seen: seen.join("; "),
-            must: "at least one member must be serving to take a backup from".to_owned(),
-            fix: "make sure that a member is running and can be queried, or copy a stopped member's data directory by \
-                 hand"
-                .to_owned(),
+    findings.rule(PlanRule::MemberAnswers).refuse(
+        Finding {
+            observed: seen.join("; "),
+            expected: "at least one member must be serving to take a backup from",
+            hint: "make sure that a member is running and can be queried, or copy a stopped member's data directory by \
+                   hand",
         }
         .with_hints(&survey.failure_hints()),
-        None,
     );
 }
 
-fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: Version, tools: Version) -> Plan {
-    let duration = estimate(&action, survey);
-    let mut steps = Vec::new();
-    if action.v2.is_some() {
-        steps.push(Step {
-            id: StepId(1),
-            action: Action::Stage {
-                version: tools.clone(),
-                members: vec![action.member.clone()],
-                folder: input.cluster.runtime.store(),
-                programs: host_program(&action).into_iter().collect(),
-            },
-            why: "etcdctl takes the v2 backup on the member's host".to_owned(),
-            before: Vec::new(),
-            after: Vec::new(),
-            undo: Undo::NothingToUndo,
-            estimate: estimates::transfer(Bytes::default()),
-        });
+/// Adds a backup outside a rung, which needs no gates.
+pub(crate) fn push_steps(
+    cluster: &Cluster,
+    survey: &Survey<'_>,
+    action: BackupAction,
+    why: &str,
+    steps: &mut Vec<Step>,
+) {
+    if let Some(program) = host_program(&action) {
+        let (version, members) = (action.tools.clone(), vec![action.member.clone()]);
+        let stage = Action::Stage { version, members, folder: cluster.runtime.store(), programs: vec![program] };
+        let why = "etcdctl takes the v2 backup on the member's host";
+        steps.push(Step::new(stage, why).takes(estimates::transfer(Bytes::default())));
     }
+    let duration = estimate(&action, survey);
+    steps.push(Step::new(Action::Backup(action), why).takes(duration));
+}
+
+fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: &Version) -> Plan {
     let why = match action.verify {
         Verify::Restore => "the backup is verified by a test restore",
         Verify::Hash => "the backup is verified by its digest",
     };
-    steps.push(Step {
-        id: StepId(if action.v2.is_some() { 2 } else { 1 }),
-        action: Action::Backup(action),
-        why: why.to_owned(),
-        before: Vec::new(),
-        after: Vec::new(),
-        undo: Undo::NothingToUndo,
-        estimate: duration,
-    });
-    let any = survey.serving_in_cluster().next().map(|(_, etcd)| etcd);
-    Plan {
-        format: PLAN_FORMAT,
-        made_by: env!("CARGO_PKG_VERSION").to_owned(),
-        kind: Kind::Backup,
-        cluster: input.cluster.name.clone(),
-        state_dir: input.state_dir.to_owned(),
-        modules_dir: input.modules_dir.map(std::path::Path::to_owned),
-        declared: input.cluster.sealed(),
-        basis: basis::from_inventory(input.inventory),
-        summary: Summary {
-            from: Some(live.clone()),
-            to: live.clone(),
-            members: survey.members.len(),
-            leader: survey.leader().cloned(),
-            db_size: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.db_size).max(),
-            v2_keys: any.and_then(|etcd| etcd.v2_keys),
-            v3_keys: any.and_then(|etcd| etcd.v3_keys),
-            revision: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max(),
-            estimate: duration,
-        },
-        releases: input.releases.to_vec(),
-        rungs: vec![Rung {
-            from: None,
-            to: live.minor(),
-            steps,
-            no_return: None,
-            clients: Vec::new(),
-            advisories: Vec::new(),
-        }],
-        given: Vec::new(),
-        untold: Vec::new(),
-        spec_dir: None,
-        later: Vec::new(),
-        checks: Vec::new(),
-        warnings: Vec::new(),
-    }
+    let mut steps = Vec::new();
+    push_steps(input.cluster, survey, action, why, &mut steps);
+    let draft = Draft::at(Kind::Backup, live).rungs([Rung::new(None, live.minor(), steps)]);
+    draft.releases(input.releases).finish(input, survey, Findings::default())
 }

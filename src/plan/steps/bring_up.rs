@@ -2,33 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use crate::observe::inventory::MemberFacts;
-use crate::observe::settings::SettingsChange;
-use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::layout;
-use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Role, Undo};
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
+use crate::plan::model::{MemberAction, Operation, Role};
+use crate::plan::prelude::*;
 use crate::plan::steps::settings;
-use crate::plan::steps::upgrade::{StepInputs, StepList, cluster_gates, member_gates, with_readd_rollback};
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
 use crate::spec::model::OnFailure;
-use crate::units::{MemberName, Sha256, Version};
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
 /// An interrupted run may continue, whichever members went down during or after it.
-pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings: &mut Findings) {
-    let versions: BTreeSet<&Version> = survey.members.iter().filter_map(version_of).chain([&way.from]).collect();
-    if input.cut_off || way.from == way.to || way.told_down_to.is_some() || versions.len() > 1 {
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
+    let versions: BTreeSet<&Version> = survey.members.iter().filter_map(version_of).chain([&path.from]).collect();
+    if input.cut_off || path.from == path.to || path.downgrade_target.is_some() || versions.len() > 1 {
         return;
     }
     for member in survey.stopped() {
         let name = &member.view.name;
         // A run has already started, perhaps from another machine, because runs stage the release before they stop a
         // member.
-        if member.host().is_some_and(|host| host.staged.contains_key(&way.to)) {
+        if member.host().is_some_and(|host| host.staged.contains_key(&path.to)) {
             continue;
         }
         // Another refusal for this member may be the cause, and has a better hint.
@@ -36,20 +29,15 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, findings:
             continue;
         }
         let ended = member.host().and_then(|host| host.ended.as_ref());
-        findings.refuse(
-            PlanRule::MembersHealthy,
-            Some(member.view),
-            RefusalText {
-                seen: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),
-                must: "all members must be healthy before the cluster's version changes".to_owned(),
-                fix: format!(
-                    "find the cause. To start stopped members, apply a spec that declares the running version, {}. \
-                     Then plan again",
-                    way.from
-                ),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MembersHealthy).member(member.view).refuse(Finding {
+            observed: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),
+            expected: "all members must be healthy before the cluster's version changes",
+            hint: format!(
+                "find the cause. To start stopped members, apply a spec that declares the running version, {}. Then \
+                 plan again",
+                path.from
+            ),
+        });
     }
 }
 
@@ -59,13 +47,13 @@ pub fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
 }
 
 /// Adds the steps that start the stopped members, if there are any.
-pub fn start_stopped(from: &StepInputs<'_>, steps: &mut StepList) {
+pub fn start_stopped(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     if from.survey.has_quorum() { start_one_by_one(from, steps) } else { start_together(from, steps) }
 }
 
 /// Starts all stopped members at once, each on its installed binary. Used when the serving members lack quorum, which a
 /// single started member might wait for forever.
-fn start_together(from: &StepInputs<'_>, steps: &mut StepList) {
+fn start_together(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let down: Vec<_> = from.survey.stopped().filter_map(|member| Some((member.view, stopped(&member)?))).collect();
     let members: Vec<MemberName> = down.iter().map(|(view, _)| view.name.clone()).collect();
     if members.is_empty() {
@@ -88,14 +76,15 @@ fn start_together(from: &StepInputs<'_>, steps: &mut StepList) {
         names_with_verb(&members, "is", "are")
     );
     let estimate = estimate::member(&[Operation::Start { timeout: rollout.ready_timeout }], &after);
-    steps.push(Action::StartTogether { members }, why, (Vec::new(), after), Undo::StopAgain, estimate);
+    let start = Action::StartTogether { members };
+    steps.push(Step::new(start, why).after(after).undo(Undo::StopAgain).takes(estimate));
 }
 
 /// Adds a separate step that rewrites a member's settings for its installed binary, before it starts with the others.
-fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut StepList) {
+fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Vec<Step>) {
     let Some((facts, version, sha256)) = stopped(member) else { return };
     let Some(settings) = settings_for_start(from, member, version) else { return };
-    let old = kept_binary(from, member).filter(|_| *version == from.way.to);
+    let old = kept_binary(from, member).filter(|_| *version == from.path.to);
     let path = &facts.binary.path;
     let action = MemberAction {
         member: member.view.name.clone(),
@@ -115,19 +104,19 @@ fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, st
         settings: Some(settings),
     };
     let why = format!("{} is down, and its options do not match the installed {version}", action.member);
-    steps.push(Action::Member(action), why, (Vec::new(), Vec::new()), Undo::NothingToUndo, estimate::SHORT);
+    steps.push(Step::new(Action::Member(action), why));
 }
 
 /// Starts stopped members one at a time on their installed binaries. No backup or other step starts until all members
 /// are healthy.
-fn start_one_by_one(from: &StepInputs<'_>, steps: &mut StepList) {
+fn start_one_by_one(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let mut down = from.survey.members.iter().filter_map(|member| Some((member, stopped(member)?))).peekable();
     while let Some((member, (facts, version, sha256))) = down.next() {
         let name = member.view.name.clone();
-        let is_new = *version == from.way.to;
+        let is_new = *version == from.path.to;
         // When a downgrade is being canceled, a stopped member may still have the newer storage version, which the
         // older binary cannot read.
-        let can_roll_back = is_new && (from.way.is_downgrade() || from.way.told_down_to.is_none());
+        let can_roll_back = is_new && (from.path.is_downgrade() || from.path.downgrade_target.is_none());
         let old = if can_roll_back { kept_binary(from, member) } else { None };
         let previous = old.as_ref().map_or(version, |(version, _)| version);
         let change = settings_for_start(from, member, version);
@@ -178,7 +167,7 @@ fn start_one_by_one(from: &StepInputs<'_>, steps: &mut StepList) {
             (None, _) => Undo::StopAgain,
         };
         let estimate = estimate::member(&action.operations, &after);
-        steps.push(Action::Member(action), why, (Vec::new(), after), undo, estimate);
+        steps.push(Step::new(Action::Member(action), why).after(after).undo(undo).takes(estimate));
     }
 }
 
@@ -189,8 +178,8 @@ pub fn settings_for_start(
     member: &SurveyedMember<'_>,
     version: &Version,
 ) -> Option<SettingsChange> {
-    if *version == from.way.to {
-        settings::change(from.cluster, from.way, member, from.knowledge)
+    if *version == from.path.to {
+        settings::change(from.cluster, from.path, member, from.knowledge)
     } else {
         settings::to_start(from.cluster, (member, from.survey), version, from.knowledge)
     }
@@ -204,7 +193,7 @@ pub fn start_operations(settings: Option<&SettingsChange>, from: &StepInputs<'_>
 
 /// Returns the facts, version and digest of a stopped member whose binary reports its version.
 pub fn stopped<'a>(member: &SurveyedMember<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
-    let MemberState::Stopped { facts } = member.standing else {
+    let MemberState::Stopped { facts } = member.status else {
         return None;
     };
     Some((facts, facts.binary.version.as_ref()?, facts.binary.sha256?))
@@ -214,8 +203,8 @@ pub fn stopped<'a>(member: &SurveyedMember<'a>) -> Option<(&'a MemberFacts, &'a 
 /// version.
 fn kept_binary(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<(Version, Sha256)> {
     let kept = member.host()?.staged.iter().rev();
-    let is_older = |version: &Version| from.way.is_downgrade() || *version < from.way.to;
+    let is_older = |version: &Version| from.path.is_downgrade() || *version < from.path.to;
     let (version, sha256) =
-        kept.into_iter().find(|(version, _)| version.minor() == from.way.live_minor() && is_older(version))?;
+        kept.into_iter().find(|(version, _)| version.minor() == from.path.live_minor() && is_older(version))?;
     Some((version.clone(), *sha256))
 }

@@ -2,18 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::knowledge::{Feature, Knowledge};
-use crate::observe::inventory::UNKNOWN_FILE_SYSTEM;
+use crate::facts::inventory::UNKNOWN_FILE_SYSTEM;
 use crate::plan::checks::disk_space::HEADROOM;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::quota;
-use crate::plan::model::{Action, DefragAction, Gate, Moment, Role, Step, Undo};
-use crate::plan::rules::PlanRule;
-use crate::plan::steps::upgrade::{self, CAUGHT_UP_ENTRIES, StepInputs, StepList, cluster_gates};
+use crate::plan::model::{DefragAction, Moment, Role};
+use crate::plan::prelude::*;
+use crate::plan::steps::upgrade::{self, CAUGHT_UP_ENTRIES, StepInputs, cluster_gates};
 use crate::plan::steps::{backup, bring_up, rolling};
-use crate::plan::summary::estimate;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::units::{Bytes, MemberName, Span, Version};
 
 /// The slowest rate at which a member is expected to rewrite its database, in bytes per second.
 const MIN_RATE: u64 = 2 * 1024 * 1024;
@@ -41,7 +36,7 @@ pub fn check(survey: &Survey<'_>, version: &Version, compact: bool, knowledge: &
                 "the data and history of {} fill its quota, so defragmenting alone makes no room; add -compact",
                 member.view.name
             );
-            findings.warn(PlanRule::QuotaRoom, Some(&member.view.name), text, None);
+            findings.rule(PlanRule::QuotaRoom).member(member.view).warn(text);
         }
     }
 }
@@ -54,7 +49,7 @@ fn check_release(version: &Version, knowledge: &Knowledge, findings: &mut Findin
                 "{version} may corrupt its database if it receives a snapshot from the leader while it is \
                  defragmented. Each member must catch up first, but avoid heavy writes during the run"
             );
-            findings.warn(PlanRule::DefragSafe, None, text, None);
+            findings.rule(PlanRule::DefragSafe).warn(text);
         }
         return;
     }
@@ -74,7 +69,7 @@ fn check_release(version: &Version, knowledge: &Knowledge, findings: &mut Findin
         (format!("the members run {version}, which has no database to defragment"), "no action is needed".to_owned())
     };
     let must = "the running release must be able to defragment safely".to_owned();
-    findings.refuse(PlanRule::DefragSafe, None, RefusalText { seen, must, fix }, None);
+    findings.rule(PlanRule::DefragSafe).refuse(Finding { observed: seen, expected: must, hint: fix });
 }
 
 /// etcd writes the new database next to the old one, and some releases crash if the disk fills up meanwhile.
@@ -84,22 +79,17 @@ fn check_disk(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let copy = in_use.unwrap_or(size);
     let needed = Bytes(copy.0.saturating_add(HEADROOM.0));
     if data.file_system != UNKNOWN_FILE_SYSTEM && data.free < needed {
-        findings.refuse(
-            PlanRule::DiskData,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{} free on the file system of {}", data.free, data.path),
-                must: format!("{needed} must be free: {copy} for a copy of the database, and {HEADROOM} of headroom"),
-                fix: "free up disk space there; `quorate clean` removes what earlier runs left".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::DiskData).member(member.view).refuse(Finding {
+            observed: format!("{} free on the file system of {}", data.free, data.path),
+            expected: format!("{needed} must be free: {copy} for a copy of the database, and {HEADROOM} of headroom"),
+            hint: "free up disk space there; `quorate clean` removes what earlier runs left",
+        });
     }
 }
 
 /// Returns the steps that defragment every member, after a compaction if `compact` is set.
 pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
-    let mut steps = StepList::default();
+    let mut steps = Vec::new();
     bring_up::start_stopped(from, &mut steps);
     stage_backup_tool(from, &mut steps);
     upgrade::compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
@@ -110,7 +100,7 @@ pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
     for member in rolling::order(from.survey, |_| true) {
         defragment(from, &member, &mut steps);
     }
-    if quota::is_tolerated(from.survey, from.way, from.knowledge) {
+    if quota::is_tolerated(from.survey, from.path, from.knowledge) {
         let mut quotas = quota::after_restart(from.cluster, from.survey, from.knowledge);
         // Only the stopped members start anew.
         let serving: BTreeSet<_> = from.survey.serving().map(|(view, _)| &view.name).collect();
@@ -121,39 +111,33 @@ pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
         disarm(from, quotas, &mut steps);
     }
     upgrade::compare_if_enabled(Moment::AtTheEnd, from, &mut steps);
-    steps.list
+    steps
 }
 
-fn stage_backup_tool(from: &StepInputs<'_>, steps: &mut StepList) {
-    let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, &from.way.to) else { return };
+fn stage_backup_tool(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, &from.path.to) else { return };
     let Some(program) = backup::host_program(&action) else { return };
-    steps.push(
-        Action::Stage {
-            version: action.tools,
-            members: vec![action.member],
-            folder: from.cluster.runtime.store(),
-            programs: vec![program],
-        },
-        "etcdctl takes the v2 backup on the member's host".to_owned(),
-        (Vec::new(), Vec::new()),
-        Undo::NothingToUndo,
-        estimate::SHORT,
-    );
+    let why = "etcdctl takes the v2 backup on the member's host";
+    let stage = Action::Stage {
+        version: action.tools,
+        members: vec![action.member],
+        folder: from.cluster.runtime.store(),
+        programs: vec![program],
+    };
+    steps.push(Step::new(stage, why));
 }
 
-fn compact_history(from: &StepInputs<'_>, steps: &mut StepList) {
+fn compact_history(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let Some(revision) = from.survey.serving().filter_map(|(_, etcd)| etcd.revision).max() else { return };
     let size = from.survey.members.iter().map(|member| sizes(member).0).max().unwrap_or_default();
+    let why = "old revisions use space until they are compacted; the preceding backup contains them";
+    let compact = Action::Compact { revision, within: timeout(size) };
     steps.push(
-        Action::Compact { revision, within: timeout(size) },
-        "old revisions use space until they are compacted; the preceding backup contains them".to_owned(),
-        (cluster_gates(from), Vec::new()),
-        Undo::RestoreBackup,
-        estimate::read(size),
+        Step::new(compact, why).before(cluster_gates(from)).undo(Undo::RestoreBackup).takes(estimate::read(size)),
     );
 }
 
-fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut StepList) {
+fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Vec<Step>) {
     let (name, rollout) = (&member.view.name, &from.cluster.rollout);
     let caught_up =
         Gate::CaughtUp { member: name.clone(), entries: CAUGHT_UP_ENTRIES, within: rollout.catch_up_timeout };
@@ -171,18 +155,19 @@ fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut St
     };
     let (db_size, in_use) = sizes(member);
     let duration = estimate::read(in_use.unwrap_or(db_size)).duration() + estimate::wait(&after).duration();
-    let hand_over = rolling::hand_over(from, &from.way.to);
+    let hand_over = rolling::hand_over(from, &from.path.to);
     let action = DefragAction { member: name.clone(), role, hand_over, db_size, in_use, within: timeout(db_size) };
-    steps.push(Action::Defragment(action), why.to_owned(), (before, after), Undo::NothingToUndo, duration.into());
+    let defragment = Action::Defragment(action);
+    steps.push(Step::new(defragment, why).before(before).after(after).takes(duration.into()));
 }
 
 /// Adds the step that disarms NOSPACE, provided that every member is then below its quota.
-pub fn disarm(from: &StepInputs<'_>, quotas: BTreeMap<MemberName, Bytes>, steps: &mut StepList) {
+pub fn disarm(from: &StepInputs<'_>, quotas: BTreeMap<MemberName, Bytes>, steps: &mut Vec<Step>) {
+    let why = "etcd rejects writes until the alarm is disarmed, even if there is room again";
+    let disarm = Action::DisarmNoSpace { quotas };
     steps.push(
-        Action::DisarmNoSpace { quotas },
-        "etcd rejects writes until the alarm is disarmed, even if there is room again".to_owned(),
-        (cluster_gates(from), vec![Gate::AllHealthy { within: from.cluster.rollout.gate_timeout }]),
-        Undo::NothingToUndo,
-        estimate::SHORT,
+        Step::new(disarm, why)
+            .before(cluster_gates(from))
+            .after(vec![Gate::AllHealthy { within: from.cluster.rollout.gate_timeout }]),
     );
 }

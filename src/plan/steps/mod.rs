@@ -2,6 +2,7 @@
 
 pub(crate) mod backup;
 pub(crate) mod bring_up;
+mod builder;
 pub(crate) mod defrag;
 pub(crate) mod first_write;
 pub mod raft_snapshots;

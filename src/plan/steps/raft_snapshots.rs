@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::{Cure, Hazard, HazardKind, Knowledge};
-use crate::observe::inventory::V2Entries;
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::facts::inventory::V2Entries;
+use crate::knowledge::{Cure, Hazard, HazardKind};
 use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
-use crate::plan::path::target::Transition;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::units::{MemberName, RaftIndex, Span, Version};
+use crate::plan::prelude::*;
+use crate::units::RaftIndex;
 
 /// The maximum number of no-ops. With a higher snapshot-count, a restart is cheaper.
 pub const MAX_NO_OPS: u64 = 500_000;
@@ -21,9 +19,9 @@ const TIMEOUT_FACTOR: u64 = 10;
 const MIN_TIMEOUT_SECS: u64 = 300;
 
 /// Returns the rung's hazard that raft snapshots clear, if any, and the name of the snapshot count option.
-fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Transition) -> Option<(&'k Hazard, &'k str)> {
-    let rung = knowledge.rung(way.live_minor(), way.to.minor())?;
-    rung.hazards_for(&way.to).find_map(|hazard| match &hazard.cure {
+fn hazard<'k>(knowledge: &'k Knowledge, path: &'k Transition) -> Option<(&'k Hazard, &'k str)> {
+    let rung = knowledge.rung(path.live_minor(), path.to.minor())?;
+    rung.hazards_for(&path.to).find_map(|hazard| match &hazard.cure {
         Cure::RaftSnapshotByNoOps { snapshot_count_option } => Some((hazard, snapshot_count_option.as_str())),
         _ => None,
     })
@@ -32,12 +30,12 @@ fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Transition) -> Option<(&'k Haza
 /// Returns the snapshots that these members need before the first of them gets the new version.
 pub fn needed(
     knowledge: &Knowledge,
-    way: &Transition,
+    path: &Transition,
     survey: &Survey<'_>,
     to_change: &[SurveyedMember<'_>],
 ) -> Option<RaftSnapshots> {
-    let (hazard, option) = hazard(knowledge, way)?;
-    let pending = to_change.iter().filter(|member| is_pending(member, way) && is_affected(member, hazard));
+    let (hazard, option) = hazard(knowledge, path)?;
+    let pending = to_change.iter().filter(|member| is_pending(member, path) && is_affected(member, hazard));
     let members: BTreeMap<MemberName, u64> = pending
         .filter_map(|member| Some((member.view.name.clone(), snapshot_count(knowledge, member, option)?)))
         .collect();
@@ -85,8 +83,8 @@ fn is_clean(member: &SurveyedMember<'_>, hazard: &Hazard) -> bool {
 }
 
 /// Returns whether the member may still have the hazard ahead of it. One that runs the new version is past it.
-fn is_pending(member: &SurveyedMember<'_>, way: &Transition) -> bool {
-    member.etcd().is_none_or(|etcd| etcd.server_version < way.to)
+fn is_pending(member: &SurveyedMember<'_>, path: &Transition) -> bool {
+    member.etcd().is_none_or(|etcd| etcd.server_version < path.to)
 }
 
 /// Returns whether the member's WAL may contain the entries that cause the hazard.
@@ -102,7 +100,6 @@ fn is_affected(member: &SurveyedMember<'_>, hazard: &Hazard) -> bool {
 
 /// Returns the number of entries until a member's next raft snapshot, which comes snapshot-count + 1 entries after the
 /// last. The last snapshot's index is capped at the applied index.
-#[must_use]
 pub fn until_next(newest: Option<RaftIndex>, snapshot_count: u64, applied: RaftIndex) -> u64 {
     let last = newest.map_or(0, |index| index.0.min(applied.0));
     last.saturating_add(snapshot_count).saturating_add(1).saturating_sub(applied.0)
@@ -116,31 +113,30 @@ pub fn estimate(snapshots: &RaftSnapshots) -> Span {
 pub fn check(
     hazard: &Hazard,
     option: &str,
-    (knowledge, way): (&Knowledge, &Transition),
+    (knowledge, path): (&Knowledge, &Transition),
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
     let affected = |member: &&SurveyedMember<'_>| {
-        is_pending(member, way) && is_affected(member, hazard) && !is_clean(member, hazard)
+        is_pending(member, path) && is_affected(member, hazard) && !is_clean(member, hazard)
     };
     for member in survey.members.iter().filter(affected) {
         let Some(count) = snapshot_count(knowledge, member, option).filter(|count| *count > MAX_NO_OPS) else {
             continue;
         };
-        findings.refuse(
-            &hazard.fact,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{option} is {count}, so a raft snapshot is taken only after that many entries"),
-                must: hazard.fact.what.clone(),
-                fix: format!(
+        findings
+            .rule(&hazard.fact)
+            .member(member.view)
+            .source(hazard.fact.sources.first().map(ToString::to_string).as_deref())
+            .refuse(Finding {
+                observed: format!("{option} is {count}, so a raft snapshot is taken only after that many entries"),
+                expected: hazard.fact.what.clone(),
+                hint: format!(
                     "set {option} to 10000 on {} and restart it, one member at a time, then plan again; quorate \
                      proposes at most {MAX_NO_OPS} raft no-ops to force a snapshot",
                     member.view.name
                 ),
-            },
-            hazard.fact.sources.first().map(ToString::to_string).as_deref(),
-        );
+            });
     }
 }
 
@@ -171,9 +167,7 @@ fn go_uint(text: &str) -> Option<u64> {
     u64::from_str_radix(digits, radix).ok()
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::MAX_NO_OPS as MOST_NO_OPS;
+crate::units::renamed!(self: MAX_NO_OPS as MOST_NO_OPS);
 
 #[cfg(test)]
 mod tests {

@@ -8,25 +8,21 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::{Knowledge, MixedRollback, Rung};
-use crate::observe::inventory::ListedMember;
-use crate::observe::settings::SettingsChange;
-use crate::plan::checks::findings::{Findings, RefusalText, names_with_verb};
+use crate::facts::inventory::ListedMember;
+use crate::knowledge::{MixedRollback, Rung};
+use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::health;
+use crate::plan::data_swap;
 use crate::plan::model::{
-    Action, BinaryChange, Gate, MemberAction, MemberReplacement, Operation, Plan, REPLACEMENT_FORMAT, Refusal,
-    Replacement, ReplacementKind, ReplacementPhase, Role, Undo,
+    MemberAction, MemberReplacement, Operation, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
+    Role,
 };
-use crate::plan::path::target::{Direction, Transition};
-use crate::plan::rollback::{self, RollbackInput, RollbackRequest, health_gates_by_name};
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
+use crate::plan::rollback::{self, health_gates_by_name};
 use crate::plan::steps::settings;
-use crate::plan::steps::upgrade::{StepInputs, StepList, finish_at, member_gates};
-use crate::plan::summary::{estimate, rung};
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, replacing};
-use crate::spec::model::{OnFailure, Toggle};
-use crate::units::{MemberName, Minor, Span, Version};
+use crate::plan::steps::upgrade::{StepInputs, finish_at, member_gates};
+use crate::plan::summary::rung;
+use crate::spec::model::OnFailure;
 
 /// The discovery options for bootstrapping a cluster. etcd reads them only when it has no data, and allows one
 /// bootstrap method at a time, so they would conflict with the member list given to a rejoining member.
@@ -168,28 +164,21 @@ pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
 fn check_can_rejoin(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
     if facts.container.as_ref().is_some_and(|container| container.file_kind.starts_container()) {
-        let text = RefusalText {
-            seen: format!("{} runs in a container, which quorate cannot re-add", member.view.name),
-            must: "a member must be able to rejoin the cluster, which is how this rung is rolled back".to_owned(),
-            fix: "change the image by hand for this one version".to_owned(),
-        };
-        findings.refuse(PlanRule::ContainerMembership, Some(member.view), text, None);
+        findings.rule(PlanRule::ContainerMembership).member(member.view).refuse(Finding {
+            observed: format!("{} runs in a container, which quorate cannot re-add", member.view.name),
+            expected: "a member must be able to rejoin the cluster, which is how this rung is rolled back",
+            hint: "change the image by hand for this one version",
+        });
     }
     for option in DISCOVERY_OPTIONS {
         let set = facts.option(option).filter(|set| !set.value.is_empty());
         let Some(set) = set else { continue };
-        findings.refuse(
-            PlanRule::WayBackByAddingAgain,
-            Some(member.view),
-            RefusalText {
-                seen: format!("{} has {option} = {}", member.view.name, set.value),
-                must: "a member must be able to rejoin from the member list, which is how this rung is rolled back, \
-                     and etcd rejects a second bootstrap method"
-                    .to_owned(),
-                fix: format!("remove {option} from its configuration; a member that has data ignores it"),
-            },
-            None,
-        );
+        findings.rule(PlanRule::WayBackByAddingAgain).member(member.view).refuse(Finding {
+            observed: format!("{} has {option} = {}", member.view.name, set.value),
+            expected: "a member must be able to rejoin from the member list, which is how this rung is rolled back, \
+                       and etcd rejects a second bootstrap method",
+            hint: format!("remove {option} from its configuration; a member that has data ignores it"),
+        });
     }
 }
 
@@ -211,16 +200,11 @@ pub fn check_rollback(survey: &Survey<'_>, readded: &[&MemberName], to: &Version
         .map(|member| member.view.name.clone())
         .collect();
     if down.len() > 1 {
-        findings.refuse(
-            PlanRule::MembersHealthy,
-            None,
-            RefusalText {
-                seen: format!("{} down or unhealthy", names_with_verb(&down, "is", "are")),
-                must: "all other members must be healthy while one is removed and re-added".to_owned(),
-                fix: "start all of them unchanged with `quorate apply` first".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MembersHealthy).refuse(Finding {
+            observed: format!("{} down or unhealthy", names_with_verb(&down, "is", "are")),
+            expected: "all other members must be healthy while one is removed and re-added",
+            hint: "start all of them unchanged with `quorate apply` first",
+        });
     }
     if survey.members.iter().all(|member| readded.contains(&&member.view.name)) {
         refuse_no_old_member(to, findings);
@@ -228,22 +212,16 @@ pub fn check_rollback(survey: &Survey<'_>, readded: &[&MemberName], to: &Version
 }
 
 fn refuse_no_old_member(to: &Version, findings: &mut Findings) {
-    findings.refuse(
-        PlanRule::WayBackByAddingAgain,
-        None,
-        RefusalText {
-            seen: format!("all members have run a minor version newer than {}", to.minor()),
-            must: format!(
-                "while a member is re-added with {to}, another must run {}, or the cluster version advances and {to} \
-                 can no longer join",
-                to.minor()
-            ),
-            fix: "finish the upgrade with `quorate apply`; `quorate rollback` then lists the remaining options and \
-                 their cost"
-                .to_owned(),
-        },
-        None,
-    );
+    findings.rule(PlanRule::WayBackByAddingAgain).refuse(Finding {
+        observed: format!("all members have run a minor version newer than {}", to.minor()),
+        expected: format!(
+            "while a member is re-added with {to}, another must run {}, or the cluster version advances and {to} can \
+             no longer join",
+            to.minor()
+        ),
+        hint: "finish the upgrade with `quorate apply`; `quorate rollback` then lists the remaining options and their \
+               cost",
+    });
 }
 
 /// Plans the rest of the re-add that the marker describes. Each operation is idempotent, so it does not matter how far
@@ -258,48 +236,36 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
         Some((member, recorded.binary.as_ref()?, old_entry))
     });
     let Some((member, binary, old_entry)) = parts else {
-        replacing::refuse_wrong(&["the marker file names no member of this cluster".to_owned()], &mut findings);
+        data_swap::refuse_wrong(&["the marker file names no member of this cluster".to_owned()], &mut findings);
         return Err(findings.refusals);
     };
     check_marker(input, member, note, &mut findings);
     check_finish(&survey, member, note, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
-    let way = Transition {
-        from: note.to.clone(),
-        to: note.from.clone(),
-        left: std::iter::once(member.view.name.clone()).collect(),
-        cluster_version_behind: false,
-        direction: Direction::Up,
-        told_down_to: None,
-    };
+    findings.stop_if_refused()?;
+    let path = Transition { to: note.from.clone(), ..Transition::restart(&note.to, [member.view.name.clone()].into()) };
     let releases = BTreeMap::new();
     let from = StepInputs {
         cluster: input.cluster,
         survey: &survey,
         knowledge: input.knowledge,
-        way: &way,
+        path: &path,
         releases: &releases,
         leaves_points: Toggle::Off,
     };
-    let mut steps = StepList::default();
+    let mut steps = Vec::new();
     finish_step(&from, member, (note, binary, old_entry), &mut steps);
     let why = "all members must be serving, with the declared member list, which completes the interrupted re-add";
     finish_at(&from, &note.to, (why, health_gates_by_name(&from)), &mut steps);
-    let mut clients = rung::client_notes(input, &note.from, &steps.list);
+    let mut clients = rung::client_notes(input, &note.from, &steps);
     clients.push(FOR_CLIENTS.to_owned());
-    let asked = RollbackRequest::default();
-    let wrapped =
-        RollbackInput { input: *input, runs: &[], backups: &BTreeMap::new(), asked: &asked, is_unproved: false };
-    Ok(rollback::assemble(&wrapped, &survey, (&note.from, &note.to), findings, steps.list, clients))
+    Ok(rollback::assemble(input, &survey, (&note.from, &note.to), findings, steps, clients))
 }
 
 fn finish_step(
     from: &StepInputs<'_>,
     member: &SurveyedMember<'_>,
     (note, binary, before): (&Replacement, &BinaryChange, &ListedMember),
-    steps: &mut StepList,
+    steps: &mut Vec<Step>,
 ) {
     let name = &member.view.name;
     let rollout = &from.cluster.rollout;
@@ -312,7 +278,7 @@ fn finish_step(
     if has_joined {
         operations.push(start);
     } else {
-        if matches!(member.standing, MemberState::Serving { .. } | MemberState::Silent { .. }) {
+        if matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. }) {
             operations.push(Operation::Stop { timeout: rollout.stop_timeout });
         }
         operations.extend(self::operations(settings.as_ref(), rollout.ready_timeout));
@@ -339,14 +305,14 @@ fn finish_step(
         note.id.as_deref().unwrap_or("?"),
         note.to
     );
-    steps.push(Action::Member(action), why, (before, after), Undo::NothingToUndo, duration);
+    steps.push(Step::new(Action::Member(action), why).before(before).after(after).takes(duration));
 }
 
 /// Checks a marker against the member. It comes from a host, so its paths are used only if they match the observed
 /// ones.
 fn check_marker(input: &Input<'_>, member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
     let (Some(facts), Some((_, recorded, old_entry))) = (member.facts(), note.readded()) else { return };
-    let mut refuse = |what: &str| replacing::refuse_wrong(&[format!("{}: {what}", member.view.name)], findings);
+    let mut refuse = |what: &str| data_swap::refuse_wrong(&[format!("{}: {what}", member.view.name)], findings);
     if recorded.data_dir != facts.data_dir.path || recorded.wal_dir.as_ref() != facts.data_dir.outer_wal_dir() {
         refuse("the data directory in the marker file differs from the configured one");
     }
@@ -364,19 +330,14 @@ fn check_marker(input: &Input<'_>, member: &SurveyedMember<'_>, note: &Replaceme
 
 fn check_finish(survey: &Survey<'_>, member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
     if member.facts().is_none() {
-        findings.refuse(
-            PlanRule::MemberFound,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "{} was not found on its host, but a marker file shows that it is being re-added",
-                    member.view.name
-                ),
-                must: "a member that is being re-added must still be on its host".to_owned(),
-                fix: "check that its host is reachable, and what happened to its unit or directory".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MemberFound).member(member.view).refuse(Finding {
+            observed: format!(
+                "{} was not found on its host, but a marker file shows that it is being re-added",
+                member.view.name
+            ),
+            expected: "a member that is being re-added must still be on its host",
+            hint: "check that its host is reachable, and what happened to its unit or directory",
+        });
     }
     let others = || survey.members.iter().filter(|other| other.view.name != member.view.name);
     for other in others() {
@@ -385,19 +346,14 @@ fn check_finish(survey: &Survey<'_>, member: &SurveyedMember<'_>, note: &Replace
             Some(etcd) => etcd.unhealthy.clone(),
         };
         let Some(seen) = seen else { continue };
-        findings.refuse(
-            PlanRule::MembersHealthy,
-            Some(other.view),
-            RefusalText {
-                seen: format!("{}: {seen}", other.view.name),
-                must: format!(
-                    "all other members must be healthy while {} is re-added, because each is needed for quorum",
-                    member.view.name
-                ),
-                fix: "start it unchanged or check its log, then run this command again".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::MembersHealthy).member(other.view).refuse(Finding {
+            observed: format!("{}: {seen}", other.view.name),
+            expected: format!(
+                "all other members must be healthy while {} is re-added, because each is needed for quorum",
+                member.view.name
+            ),
+            hint: "start it unchanged or check its log, then run this command again",
+        });
     }
     let at_minor = |other: &SurveyedMember<'_>| {
         other.etcd().is_some_and(|etcd| {
@@ -413,29 +369,27 @@ fn check_finish(survey: &Survey<'_>, member: &SurveyedMember<'_>, note: &Replace
 /// Refuses to finish a re-add after the other members have been upgraded.
 fn refuse_too_late(member: &SurveyedMember<'_>, note: &Replacement, findings: &mut Findings) {
     let name = &member.view.name;
-    findings.refuse(
-        PlanRule::WayBackByAddingAgain,
-        Some(member.view),
-        RefusalText {
-            seen: format!("{name} is being re-added with {}, but no other member runs {}", note.to, note.to.minor()),
-            must: format!(
-                "another member must run {}, to keep the cluster version low enough for {} to join",
-                note.to.minor(),
-                note.to
-            ),
-            fix: format!(
-                "finish by hand on {from}: remove {name} from the member list if it is listed, add it with its peer \
-                 URLs, install the {from} binary, move its data directory aside, and start it once with \
-                 --initial-cluster-state=existing and an --initial-cluster of all members. Then delete the marker \
-                 file {data}.quorate-replacing",
-                from = note.from,
-                data = note.members.values().next().map_or("DATA", |recorded| recorded.data_dir.as_str()),
-            ),
-        },
-        None,
-    );
+    findings.rule(PlanRule::WayBackByAddingAgain).member(member.view).refuse(Finding {
+        observed: format!("{name} is being re-added with {}, but no other member runs {}", note.to, note.to.minor()),
+        expected: format!(
+            "another member must run {}, to keep the cluster version low enough for {} to join",
+            note.to.minor(),
+            note.to
+        ),
+        hint: format!(
+            "finish by hand on {from}: remove {name} from the member list if it is listed, add it with its peer URLs, \
+             install the {from} binary, move its data directory aside, and start it once with \
+             --initial-cluster-state=existing and an --initial-cluster of all members. Then delete the marker file \
+             {data}.quorate-replacing",
+            from = note.from,
+            data = note.members.values().next().map_or("DATA", |recorded| recorded.data_dir.as_str()),
+        ),
+    });
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::{MemberRollback as Back, check_rollback as check_back, rolls_back_by_readd as is_way_back};
+crate::units::renamed! {
+    self:
+    MemberRollback as Back,
+    check_rollback as check_back,
+    rolls_back_by_readd as is_way_back
+}

@@ -8,20 +8,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Knowledge, Rung as KnownRung};
-use crate::observe::inventory::{Inventory, Observed};
-use crate::plan::checks::findings::{Findings, RefusalText};
+use crate::facts::inventory::Observed;
+use crate::knowledge::Rung as KnownRung;
 use crate::plan::checks::packages;
-use crate::plan::model::{Action, BinaryRepair, Kind, Plan, Refusal, ReleasePin, Rung, Step, StepId, Undo};
+use crate::plan::data_swap::{self, Notes};
+use crate::plan::layout;
+use crate::plan::model::{BinaryRepair, Rung};
 use crate::plan::path::releases;
-use crate::plan::replacing::{self, Notes};
-use crate::plan::rules::PlanRule;
-use crate::plan::steps::upgrade::{StepList, release_size};
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, basis, layout};
-use crate::spec::model::Cluster;
-use crate::units::{Minor, Sha256, Version};
+use crate::plan::prelude::*;
+use crate::plan::steps::upgrade::release_size;
 
 /// A member whose binary a package has replaced.
 struct Reverted<'a> {
@@ -37,7 +32,7 @@ struct Reverted<'a> {
 
 /// Returns the cluster version, if the member is not serving and its binary is too old to start in that cluster.
 pub(crate) fn too_old_for(member: &SurveyedMember<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
-    let (MemberState::Stopped { facts } | MemberState::Silent { facts, .. }) = member.standing else { return None };
+    let (MemberState::Stopped { facts } | MemberState::Silent { facts, .. }) = member.status else { return None };
     let (found, cluster) = (facts.binary.version.as_ref()?.minor(), cluster_version(survey)?);
     let option = knowledge.rung(found, cluster).and_then(KnownRung::compatibility_option);
     let is_downgrading = option.and_then(|option| facts.option(option)).is_some_and(|set| set.value != "false");
@@ -56,7 +51,7 @@ fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
 fn find<'a>(cluster: &'a Cluster, inventory: &'a Inventory, knowledge: &Knowledge) -> Vec<Reverted<'a>> {
     let mut members = inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
     // An unfinished rollback or restore swaps binaries on purpose.
-    if members.all(|facts| facts.binary.package.is_none()) || !matches!(replacing::notes(inventory), Notes::None) {
+    if members.all(|facts| facts.binary.package.is_none()) || !matches!(data_swap::notes(inventory), Notes::None) {
         return Vec::new();
     }
     let survey = Survey::from_inventory(inventory);
@@ -113,7 +108,7 @@ pub fn plan_with_repairs(
     let reverted = find(input.cluster, input.inventory, input.knowledge);
     let Some(first) = reverted.first() else { return rest(input) };
     let mut findings = Findings::default();
-    let mut steps = StepList::default();
+    let mut steps = Vec::new();
     let mut repaired = input.inventory.clone();
     for item in &reverted {
         let pin = input.releases.iter().find(|pin| pin.version == *item.wanted && pin.arch == item.arch);
@@ -144,16 +139,12 @@ pub fn plan_with_repairs(
         packages::warn_package_owned(reverted.iter().map(|item| &item.member), &mut findings);
         plan.warnings.extend(findings.warnings);
     }
-    prepend(&mut plan, steps.list, first.wanted.minor());
-    plan.basis = basis::from_inventory(input.inventory);
-    plan.releases = input.releases.to_vec();
-    Ok(plan)
+    Ok(prepend(input, plan, steps, first.wanted.minor()))
 }
 
-fn push_steps(cluster: &Cluster, item: &Reverted<'_>, pin: &ReleasePin, sha256: Sha256, steps: &mut StepList) {
+fn push_steps(cluster: &Cluster, item: &Reverted<'_>, pin: &ReleasePin, sha256: Sha256, steps: &mut Vec<Step>) {
     let Reverted { package, found, wanted, .. } = item;
     let name = &item.member.view.name;
-    let no_gates = || (Vec::new(), Vec::new());
     let stage = Action::Stage {
         version: (*wanted).clone(),
         members: vec![name.clone()],
@@ -162,13 +153,8 @@ fn push_steps(cluster: &Cluster, item: &Reverted<'_>, pin: &ReleasePin, sha256: 
     };
     let is_staged = item.member.host().is_some_and(|host| host.staged.get(wanted) == Some(&sha256));
     let duration = if is_staged { estimate::SHORT } else { estimate::transfer(release_size(pin)) };
-    steps.push(
-        stage,
-        "the repair needs a verified binary on the host".to_owned(),
-        no_gates(),
-        Undo::NothingToUndo,
-        duration,
-    );
+    let why = "the repair needs a verified binary on the host";
+    steps.push(Step::new(stage, why).takes(duration));
     let is_down = item.member.etcd().is_none();
     let why = if is_down {
         format!("the package {package} installed {found}, which cannot start in a {} cluster", wanted.minor())
@@ -188,19 +174,18 @@ fn push_steps(cluster: &Cluster, item: &Reverted<'_>, pin: &ReleasePin, sha256: 
         staged: layout::staged(&cluster.runtime, wanted, "etcd"),
         is_down,
     };
-    steps.push(Action::RepairBinary(repair), why, no_gates(), Undo::NothingToUndo, estimate::SHORT);
+    steps.push(Step::new(Action::RepairBinary(repair), why));
 }
 
 fn refuse_missing_release(input: &Input<'_>, item: &Reverted<'_>, findings: &mut Findings) {
-    let words = RefusalText {
-        seen: releases::why_missing(input, item.wanted, item.arch),
-        must: format!(
+    findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+        observed: releases::why_missing(input, item.wanted, item.arch),
+        expected: format!(
             "etcd {} for linux-{} must be available, to replace the binary from the package {}",
             item.wanted, item.arch, item.package
         ),
-        fix: releases::missing_release_hint(input).to_owned(),
-    };
-    findings.refuse(PlanRule::ReleaseAvailable, None, words, None);
+        hint: releases::missing_release_hint(input).to_owned(),
+    });
 }
 
 /// Updates the inventory to its state after the repair.
@@ -217,26 +202,16 @@ fn mark_repaired(inventory: &mut Inventory, item: &Reverted<'_>, sha256: Sha256)
     }
 }
 
-fn prepend(plan: &mut Plan, steps: Vec<Step>, minor: Minor) {
-    if plan.rungs.is_empty() {
-        let clients = vec!["no impact: no member is stopped".to_owned()];
-        plan.rungs.push(Rung {
-            from: Some(minor),
-            to: minor,
-            steps: Vec::new(),
-            no_return: None,
-            clients,
-            advisories: Vec::new(),
-        });
+fn prepend(input: &Input<'_>, plan: Plan, steps: Vec<Step>, minor: Minor) -> Plan {
+    let Plan { kind, summary, mut rungs, later, checks, warnings, .. } = plan;
+    let kind = if rungs.iter().all(|rung| rung.steps.is_empty()) { Kind::Upgrade } else { kind };
+    match rungs.first_mut() {
+        Some(rung) => drop(rung.steps.splice(..0, steps)),
+        None => {
+            let clients = vec!["no impact: no member is stopped".to_owned()];
+            rungs.push(Rung { clients, ..Rung::new(Some(minor), minor, steps) });
+        }
     }
-    if plan.kind == Kind::NothingToDo {
-        plan.kind = Kind::Upgrade;
-    }
-    if let Some(rung) = plan.rungs.first_mut() {
-        rung.steps.splice(..0, steps);
-    }
-    for (step, id) in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps).zip(1..) {
-        step.id = StepId(id);
-    }
-    plan.summary.estimate = estimate::total(plan.steps());
+    let draft = Draft::new(kind, summary.from.as_ref(), &summary.to).rungs(rungs).releases(input.releases).later(later);
+    draft.finish(input, &Survey::from_inventory(input.inventory), Findings { checks, warnings, refusals: Vec::new() })
 }

@@ -1,11 +1,9 @@
 //! What all rolling passes have in common: the order of the members, and the precautions before each is disrupted.
 
-use crate::knowledge::Feature;
 use crate::plan::checks::quorum;
-use crate::plan::model::{Gate, HandOver, Role};
+use crate::plan::model::{HandOver, Role};
+use crate::plan::prelude::*;
 use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::units::{MemberName, Version};
 
 /// Returns the wanted members in order: stopped members, followers in spec order, then the leader.
 pub fn order<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>) -> bool) -> Vec<SurveyedMember<'a>> {
@@ -20,7 +18,7 @@ pub fn order<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>) ->
 
 /// Returns the member's role at planning time.
 pub fn role(member: &SurveyedMember<'_>, leader: Option<&MemberName>) -> Role {
-    match member.standing {
+    match member.status {
         MemberState::Serving { .. } if leader == Some(&member.view.name) => Role::Leader,
         MemberState::Serving { .. } => Role::Follower,
         _ => Role::Down,

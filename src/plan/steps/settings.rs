@@ -4,18 +4,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::knowledge::{Check, FlagState, Knowledge, Rung};
-use crate::observe::inventory::{EtcdFacts, HostFacts, MemberFacts};
-use crate::observe::options::Sources;
-use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
+use crate::facts::settings::{FileEdit, KeptSettings, SettingsFile};
+use crate::formats::options::Sources;
+use crate::knowledge::{Check, FlagState, Rung};
 use crate::plan::checks::config_keys;
-use crate::plan::checks::findings::Findings;
-use crate::plan::path::target::Transition;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{Survey, SurveyedMember};
+use crate::plan::prelude::*;
 use crate::settings::{RequiredOptions, Rewrite, is_as_declared, live, rewrite};
-use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::{MemberName, Sha256, Version};
 
 /// Returns the member's facts with the options of its next start, if those differ from the running ones.
 pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
@@ -30,24 +24,24 @@ pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
 /// Returns the settings rewrite for the target version, for a member that still has to change.
 pub fn proposed(
     cluster: &Cluster,
-    way: &Transition,
+    path: &Transition,
     member: &SurveyedMember<'_>,
     knowledge: &Knowledge,
 ) -> Option<Rewrite> {
-    let facts = member.facts().filter(|_| way.left.contains(&member.view.name))?;
+    let facts = member.facts().filter(|_| path.left.contains(&member.view.name))?;
     let running = member.etcd().map(|etcd| &etcd.server_version);
-    let mut set = if way.is_downgrade() {
-        way.rung(knowledge).map(|rung| downgrade_options(rung, &way.to, knowledge)).unwrap_or_default()
+    let mut set = if path.is_downgrade() {
+        path.rung(knowledge).map(|rung| downgrade_options(rung, &path.to, knowledge)).unwrap_or_default()
     } else {
-        required_options(member.etcd(), &way.to, knowledge)
+        required_options(member.etcd(), &path.to, knowledge)
     };
     let stay_on =
-        knowledge.config_rules(&way.to).filter_map(|rule| config_keys::option_turned_off(rule, facts, &way.from));
+        knowledge.config_rules(&path.to).filter_map(|rule| config_keys::option_turned_off(rule, facts, &path.from));
     let stay_on = stay_on.filter(|option| !cluster.settings.contains_key(*option));
     set.extend(stay_on.map(|option| (option.to_owned(), "true".to_owned())));
-    let wanted = RequiredOptions { set, declared: declared(cluster, &way.to, knowledge) };
-    let rewritten = rewrite(&at_start(facts), (running, &way.to), &wanted, knowledge);
-    Some(crate::plan::checks::architecture::with_variable(rewritten, member, &way.to, knowledge))
+    let wanted = RequiredOptions { set, declared: declared(cluster, &path.to, knowledge) };
+    let rewritten = rewrite(&at_start(facts), (running, &path.to), &wanted, knowledge);
+    Some(crate::plan::checks::architecture::with_variable(rewritten, member, &path.to, knowledge))
 }
 
 /// Returns the declared options that version `to` recognizes. In a multi-version upgrade, the others are set on a later
@@ -86,7 +80,7 @@ pub fn warn_not_restarted(
             "{} lacks some of the declared options; run `quorate apply` again after this run to restart it with them",
             member.view.name
         );
-        findings.warn(PlanRule::SettingsAsDeclared, Some(&member.view.name), text, None);
+        findings.rule(PlanRule::SettingsAsDeclared).member(member.view).warn(text);
     }
 }
 
@@ -127,14 +121,14 @@ pub fn required_options(etcd: Option<&EtcdFacts>, to: &Version, knowledge: &Know
 /// Returns the member's facts for its next start, after any rewrite that the spec allows.
 pub fn after<'a>(
     cluster: &Cluster,
-    way: &Transition,
+    path: &Transition,
     member: &SurveyedMember<'a>,
     knowledge: &Knowledge,
 ) -> Option<Cow<'a, MemberFacts>> {
     let facts = at_start(member.facts()?);
     let proposed = match cluster.rollout.settings {
         SettingsPolicy::Keep => None,
-        SettingsPolicy::Rewrite => proposed(cluster, way, member, knowledge),
+        SettingsPolicy::Rewrite => proposed(cluster, path, member, knowledge),
     };
     Some(proposed.map_or(facts, |rewrite| Cow::Owned(rewrite.after)))
 }
@@ -142,13 +136,13 @@ pub fn after<'a>(
 /// Returns the settings change for the member, if the spec allows one and any is needed.
 pub fn change(
     cluster: &Cluster,
-    way: &Transition,
+    path: &Transition,
     member: &SurveyedMember<'_>,
     knowledge: &Knowledge,
 ) -> Option<SettingsChange> {
     match cluster.rollout.settings {
         SettingsPolicy::Keep => None,
-        SettingsPolicy::Rewrite => proposed(cluster, way, member, knowledge)?.change,
+        SettingsPolicy::Rewrite => proposed(cluster, path, member, knowledge)?.change,
     }
 }
 

@@ -1,10 +1,7 @@
 //! The wait that the upgrade guides recommend after each member of a cluster with a lot of v2 data.
 
-use crate::observe::inventory::{EtcdFacts, MemberFacts};
-use crate::plan::model::Gate;
+use crate::plan::prelude::*;
 use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::survey::SurveyedMember;
-use crate::units::{Bytes, Span};
 
 /// Estimates a member's v2 data as the guides do, by the size of its newest raft snapshot. Later writes, or all writes
 /// if there is no snapshot, are only in the WAL, so the size of the keys themselves is used if it is larger.
@@ -15,7 +12,7 @@ pub fn v2_size(facts: &MemberFacts, etcd: Option<&EtcdFacts>) -> Option<Bytes> {
 
 /// Returns the wait for this member, if the rung needs one.
 pub fn gate(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<Gate> {
-    let rule = from.knowledge.timing().settle(&from.way.to).filter(|_| from.way.is_rung())?;
+    let rule = from.knowledge.timing().settle(&from.path.to).filter(|_| from.path.is_rung())?;
     let size = v2_size(member.facts()?, member.etcd())?;
     let recommended = rule.wait_for(size)?;
     if !from.survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some_and(|keys| keys > 0)) {
@@ -33,7 +30,7 @@ pub fn gate(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<Gate> 
         return None;
     }
     // Cite this rung's guide, if the rule lists it.
-    let guide = format!("upgrade_{}.", from.way.to.minor().to_string().replace('.', "_"));
+    let guide = format!("upgrade_{}.", from.path.to.minor().to_string().replace('.', "_"));
     let sources: Vec<String> = rule.fact.sources.iter().map(ToString::to_string).collect();
     let source = sources.iter().find(|source| source.contains(&guide)).or(sources.first()).cloned().unwrap_or_default();
     Some(Gate::V2Settle { span, size, source })

@@ -3,38 +3,29 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::Knowledge;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::{health, hosts, quorum, safe_start};
-use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, Step, Undo};
-use crate::plan::rules::PlanRule;
+use crate::plan::prelude::*;
 use crate::plan::steps::settings;
-use crate::plan::summary::estimate;
-use crate::plan::survey::{MemberState, Survey};
-use crate::plan::{Creation, Input, create};
-use crate::spec::model::Cluster;
-use crate::units::{MemberName, Version};
+use crate::plan::{Creation, create};
 
 /// Plans the start of existing members.
-pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
+/// `kind` is `None` for `apply`, which may be finishing a creation.
+pub fn plan(
+    kind: Option<Kind>,
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    mut findings: Findings,
+) -> Result<Plan, Vec<Refusal>> {
     let absent: Vec<_> =
-        survey.members.iter().filter(|member| matches!(member.standing, MemberState::Absent { .. })).collect();
+        survey.members.iter().filter(|member| matches!(member.status, MemberState::Absent { .. })).collect();
     let has_data = survey.members.iter().any(|member| member.facts().is_some_and(|facts| facts.data_dir.has_member));
     if !absent.is_empty() && has_data {
         for member in absent {
-            findings.refuse(
-                PlanRule::MemberFound,
-                Some(member.view),
-                RefusalText {
-                    seen: "found no directory, process or data for this member, although other members have data"
-                        .to_owned(),
-                    must: "a member of an existing cluster must not be recreated empty".to_owned(),
-                    fix: "find its data. If it is permanently lost, remove the member from the cluster and add a new \
-                         one"
-                    .to_owned(),
-                },
-                None,
-            );
+            findings.rule(PlanRule::MemberFound).member(member.view).refuse(Finding {
+                observed: "found no directory, process or data for this member, although other members have data",
+                expected: "a member of an existing cluster must not be recreated empty",
+                hint: "find its data. If it is permanently lost, remove the member from the cluster and add a new one",
+            });
         }
         return Err(findings.refusals);
     }
@@ -46,9 +37,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     }
     health::check_data_cluster_ids(survey, &mut findings);
     safe_start::check_binaries_match_data(input.cluster, survey, input.knowledge, &mut findings);
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     if !has_data && absent.is_empty() {
         create::refuse_recreation(input, survey, &mut findings);
     }
@@ -67,21 +56,15 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let below = if has_data { left_down_below(survey, input) } else { None };
     let installed = lowest.as_ref().or(above.as_ref()).or(below.as_ref());
     if !others.is_empty() && installed.is_none() {
-        findings.refuse(
-            PlanRule::ClusterAnswers,
-            None,
-            RefusalText {
-                seen: format!(
-                    "no member is serving, and {}, but the spec declares {}",
-                    others.join(", "),
-                    input.cluster.version
-                ),
-                must: "a cluster must be serving to be upgraded, so that its data can be checked before and after"
-                    .to_owned(),
-                fix: "declare the installed version and apply to start the cluster, then raise the version".to_owned(),
-            },
-            None,
-        );
+        findings.rule(PlanRule::ClusterAnswers).refuse(Finding {
+            observed: format!(
+                "no member is serving, and {}, but the spec declares {}",
+                others.join(", "),
+                input.cluster.version
+            ),
+            expected: "a cluster must be serving to be upgraded, so that its data can be checked before and after",
+            hint: "declare the installed version and apply to start the cluster, then raise the version",
+        });
     }
     if !absent.is_empty() {
         return create::plan(input, survey, findings);
@@ -91,77 +74,45 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         create::disks_mounted(survey, &mut findings);
         survey.members.iter().for_each(|member| hosts::certificates(member, &mut findings));
     }
-    if !findings.refusals.is_empty() {
-        return Err(findings.refusals);
-    }
+    findings.stop_if_refused()?;
     findings.pass(PlanRule::MembersMade, "every member exists as declared, and none is serving");
     settings::warn_not_restarted(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
     let version = installed.unwrap_or(&input.cluster.version);
     if let Some(below) = &below {
-        findings.warn(
-            PlanRule::ClusterAnswers,
-            None,
-            format!(
-                "the last run did not finish, and the cluster is down on {below}. It is started unchanged; run \
-                 `quorate apply` again to upgrade to {}",
-                input.cluster.version
-            ),
-            None,
-        );
+        findings.rule(PlanRule::ClusterAnswers).warn(format!(
+            "the last run did not finish, and the cluster is down on {below}. It is started unchanged; run `quorate \
+             apply` again to upgrade to {}",
+            input.cluster.version
+        ));
     }
     if let Some(above) = &above {
-        findings.warn(
-            PlanRule::MembersAbove,
-            None,
-            format!(
-                "all members are on {above}, but the spec declares {}. They are started unchanged; run `quorate \
-                 apply` again to downgrade",
-                input.cluster.version
-            ),
-            None,
-        );
+        findings.rule(PlanRule::MembersAbove).warn(format!(
+            "all members are on {above}, but the spec declares {}. They are started unchanged; run `quorate apply` \
+             again to downgrade",
+            input.cluster.version
+        ));
     }
     if lowest.is_some() {
         let versions: Vec<_> =
             binaries.iter().map(|(view, version)| format!("{} is on {version}", view.name)).collect();
-        findings.warn(
-            PlanRule::MembersOfTwoMinors,
-            None,
-            format!(
-                "{}, so a run between the two versions was interrupted. All members are started unchanged; then \
-                 continue with `quorate apply`, or revert with `quorate rollback`",
-                versions.join(", ")
-            ),
-            None,
-        );
+        findings.rule(PlanRule::MembersOfTwoMinors).warn(format!(
+            "{}, so a run between the two versions was interrupted. All members are started unchanged; then continue \
+             with `quorate apply`, or revert with `quorate rollback`",
+            versions.join(", ")
+        ));
     }
     let mut steps = steps(input, survey, version);
     // Between two versions, starting the members does not finish a rung. Do not wait for the cluster version, which is
     // unknown until they are serving.
     steps.retain(|step| installed.is_none() || !matches!(step.action, Action::Finish { .. }));
-    let mut plan = create::assemble(input, survey, findings, steps, Vec::new());
-    plan.summary.to = version.clone();
-    for rung in &mut plan.rungs {
-        rung.to = version.minor();
+    for step in steps.iter_mut().filter(|step| has_data && matches!(step.action, Action::StartTogether { .. })) {
+        step.why = "no member is serving, and all have their data; the stopped members start together because they \
+                    need each other for quorum"
+            .to_owned();
     }
-    Ok(if has_data { start_of_existing(plan) } else { plan })
-}
-
-fn start_of_existing(mut plan: Plan) -> Plan {
-    plan.kind = Kind::Upgrade;
-    plan.summary.from = Some(plan.summary.to.clone());
-    for rung in &mut plan.rungs {
-        rung.from = Some(rung.to);
-        for step in &mut rung.steps {
-            if let Action::StartTogether { .. } = step.action {
-                step.why =
-                    "no member is serving, and all have their data; the stopped members start together because they \
-                     need each other for quorum"
-                        .to_owned();
-            }
-        }
-    }
-    plan
+    let kind = kind.unwrap_or(if has_data { Kind::Upgrade } else { Kind::Create });
+    let draft = Draft::new(kind, has_data.then_some(version), version);
+    Ok(draft.steps(steps, Vec::new()).finish(input, survey, findings))
 }
 
 pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<Step> {
@@ -175,21 +126,18 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
         Gate::OneLeader { within },
         Gate::DeclaredMembers { names: names.clone(), within },
     ];
-    let start = create::step(
+    let start = Step::new(
         Action::StartTogether { members: names.clone() },
-        "the members of a new cluster wait for each other, so they start together".to_owned(),
-        version_gates(input, survey).chain(health_gates).collect(),
-        Undo::StopAgain,
-        estimate::START,
-    );
+        "the members of a new cluster wait for each other, so they start together",
+    )
+    .after(version_gates(input, survey).chain(health_gates).collect())
+    .undo(Undo::StopAgain)
+    .takes(estimate::START);
     let minor = version.minor();
-    let finish = create::step(
-        Action::Finish { version: version.clone(), minor },
-        "every member must report the cluster version".to_owned(),
-        vec![Gate::ClusterVersion { minor, within: rollout.version_timeout }],
-        Undo::NothingToUndo,
-        estimate::VERSION_MOVES,
-    );
+    let finish =
+        Step::new(Action::Finish { version: version.clone(), minor }, "every member must report the cluster version")
+            .after(vec![Gate::ClusterVersion { minor, within: rollout.version_timeout }])
+            .takes(estimate::VERSION_MOVES);
     vec![start, finish]
 }
 
@@ -246,23 +194,17 @@ fn common_release(survey: &Survey<'_>) -> Option<Version> {
 /// have started. Otherwise they have lost their data, and several of them started empty could form a new cluster.
 fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        let MemberState::NeverStarted { facts } = member.standing else { continue };
-        findings.refuse(
-            PlanRule::MemberFound,
-            Some(member.view),
-            RefusalText {
-                seen: format!(
-                    "its data directory {} is empty, while other members have data and none is serving; there is no \
-                     record that it never started",
-                    facts.data_dir.path
-                ),
-                must: "a member of an existing cluster must not be started empty".to_owned(),
-                fix: "find its data. If only a minority has lost its data, start the other members on their hosts, \
-                     then run `quorate apply -replace=NAME`. Otherwise run `quorate recover`"
-                    .to_owned(),
-            },
-            None,
-        );
+        let MemberState::NeverStarted { facts } = member.status else { continue };
+        findings.rule(PlanRule::MemberFound).member(member.view).refuse(Finding {
+            observed: format!(
+                "its data directory {} is empty, while other members have data and none is serving; there is no record \
+                 that it never started",
+                facts.data_dir.path
+            ),
+            expected: "a member of an existing cluster must not be started empty",
+            hint: "find its data. If only a minority has lost its data, start the other members on their hosts, then \
+                   run `quorate apply -replace=NAME`. Otherwise run `quorate recover`",
+        });
     }
 }
 
@@ -274,26 +216,21 @@ pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Finding
         return;
     }
     for member in &survey.members {
-        let is_new = matches!(member.standing, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
+        let is_new = matches!(member.status, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
         let declared = cluster.members.iter().find(|declared| declared.name == member.view.name);
         let (Some(host), Some(declared), true) = (member.host(), declared, is_new) else { continue };
         for (what, url) in [("client", cluster.client_url(declared)), ("peer", cluster.peer_url(declared))] {
             let port = create::scheme_and_port(&url).and_then(|(_, port)| port.parse::<u16>().ok());
             let Some(port) = port.filter(|port| host.listening.contains(port)) else { continue };
-            findings.refuse(
-                PlanRule::PortsFree,
-                Some(member.view),
-                RefusalText {
-                    seen: format!("port {port} is in use, but the member's {what} URL needs it ({url})"),
-                    must: "the ports of a new member must be free".to_owned(),
-                    fix: format!(
-                        "identify the listener with `ss -ltnp sport = :{port}` on that host. If it is the intended \
-                         cluster, set its directory or unit in the `runtime` block. Otherwise give the member \
-                         different URLs"
-                    ),
-                },
-                None,
-            );
+            findings.rule(PlanRule::PortsFree).member(member.view).refuse(Finding {
+                observed: format!("port {port} is in use, but the member's {what} URL needs it ({url})"),
+                expected: "the ports of a new member must be free",
+                hint: format!(
+                    "identify the listener with `ss -ltnp sport = :{port}` on that host. If it is the intended \
+                     cluster, set its directory or unit in the `runtime` block. Otherwise give the member different \
+                     URLs"
+                ),
+            });
         }
     }
 }

@@ -2,30 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::{Feature, Knowledge};
-use crate::observe::inventory::{ListedMembers, MemberFacts};
-use crate::observe::settings::SettingsChange;
+use crate::facts::inventory::ListedMembers;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::quota;
 use crate::plan::create;
 use crate::plan::layout;
-use crate::plan::model::{
-    Action, BinaryChange, DowngradeOrder, Gate, MemberAction, Moment, Operation, ReleasePin, Role, Step, StepId, Undo,
-    V2KeysInSnapshot,
-};
+use crate::plan::model::{DowngradeOrder, MemberAction, Moment, Operation, Role, V2KeysInSnapshot};
 use crate::plan::path::downgrade_path;
-use crate::plan::path::target::{self, Transition};
-use crate::plan::steps::backup;
-use crate::plan::steps::bring_up;
-use crate::plan::steps::readd;
-use crate::plan::steps::settings;
-use crate::plan::steps::settle;
-use crate::plan::steps::{defrag, first_write, raft_snapshots, rolling, v2_content};
+use crate::plan::path::target;
+use crate::plan::prelude::*;
+use crate::plan::steps::{
+    backup, bring_up, defrag, first_write, raft_snapshots, readd, rolling, settings, settle, v2_content,
+};
 use crate::plan::summary::clients;
-use crate::plan::summary::estimate;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::spec::model::{Cluster, Toggle};
-use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
+use crate::units::RaftIndex;
 
 /// How close to the leader's raft index a restarted member must be before the next one is stopped. This is below the
 /// lag at which etcd sends a snapshot instead of entries, and above what a busy cluster advances between two polls.
@@ -39,7 +29,7 @@ pub struct StepInputs<'a> {
     pub cluster: &'a Cluster,
     pub survey: &'a Survey<'a>,
     pub knowledge: &'a Knowledge,
-    pub way: &'a Transition,
+    pub path: &'a Transition,
     /// The target release, by architecture.
     pub releases: &'a BTreeMap<String, &'a ReleasePin>,
     /// Whether each changed member takes a rollback point.
@@ -48,8 +38,8 @@ pub struct StepInputs<'a> {
 
 /// Returns the steps of the rung.
 pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
-    let mut steps = StepList::default();
-    let to_change = rolling::order(from.survey, |member| needs_change(member, from.way));
+    let mut steps = Vec::new();
+    let to_change = rolling::order(from.survey, |member| needs_change(member, from.path));
     bring_up::start_stopped(from, &mut steps);
     if !to_change.is_empty() {
         let members: Vec<_> = to_change.iter().map(|member| member.view.name.clone()).collect();
@@ -62,14 +52,19 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
         backup(from, &mut steps);
         if let Some(deletion) = v2_content::deletion(from) {
             let why = "the spec sets v2_content = \"delete\", and the preceding backup contains the keys".to_owned();
-            steps.push(deletion, why, (cluster_gates(from), cluster_gates(from)), Undo::RestoreBackup, estimate::SHORT);
+            steps.push(
+                Step::new(deletion, why)
+                    .before(cluster_gates(from))
+                    .after(cluster_gates(from))
+                    .undo(Undo::RestoreBackup),
+            );
         }
     }
     enable_or_cancel_downgrade(from, &mut steps);
     for (index, member) in to_change.iter().enumerate() {
         member_step(from, member, index == 0, &mut steps);
     }
-    if quota::is_tolerated(from.survey, from.way, from.knowledge) {
+    if quota::is_tolerated(from.survey, from.path, from.knowledge) {
         let quotas = quota::after_restart(from.cluster, from.survey, from.knowledge);
         if quota::all_fit(from.survey, &quotas) {
             defrag::disarm(from, quotas, &mut steps);
@@ -77,53 +72,39 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     }
     finish(from, &mut steps);
     compare_if_enabled(Moment::AtTheEnd, from, &mut steps);
-    steps.list
-}
-
-/// A list of steps that are numbered as they are added.
-#[derive(Default)]
-pub struct StepList {
-    pub list: Vec<Step>,
-}
-
-impl StepList {
-    pub fn push(&mut self, action: Action, why: String, gates: (Vec<Gate>, Vec<Gate>), undo: Undo, estimate: Span) {
-        let id = StepId(u32::try_from(self.list.len()).unwrap_or(u32::MAX).saturating_add(1));
-        let (before, after) = gates;
-        self.list.push(Step { id, action, why, before, after, undo, estimate });
-    }
+    steps
 }
 
 /// Returns whether the plan replaces the member's binary, as opposed to only starting it.
-pub fn needs_change(member: &SurveyedMember<'_>, way: &Transition) -> bool {
-    let only_to_start = bring_up::stopped(member).is_some_and(|(_, version, _)| *version == way.to);
-    way.left.contains(&member.view.name) && !only_to_start
+pub fn needs_change(member: &SurveyedMember<'_>, path: &Transition) -> bool {
+    let only_to_start = bring_up::stopped(member).is_some_and(|(_, version, _)| *version == path.to);
+    path.left.contains(&member.view.name) && !only_to_start
 }
 
 /// Returns whether the member already runs the target from its own binary, so that it is restarted only to change
 /// options.
-fn keeps_its_binary(member: &SurveyedMember<'_>, way: &Transition) -> bool {
-    target::runs(member, &way.to)
+fn keeps_its_binary(member: &SurveyedMember<'_>, path: &Transition) -> bool {
+    target::runs(member, &path.to)
 }
 
-fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut StepList) {
+fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {
     let size = from.releases.values().map(|pin| release_size(pin)).max().unwrap_or_default();
     let staged = members.iter().all(|name| {
         let host = from.survey.member(name).and_then(SurveyedMember::host);
         host.is_some_and(|host| {
             let wanted = from.releases.get(&host.arch).and_then(|pin| pin.binaries.get("etcd"));
-            wanted.is_some() && host.staged.get(&from.way.to) == wanted.map(|binary| &binary.sha256)
+            wanted.is_some() && host.staged.get(&from.path.to) == wanted.map(|binary| &binary.sha256)
         })
     });
     let restarts = members.iter().filter_map(|name| from.survey.member(name));
-    let why = if restarts.into_iter().all(|member| keeps_its_binary(member, from.way)) {
+    let why = if restarts.into_iter().all(|member| keeps_its_binary(member, from.path)) {
         "no binary changes, but the release's flag parser is needed to test the new options"
     } else if staged {
         "the release is already on all hosts, and its digests are verified again"
     } else {
         "the new binaries are staged and verified on all hosts before any member is stopped"
     };
-    let for_backup = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
+    let for_backup = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.path))
         .and_then(|action| backup::host_program(&action));
     // Hosts of members that quorate created also get the matching tools, for operators to use.
     let tools = if from.cluster.runtime.is_managed() {
@@ -131,18 +112,13 @@ fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut StepList) {
     } else {
         std::iter::once("etcd".to_owned()).chain(for_backup).collect()
     };
-    steps.push(
-        Action::Stage {
-            version: from.way.to.clone(),
-            members: members.to_vec(),
-            folder: from.cluster.runtime.store(),
-            programs: tools,
-        },
-        why.to_owned(),
-        (Vec::new(), Vec::new()),
-        Undo::NothingToUndo,
-        if staged { Span::from_secs(1) } else { estimate::transfer(size) },
-    );
+    let stage = Action::Stage {
+        version: from.path.to.clone(),
+        members: members.to_vec(),
+        folder: from.cluster.runtime.store(),
+        programs: tools,
+    };
+    steps.push(Step::new(stage, why).takes(if staged { Span::from_secs(1) } else { estimate::transfer(size) }));
 }
 
 /// Returns the disk space that a release takes on a host.
@@ -150,59 +126,45 @@ pub fn release_size(pin: &ReleasePin) -> Bytes {
     Bytes(pin.binaries.values().fold(0, |sum, binary| sum.saturating_add(binary.size.0)))
 }
 
-fn preflight(from: &StepInputs<'_>, members: &[MemberName], steps: &mut StepList) {
-    steps.push(
-        Action::Preflight { version: from.way.to.clone(), members: members.to_vec() },
-        "finds arguments that the binary rejects while all members are still running".to_owned(),
-        (Vec::new(), Vec::new()),
-        Undo::NothingToUndo,
-        Span::from_secs(1),
-    );
+fn preflight(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {
+    let why = "finds arguments that the binary rejects while all members are still running";
+    let preflight = Action::Preflight { version: from.path.to.clone(), members: members.to_vec() };
+    steps.push(Step::new(preflight, why));
 }
 
-fn prepare(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut StepList) {
+fn prepare(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut Vec<Step>) {
     let new = |member: &SurveyedMember<'_>| {
         let pin = member.host().and_then(|host| from.releases.get(&host.arch))?;
         Some(pin.binaries.get("etcd")?.sha256)
     };
     let swapped = |member: &&SurveyedMember<'_>| {
         let binary = member.running_sha256().or(member.facts().and_then(|facts| facts.binary.sha256));
-        binary != new(member) && !keeps_its_binary(member, from.way)
+        binary != new(member) && !keeps_its_binary(member, from.path)
     };
     let members: Vec<_> = to_change.iter().filter(swapped).map(|member| member.view.name.clone()).collect();
     if members.is_empty() {
         return;
     }
-    steps.push(
-        Action::Prepare { members },
-        "the old binary is kept for a rollback, and the swap is a single rename while the member is down".to_owned(),
-        (Vec::new(), Vec::new()),
-        Undo::NothingToUndo,
-        Span::from_secs(1),
-    );
+    let why = "the old binary is kept for a rollback, and the swap is a single rename while the member is down";
+    steps.push(Step::new(Action::Prepare { members }, why));
 }
 
 /// Adds the first v3 write. It comes after every step that may still refuse, and before the backup, so that the backup
 /// includes it.
-fn first_write(from: &StepInputs<'_>, steps: &mut StepList) {
-    let Some(needed) = first_write::needed(from.knowledge, from.way, from.survey) else { return };
+fn first_write(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    let Some(needed) = first_write::needed(from.knowledge, from.path, from.survey) else { return };
     let why =
-        format!("nothing has ever been written through the v3 API, and {} would fail on such a database", from.way.to);
-    steps.push(
-        Action::FirstWrite(needed),
-        why,
-        (cluster_gates(from), cluster_gates(from)),
-        Undo::NothingToUndo,
-        Span::from_secs(1),
-    );
+        format!("nothing has ever been written through the v3 API, and {} would fail on such a database", from.path.to);
+    let write = Action::FirstWrite(needed);
+    steps.push(Step::new(write, why).before(cluster_gates(from)).after(cluster_gates(from)));
 }
 
 /// Adds the raft snapshot step. It is slow, so it comes after every step that may still refuse, and before the backup.
-fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut StepList) {
-    let Some(needed) = raft_snapshots::needed(from.knowledge, from.way, from.survey, to_change) else {
+fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut Vec<Step>) {
+    let Some(needed) = raft_snapshots::needed(from.knowledge, from.path, from.survey, to_change) else {
         return;
     };
-    let (estimate, to) = (raft_snapshots::estimate(&needed), &from.way.to);
+    let (estimate, to) = (raft_snapshots::estimate(&needed), &from.path.to);
     let why = match needed.v2_keys {
         V2KeysInSnapshot::Refused => {
             format!("{to} exits at startup if the WAL contains v2 entries that it cannot replay")
@@ -212,18 +174,13 @@ fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], 
              the v3 API"
         ),
     };
-    steps.push(
-        Action::TakeRaftSnapshots(needed),
-        why,
-        (cluster_gates(from), cluster_gates(from)),
-        Undo::NothingToUndo,
-        estimate,
-    );
+    let take = Action::TakeRaftSnapshots(needed);
+    steps.push(Step::new(take, why).before(cluster_gates(from)).after(cluster_gates(from)).takes(estimate));
 }
 
 /// Adds a comparison of the members' data, if the spec wants it and the members support it at that moment.
-pub fn compare_if_enabled(moment: Moment, from: &StepInputs<'_>, steps: &mut StepList) {
-    let version = if moment == Moment::AtTheEnd { &from.way.to } else { &from.way.from };
+pub fn compare_if_enabled(moment: Moment, from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    let version = if moment == Moment::AtTheEnd { &from.path.to } else { &from.path.from };
     if from.cluster.rollout.compare_hashes == Toggle::Off || !from.knowledge.features(version).has(Feature::HashKv) {
         return;
     }
@@ -232,41 +189,32 @@ pub fn compare_if_enabled(moment: Moment, from: &StepInputs<'_>, steps: &mut Ste
         Moment::AtTheEnd => "all members must hold the same data",
     };
     let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
-    steps.push(
-        Action::CompareData { moment },
-        why.to_owned(),
-        (cluster_gates(from), Vec::new()),
-        Undo::NothingToUndo,
-        estimate::read(size),
-    );
+    let compare = Action::CompareData { moment };
+    steps.push(Step::new(compare, why).before(cluster_gates(from)).takes(estimate::read(size)));
 }
 
-pub fn backup(from: &StepInputs<'_>, steps: &mut StepList) {
-    let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
+pub fn backup(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    let Some(action) =
+        backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.path))
     else {
         return;
     };
     let estimate = backup::estimate(&action, from.survey);
-    steps.push(
-        Action::Backup(action),
-        "the backup protects all acknowledged writes, and is verified before any member is stopped".to_owned(),
-        (cluster_gates(from), Vec::new()),
-        Undo::NothingToUndo,
-        estimate,
-    );
+    let why = "the backup protects all acknowledged writes, and is verified before any member is stopped";
+    steps.push(Step::new(Action::Backup(action), why).before(cluster_gates(from)).takes(estimate));
 }
 
 /// Adds the step that enables a downgrade before the first member gets the older binary, or cancels one so that the
 /// cluster version can advance again.
-fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut StepList) {
-    let way = from.way;
+fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    let path = from.path;
     let within = from.cluster.rollout.version_timeout;
-    if way.is_downgrade() && way.cluster_version_behind && downgrade_option(from).is_none() {
-        let to = way.to.minor();
+    if path.is_downgrade() && path.cluster_version_behind && downgrade_option(from).is_none() {
+        let to = path.to.minor();
         let why = format!(
             "the cluster version is lowered first, while all members run {}, because a {to} binary would otherwise \
              exit at startup",
-            way.live_minor()
+            path.live_minor()
         );
         let mut after = cluster_gates(from);
         after.extend(downgrade_gates(from));
@@ -275,8 +223,14 @@ fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut StepList) {
             fact: downgrade_path::downgrade_fact_name(from.knowledge, to),
             within,
         });
-        steps.push(action, why, (cluster_gates(from), after), Undo::CancelDowngrade, estimate::VERSION_MOVES);
-    } else if let Some(to) = way.told_down_to.filter(|_| way.cancels()) {
+        steps.push(
+            Step::new(action, why)
+                .before(cluster_gates(from))
+                .after(after)
+                .undo(Undo::CancelDowngrade)
+                .takes(estimate::VERSION_MOVES),
+        );
+    } else if let Some(to) = path.downgrade_target.filter(|_| path.cancels()) {
         let why = format!(
             "a downgrade to {to} is enabled, which holds the cluster version there whichever version the members run"
         );
@@ -288,25 +242,25 @@ fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut StepList) {
         // The cluster version may have dropped before the cancellation. Wait for it to recover, so that no member ends
         // up two minor versions above it.
         let mut after = cluster_gates(from);
-        after.push(Gate::ClusterVersion { minor: way.live_minor(), within });
-        steps.push(action, why, (cluster_gates(from), after), Undo::EnableDowngrade, estimate::SHORT);
+        after.push(Gate::ClusterVersion { minor: path.live_minor(), within });
+        steps.push(Step::new(action, why).before(cluster_gates(from)).after(after).undo(Undo::EnableDowngrade));
     }
 }
 
 /// Returns the gates that an older binary needs to start: the cluster version, and the storage version of each newer
 /// member.
 fn downgrade_gates(from: &StepInputs<'_>) -> [Gate; 2] {
-    let (minor, within) = (from.way.to.minor(), from.cluster.rollout.version_timeout);
+    let (minor, within) = (from.path.to.minor(), from.cluster.rollout.version_timeout);
     [Gate::ClusterVersion { minor, within }, Gate::StorageReadable { minor, within }]
 }
 
 /// Returns the option that lets the older binary accept the newer cluster version, in a downgrade that does not lower
 /// the cluster version first.
 fn downgrade_option<'a>(from: &StepInputs<'a>) -> Option<&'a str> {
-    from.way.rung(from.knowledge).filter(|_| from.way.is_downgrade())?.compatibility_option()
+    from.path.rung(from.knowledge).filter(|_| from.path.is_downgrade())?.compatibility_option()
 }
 
-fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: bool, steps: &mut StepList) {
+fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: bool, steps: &mut Vec<Step>) {
     let leader = from.survey.leader();
     let (Some(facts), Some(host)) = (member.facts(), member.host()) else {
         return;
@@ -315,7 +269,8 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
         return;
     };
     // A restart that only changes options keeps the member's binary, even if it is a custom build.
-    let current_sha256 = member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.way));
+    let current_sha256 =
+        member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.path));
     let new_sha256 = current_sha256.unwrap_or(new.sha256);
     let name = member.view.name.clone();
     // A stopped member has been started by an earlier step.
@@ -324,7 +279,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
         role => role,
     };
     let current = running_version(member, from);
-    let to = &from.way.to;
+    let to = &from.path.to;
     let rollout = &from.cluster.rollout;
     let binary = BinaryChange {
         path: facts.binary.path.clone(),
@@ -333,7 +288,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
         staged: layout::staged(&from.cluster.runtime, to, "etcd"),
         kept: layout::staged(&from.cluster.runtime, &current, "etcd"),
     };
-    let mut settings = settings::change(from.cluster, from.way, member, from.knowledge);
+    let mut settings = settings::change(from.cluster, from.path, member, from.knowledge);
     if let Some((_, version, _)) = bring_up::stopped(member)
         && let Some(first) = bring_up::settings_for_start(from, member, version)
     {
@@ -346,12 +301,12 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     after.extend(cluster_gates(from));
     if downgrade_option(from).is_some() {
         // Older etcd panics on the leader's entry that finishes an earlier downgrade, so wait for that entry first.
-        let entry_may_be_pending = is_first && from.way.cluster_version_behind;
+        let entry_may_be_pending = is_first && from.path.cluster_version_behind;
         before.extend(
-            downgrade_end_delay(from, &from.way.from).filter(|_| entry_may_be_pending).map(|span| Gate::Soak { span }),
+            downgrade_end_delay(from, &from.path.from).filter(|_| entry_may_be_pending).map(|span| Gate::Soak { span }),
         );
         after.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.version_timeout });
-    } else if from.way.is_downgrade() {
+    } else if from.path.is_downgrade() {
         before.extend(downgrade_gates(from));
     }
     if let Some(settle) = settle::gate(from, member) {
@@ -389,7 +344,8 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     };
     let action = with_readd_rollback(from, member, action);
     let undo = if action.readd.is_some() { Undo::Readd } else { Undo::SwapBack };
-    steps.push(Action::Member(action), why, (before, after), undo, estimate);
+    let change = Action::Member(action);
+    steps.push(Step::new(change, why).before(before).after(after).undo(undo).takes(estimate));
 }
 
 /// Attaches a re-add to the action, if swapping the binary back cannot roll the member back.
@@ -411,7 +367,7 @@ fn running_version(member: &SurveyedMember<'_>, from: &StepInputs<'_>) -> Versio
         .etcd()
         .map(|etcd| etcd.server_version.clone())
         .or_else(|| member.facts().and_then(|facts| facts.binary.version.clone()))
-        .unwrap_or_else(|| from.way.from.clone())
+        .unwrap_or_else(|| from.path.from.clone())
 }
 
 fn operations(
@@ -448,7 +404,7 @@ fn operations(
 pub fn cluster_gates(from: &StepInputs<'_>) -> Vec<Gate> {
     let within = from.cluster.rollout.gate_timeout;
     let members = member_list(from);
-    let is_full = quota::is_tolerated(from.survey, from.way, from.knowledge);
+    let is_full = quota::is_tolerated(from.survey, from.path, from.knowledge);
     let health = if is_full { Gate::AllServe { within } } else { Gate::AllHealthy { within } };
     vec![health, Gate::OneLeader { within }, Gate::MemberList { members, within }]
 }
@@ -466,29 +422,26 @@ pub fn member_gates(from: &StepInputs<'_>, name: &MemberName, version: &Version,
     ]
 }
 
-fn finish(from: &StepInputs<'_>, steps: &mut StepList) {
+fn finish(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let mut after = cluster_gates(from);
-    after.push(Gate::ClusterVersion { minor: from.way.to.minor(), within: from.cluster.rollout.version_timeout });
-    after.extend(downgrade_end_delay(from, &from.way.to).map(|span| Gate::Soak { span }));
-    let why = if from.way.is_downgrade() {
+    after.push(Gate::ClusterVersion { minor: from.path.to.minor(), within: from.cluster.rollout.version_timeout });
+    after.extend(downgrade_end_delay(from, &from.path.to).map(|span| Gate::Soak { span }));
+    let why = if from.path.is_downgrade() {
         "the downgrade is complete when every member runs the lower version, regardless of etcd's downgrade status"
-    } else if from.way.cluster_version_behind || from.way.cancels() {
+    } else if from.path.cluster_version_behind || from.path.cancels() {
         "the upgrade is complete when every member reports the new cluster version; until then the cluster uses the \
          older protocol"
     } else {
         "all members must be serving, with an unchanged member list"
     };
-    steps.push(
-        Action::Finish { version: from.way.to.clone(), minor: from.way.to.minor() },
-        why.to_owned(),
-        (Vec::new(), after),
-        Undo::NothingToUndo,
-        if from.way.cluster_version_behind && !from.way.is_downgrade() {
+    let finish = Action::Finish { version: from.path.to.clone(), minor: from.path.to.minor() };
+    steps.push(Step::new(finish, why).after(after).takes(
+        if from.path.cluster_version_behind && !from.path.is_downgrade() {
             estimate::VERSION_MOVES
         } else {
             Span::default()
         },
-    );
+    ));
 }
 
 /// In a downgrade, returns the time until a leader on `release` has run its next periodic check and ended the
@@ -496,7 +449,7 @@ fn finish(from: &StepInputs<'_>, steps: &mut StepList) {
 /// back.
 fn downgrade_end_delay(from: &StepInputs<'_>, release: &Version) -> Option<Span> {
     const OPTIONS: [&str; 2] = ["downgrade-check-time", "experimental-downgrade-check-time"];
-    if !from.way.is_downgrade() {
+    if !from.path.is_downgrade() {
         return None;
     }
     let by_default = OPTIONS.iter().filter_map(|option| from.knowledge.flag(option)?.default(release));
@@ -510,9 +463,9 @@ fn downgrade_end_delay(from: &StepInputs<'_>, release: &Version) -> Option<Span>
 }
 
 /// Adds a final step with the given gates, for a version other than the transition's target.
-pub fn finish_at(from: &StepInputs<'_>, version: &Version, (why, gates): (&str, Vec<Gate>), steps: &mut StepList) {
+pub fn finish_at(from: &StepInputs<'_>, version: &Version, (why, gates): (&str, Vec<Gate>), steps: &mut Vec<Step>) {
     let mut after = gates;
     after.push(Gate::ClusterVersion { minor: version.minor(), within: from.cluster.rollout.version_timeout });
     let action = Action::Finish { version: version.clone(), minor: version.minor() };
-    steps.push(action, why.to_owned(), (Vec::new(), after), Undo::NothingToUndo, Span::default());
+    steps.push(Step::new(action, why).after(after).takes(Span::default()));
 }

@@ -4,17 +4,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Check, Knowledge};
-use crate::observe::inventory::{EtcdFacts, HostFacts, MemberFacts, MemberView, Observed, V2Left};
-use crate::plan::checks::findings::{Findings, RefusalText};
-use crate::plan::model::{Action, Refusal, Step};
-use crate::plan::path::target::Transition;
+use crate::facts::inventory::{Observed, V2Left};
+use crate::knowledge::Check;
+use crate::plan::prelude::*;
 use crate::plan::rules::FactRule;
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::spec::model::{Cluster, SettingsPolicy, V2Content};
-use crate::units::{Minor, Version};
+use crate::spec::model::V2Content;
 
 /// Returns the option that enables the v2 API, if the rung from `minor` to `to` requires it to be off.
 pub fn option_to_disable<'k>(knowledge: &'k Knowledge, minor: Minor, to: &Version) -> Option<&'k str> {
@@ -51,9 +47,9 @@ pub fn is_known_empty(survey: &Survey<'_>) -> bool {
 }
 
 /// Returns whether quorate could enable or disable the v2 API on every member, if the spec allowed it.
-pub fn can_switch_api(cluster: &Cluster, survey: &Survey<'_>, way: &Transition, knowledge: &Knowledge) -> bool {
+pub fn can_switch_api(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, knowledge: &Knowledge) -> bool {
     let restart = if unserved_keys(survey).is_some() { Restart::WithApi } else { Restart::WithoutApi };
-    let cluster = restart.spec(Cluster { version: way.from.clone(), ..cluster.clone() }, knowledge);
+    let cluster = restart.spec(Cluster { version: path.from.clone(), ..cluster.clone() }, knowledge);
     restart.check(&cluster, survey, knowledge).is_ok()
 }
 
@@ -96,7 +92,6 @@ impl Restart {
     }
 
     /// Returns the spec for this restart.
-    #[must_use]
     pub fn spec(self, mut cluster: Cluster, knowledge: &Knowledge) -> Cluster {
         if let Some(option) = v2_api_option(knowledge) {
             cluster.settings.insert(option.to_owned(), (self == Self::WithApi).to_string());
@@ -120,14 +115,13 @@ impl Restart {
         for member in &survey.members {
             let Some(why) = settings::unsettable_options(cluster, member, knowledge).remove(option) else { continue };
             let name = &member.view.name;
-            let words = RefusalText {
-                seen: format!("quorate cannot change {option} on {name}: {why}"),
-                must: must.to_owned(),
-                fix: format!("set {option}={value} on {name} by hand and restart it, then plan again"),
-            };
-            findings.refuse(rule, Some(member.view), words, None);
+            findings.rule(rule).member(member.view).refuse(Finding {
+                observed: format!("quorate cannot change {option} on {name}: {why}"),
+                expected: must,
+                hint: format!("set {option}={value} on {name} by hand and restart it, then plan again"),
+            });
         }
-        if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
+        findings.stop_if_refused()
     }
 
     /// Updates `view` to the member's predicted state after this restart.
@@ -156,14 +150,14 @@ pub fn unserved_keys<'v>(survey: &Survey<'v>) -> Option<&'v V2Left> {
 
 /// Returns the action that deletes the v2 keys before the restart that disables the API.
 pub fn deletion(from: &StepInputs<'_>) -> Option<Action> {
-    let minor = from.way.to.minor();
+    let minor = from.path.to.minor();
     let next = from.knowledge.latest(from.knowledge.next_minor(minor)?)?;
     let option = option_to_disable(from.knowledge, minor, next)?;
     let may_delete = from.cluster.rollout.v2_content == V2Content::Delete;
     let is_disabled = from.cluster.settings.get(option).is_some_and(|value| value == "false");
     let has_v2_content = |etcd: &EtcdFacts| etcd.v2_keys.is_some_and(|keys| keys > 0) || !etcd.v2_others.is_empty();
     let through = from.survey.serving().find(|(_, etcd)| has_v2_content(etcd));
-    through.filter(|_| may_delete && is_disabled && !from.way.is_rung()).map(|(view, _)| Action::DeleteV2Keys {
+    through.filter(|_| may_delete && is_disabled && !from.path.is_rung()).map(|(view, _)| Action::DeleteV2Keys {
         through: view.name.clone(),
         keys: keys(from.survey),
         hidden: hidden(from.survey),
@@ -174,18 +168,18 @@ pub fn deletion(from: &StepInputs<'_>) -> Option<Action> {
 /// Warns if v2 keys remain on members that are restarted with the v2 API disabled.
 pub fn warn_v2_api_disabled(
     (cluster, knowledge): (&Cluster, &Knowledge),
-    (survey, way): (&Survey<'_>, &Transition),
+    (survey, path): (&Survey<'_>, &Transition),
     steps: &[Step],
     findings: &mut Findings,
 ) {
     let keys = keys(survey);
     let deletes = steps.iter().any(|step| matches!(step.action, Action::DeleteV2Keys { .. }));
-    let Some(option) = v2_api_option(knowledge).filter(|_| keys > 0 && !deletes && !way.is_rung()) else { return };
+    let Some(option) = v2_api_option(knowledge).filter(|_| keys > 0 && !deletes && !path.is_rung()) else { return };
     let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
     let is_disabled = |member: &&SurveyedMember<'_>| {
-        way.left.contains(&member.view.name)
+        path.left.contains(&member.view.name)
             && member.facts().is_some_and(is_on)
-            && settings::after(cluster, way, member, knowledge).is_some_and(|after| !is_on(&after))
+            && settings::after(cluster, path, member, knowledge).is_some_and(|after| !is_on(&after))
     };
     if survey.members.iter().any(|member| is_disabled(&member)) {
         let text = format!(
@@ -193,17 +187,19 @@ pub fn warn_v2_api_disabled(
              keys stay in the members' data, where they cannot be listed, and block an upgrade to a version without \
              the v2 API"
         );
-        findings.warn(FactRule::NoV2Content, None, text, None);
+        findings.rule(FactRule::NoV2Content).warn(text);
     }
 }
 
 /// Explains why members are restarted with the v2 API enabled although the spec does not ask for it.
 pub fn warn_v2_api_enabled(
     (cluster, knowledge): (&Cluster, &Knowledge),
-    (survey, way): (&Survey<'_>, &Transition),
+    (survey, path): (&Survey<'_>, &Transition),
     findings: &mut Findings,
 ) {
-    let Some(left) = unserved_keys(survey).filter(|_| may_retire_v2(cluster, survey) && !way.is_rung()) else { return };
+    let Some(left) = unserved_keys(survey).filter(|_| may_retire_v2(cluster, survey) && !path.is_rung()) else {
+        return;
+    };
     let is_enabled = |option: &str| cluster.settings.get(option).is_some_and(|value| value == "true");
     if v2_api_option(knowledge).is_some_and(is_enabled) {
         let text = format!(
@@ -211,7 +207,7 @@ pub fn warn_v2_api_enabled(
              API enabled, the v2 data is backed up and deleted, and they are restarted again with it disabled",
             describe_keys(left)
         );
-        findings.warn(FactRule::NoV2Content, None, text, None);
+        findings.rule(FactRule::NoV2Content).warn(text);
     }
 }
 
@@ -231,7 +227,7 @@ pub fn warn_v2_deletion(steps: &[Step], findings: &mut Findings) {
                 "{keys} v2 keys{others} will be deleted, because the next minor version has no v2 API; the preceding \
                  backup contains them"
             );
-            findings.warn(FactRule::NoV2Content, None, text, None);
+            findings.rule(FactRule::NoV2Content).warn(text);
         }
     }
 }

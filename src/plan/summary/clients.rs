@@ -1,12 +1,9 @@
 //! How clients and a rolling restart affect each other: open watches delay each stop, and stops interrupt requests.
 
-use crate::knowledge::{Feature, Knowledge};
-use crate::plan::Input;
 use crate::plan::checks::hosts::election_timeout;
 use crate::plan::checks::quorum;
-use crate::plan::model::{Action, Operation, Step};
-use crate::plan::survey::Survey;
-use crate::units::{Span, Version};
+use crate::plan::model::Operation;
+use crate::plan::prelude::*;
 
 /// The time to elect a leader when the old one cannot transfer leadership: 1 to 2 s.
 const MAX_ELECTION: Span = Span::from_secs(2);

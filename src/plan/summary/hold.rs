@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::model::{Action, GoesOn, Operation, Plan, Step, StepId};
-use crate::plan::path::target::Transition;
-use crate::plan::survey::Survey;
-use crate::units::{ClusterId, MemberName, Version};
+use crate::plan::model::{GoesOn, Operation, StepId};
+use crate::plan::prelude::*;
+use crate::units::ClusterId;
 
 /// A cluster's latest run, which paused at the hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,22 +44,16 @@ impl Held {
         self.cluster_id == Some(cluster_id) && matches!(&self.before, Before::Removals(names) if names.contains(name))
     }
 
-    #[doc(hidden)]
-    #[deprecated = "renamed to `from_run`"]
-    pub fn of(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
-        Self::from_run(run, plan, before)
-    }
-
-    fn matches_remaining_member(&self, survey: &Survey<'_>, way: &Transition) -> bool {
+    fn matches_remaining_member(&self, survey: &Survey<'_>, path: &Transition) -> bool {
         let Before::LastMember { member, from, to } = &self.before else { return false };
-        let same_member = way.left.len() == 1 && way.left.contains(member);
-        survey.cluster_id() == self.cluster_id && same_member && way.from == *from && way.to == *to
+        let same_member = path.left.len() == 1 && path.left.contains(member);
+        survey.cluster_id() == self.cluster_id && same_member && path.from == *from && path.to == *to
     }
 }
 
 /// Returns why a run of these steps skips the hold, or `None` if it pauses there.
-pub fn skip_reason(held: Option<&Held>, survey: &Survey<'_>, way: &Transition, steps: &[Step]) -> Option<GoesOn> {
-    if let Some(held) = held.filter(|held| held.matches_remaining_member(survey, way)) {
+pub fn skip_reason(held: Option<&Held>, survey: &Survey<'_>, path: &Transition, steps: &[Step]) -> Option<GoesOn> {
+    if let Some(held) = held.filter(|held| held.matches_remaining_member(survey, path)) {
         return Some(GoesOn::WasHeld { run: held.run.clone() });
     }
     let stops = |step: &Step| match &step.action {

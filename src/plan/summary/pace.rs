@@ -4,9 +4,7 @@
 use std::mem::discriminant;
 use std::time::Duration;
 
-use crate::plan::model::{Action, Plan, Step};
-use crate::plan::summary::estimate;
-use crate::units::{Bytes, Span};
+use crate::plan::prelude::*;
 
 /// A completed step and its duration, including the waits after it.
 #[derive(Debug, Clone)]

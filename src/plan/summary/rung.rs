@@ -1,49 +1,42 @@
 //! Builds a rung with its descriptions: the point of no return, the effect on clients, and the advisories.
 
 use crate::knowledge::{MixedRollback, RollbackMethod, Rung as KnownRung};
-use crate::plan::Input;
 use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{hosts, requirements};
-use crate::plan::model::{NoReturn, Note, Rung, Step};
-use crate::plan::path::target::{Direction, Transition};
-use crate::plan::rules::PlanRule;
+use crate::plan::model::{NoReturn, Note, Rung};
+use crate::plan::path::target::Direction;
+use crate::plan::prelude::*;
 use crate::plan::summary::{clients, hold};
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::spec::model::{HoldPoint, Toggle};
-use crate::units::{MemberName, Version};
+use crate::spec::model::HoldPoint;
 
 /// Builds the rung for these steps, with its point of no return, client notes and advisories.
-pub fn build(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, steps: Vec<Step>) -> Rung {
-    let known = way.rung(input.knowledge).filter(|_| way.is_rung());
-    let from = way.live_minor();
+pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: Vec<Step>) -> Rung {
+    let known = path.rung(input.knowledge).filter(|_| path.is_rung());
+    let from = path.live_minor();
     // Advisories describe the upgrade, so they do not apply to a downgrade, which reverts those changes.
-    let mut advisories = known.filter(|_| !way.is_downgrade()).map_or_else(Vec::new, |rung| {
-        rung.advisories_for(&way.to)
+    let mut advisories = known.filter(|_| !path.is_downgrade()).map_or_else(Vec::new, |rung| {
+        rung.advisories_for(&path.to)
             .map(|advisory| Note {
                 rule: advisory.fact.name.clone(),
                 member: None,
                 text: advisory.fact.what.clone(),
                 source: advisory.fact.sources.first().map(ToString::to_string),
             })
-            .chain(requirements::general_changes(rung, way, survey))
+            .chain(requirements::general_changes(rung, path, survey))
             .collect()
     });
     let hold = input.cluster.rollout.hold_before.filter(|point| *point == HoldPoint::NoReturn);
-    if known.is_none() && !way.left.is_empty() && hold.is_some() {
-        advisories.push(Note {
-            rule: PlanRule::NothingToHoldBefore.name().to_owned(),
-            member: None,
-            text: format!(
-                "hold_before has no effect here: a change within {from} has no point of no return, so the run does \
-                 not pause"
-            ),
-            source: None,
-        });
+    if known.is_none() && !path.left.is_empty() && hold.is_some() {
+        let text = format!(
+            "hold_before has no effect here: a change within {from} has no point of no return, so the run does not \
+             pause"
+        );
+        advisories.push(Note::new(PlanRule::NothingToHoldBefore, text));
     }
-    let no_return = known.filter(|_| !way.left.is_empty()).map(|rung| NoReturn {
+    let no_return = known.filter(|_| !path.left.is_empty()).map(|rung| NoReturn {
         before_last_member: true,
         up_to_there: match rung.rollback.mixed {
-            MixedRollback::SwapBinary if way.is_downgrade() => {
+            MixedRollback::SwapBinary if path.is_downgrade() => {
                 let cancels = match rung.compatibility_option() {
                     Some(_) => "",
                     None => "this cancels the downgrade (etcd's `downgrade cancel`), and ",
@@ -51,7 +44,7 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, steps: Ve
                 format!(
                     "declare version = \"{}\" and apply: {cancels}the {from} binaries kept on the hosts are swapped \
                      back one at a time; no data is lost",
-                    way.from
+                    path.from
                 )
             }
             MixedRollback::SwapBinary => {
@@ -63,46 +56,49 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, way: &Transition, steps: Ve
                  data from the others. `quorate rollback` does this one member at a time, while all others are \
                  healthy; no data is lost. This is not possible for the last member: once it is removed, all others \
                  run {} and the cluster version advances",
-                way.to.minor(),
-                way.to.minor()
+                path.to.minor(),
+                path.to.minor()
             ),
         },
-        after: match way.direction {
+        after: match path.direction {
             Direction::Up => after_completion(
                 &rung.rollback.after_completion,
-                hosts::takes_rollback_points(input.cluster, survey, way),
-                &without_point(survey, way),
+                hosts::takes_rollback_points(input.cluster, survey, path),
+                &without_point(survey, path),
             ),
             Direction::Down => format!("a regular upgrade to {from}; no data is lost"),
         },
-        source: rollback_source(rung, way),
+        source: rollback_source(rung, path),
         hold,
-        goes_on: hold.and_then(|_| hold::skip_reason(input.held, survey, way, &steps)),
+        goes_on: hold.and_then(|_| hold::skip_reason(input.held, survey, path, &steps)),
     });
-    let mut clients = client_notes(input, &way.from, &steps);
-    if way.is_downgrade() {
+    let mut clients = client_notes(input, &path.from, &steps);
+    if path.is_downgrade() {
         clients.push(format!("features added in {from} are unavailable as soon as the downgrade is enabled"));
     }
-    Rung { from: Some(from), to: way.to.minor(), steps, no_return, clients, advisories }
+    Rung { from: Some(from), to: path.to.minor(), steps, no_return, clients, advisories }
 }
 
-fn rollback_source(rung: &KnownRung, way: &Transition) -> String {
-    let fact =
-        rung.downgrade.as_ref().filter(|_| way.is_downgrade()).map_or(&rung.rollback.fact, |downgrade| &downgrade.fact);
+fn rollback_source(rung: &KnownRung, path: &Transition) -> String {
+    let fact = rung
+        .downgrade
+        .as_ref()
+        .filter(|_| path.is_downgrade())
+        .map_or(&rung.rollback.fact, |downgrade| &downgrade.fact);
     fact.sources.first().map(ToString::to_string).unwrap_or_default()
 }
 
 /// Returns the upgraded members that have no rollback point, because they were not upgraded by quorate.
-fn without_point(survey: &Survey<'_>, way: &Transition) -> Vec<MemberName> {
-    let done = survey.members.iter().filter(|member| !way.left.contains(&member.view.name));
+fn without_point(survey: &Survey<'_>, path: &Transition) -> Vec<MemberName> {
+    let done = survey.members.iter().filter(|member| !path.left.contains(&member.view.name));
     let has_point = |member: &&SurveyedMember<'_>| {
         let points = member.facts().map(|facts| facts.data_dir.rollback_points.as_slice()).unwrap_or_default();
-        points.iter().any(|point| point.version == way.from && point.given_up.is_none())
+        points.iter().any(|point| point.version == path.from && point.given_up.is_none())
     };
     done.filter(|member| !has_point(member)).map(|member| member.view.name.clone()).collect()
 }
 
-fn after_completion(ways: &[RollbackMethod], rollback_points: Toggle, without_point: &[MemberName]) -> String {
+fn after_completion(paths: &[RollbackMethod], rollback_points: Toggle, without_point: &[MemberName]) -> String {
     let has_points = rollback_points == Toggle::On && without_point.is_empty();
     let missing_points = if rollback_points == Toggle::On && !without_point.is_empty() {
         format!(
@@ -112,17 +108,17 @@ fn after_completion(ways: &[RollbackMethod], rollback_points: Toggle, without_po
     } else {
         String::new()
     };
-    let ways: Vec<&str> = ways
+    let paths: Vec<&str> = paths
         .iter()
-        .filter(|way| has_points || !matches!(way, RollbackMethod::RollbackPoints))
-        .map(|way| match way {
+        .filter(|path| has_points || !matches!(path, RollbackMethod::RollbackPoints))
+        .map(|path| match path {
             RollbackMethod::DowngradeApi => "a downgrade (nothing is lost)",
             RollbackMethod::NextVersionCompatible => "a downgrade with rewritten options (nothing is lost)",
             RollbackMethod::RollbackPoints => "the rollback points of all members (later writes are lost)",
             RollbackMethod::Restore => "a restore of the backup (later writes are lost)",
         })
         .collect();
-    format!("only {}{missing_points}", ways.join("; or "))
+    format!("only {}{missing_points}", paths.join("; or "))
 }
 
 /// Describes the effect on clients of stopping members that run `from` one at a time.

@@ -2,7 +2,7 @@
 
 use super::builders::*;
 use super::config_file::with_lines;
-use crate::observe::inventory::{FailureKind, Unobserved, V2Left};
+use crate::facts::inventory::{FailureKind, Unobserved, V2Left};
 use crate::spec::model::{Runtime, SettingsPolicy, V2Content};
 use crate::units::Bytes;
 

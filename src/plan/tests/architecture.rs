@@ -1,9 +1,9 @@
 //! Hosts that are not amd64.
 
 use super::builders::*;
-use crate::observe::inventory::OptionSource;
+use crate::facts::inventory::OptionSource;
 use crate::plan::model::{Action, Plan};
-use crate::plan::test_restore_releases;
+use crate::plan::path::releases::test_restore_releases;
 use crate::spec::model::{SettingsPolicy, Verify};
 
 fn on(arch: &str, mut situation: Situation) -> Situation {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use crate::facts::inventory::*;
 use crate::knowledge::Feature;
-use crate::observe::inventory::*;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
 use crate::plan::{Creation, Held, Input, plan};
@@ -74,7 +74,7 @@ fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
     MemberView {
         name: name(&format!("m{number}")),
         host_label: format!("deploy@{}", address(number)),
-        failure: crate::observe::inventory::Failure::default(),
+        failure: crate::facts::inventory::Failure::default(),
         host: Observed::Known(host(number, running)),
         etcd: Observed::Known(etcd(number, listed, running)),
     }

@@ -1,8 +1,8 @@
 //! Config files that work with one version but are read differently by the next.
 
 use super::builders::*;
-use crate::observe::config_file;
-use crate::observe::settings::{SettingsFile, SettingsKind};
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::formats::config_file;
 use crate::plan::model::Action;
 use crate::plan::testing::{KNOWLEDGE, version};
 use crate::spec::model::SettingsPolicy;

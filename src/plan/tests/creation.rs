@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::{
+use crate::facts::inventory::{
     CertificateFacts, DataDirFacts, Device, Elsewhere, FailureKind, ManagedProcess, MemberFacts, Observed, Unobserved,
 };
 use crate::plan::Creation;

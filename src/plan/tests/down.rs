@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::Observed;
+use crate::facts::inventory::Observed;
 use crate::plan::model::Action;
 use crate::units::Bytes;
 

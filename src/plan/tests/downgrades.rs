@@ -5,7 +5,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use super::settings::write_args_to_unit;
-use crate::observe::inventory::{MemberFacts, OptionSource};
+use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::path::multi_version;
 use crate::plan::wanted_releases;

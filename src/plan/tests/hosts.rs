@@ -4,8 +4,8 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use super::other_clusters::backed_up;
-use crate::observe::inventory::{Device, FreeSpace, Holds, NextStart, Observed, PlaceHere};
-use crate::observe::settings::{SettingsFile, SettingsKind};
+use crate::facts::inventory::{Device, FreeSpace, Holds, NextStart, Observed, PlaceHere};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::plan::basis;
 use crate::spec::model::{Toggle, Verify};
 use crate::units::{Bytes, ClusterId};

@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::EtcdFacts;
+use crate::facts::inventory::EtcdFacts;
 use crate::units::ClusterId;
 
 #[test]

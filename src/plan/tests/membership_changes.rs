@@ -1,14 +1,12 @@
 //! Adding, removing and replacing members.
 
-use std::path::Path;
-
 use super::builders::*;
-use crate::observe::inventory::{Device, Observed};
-use crate::observe::options::Sources;
-use crate::observe::settings::{SettingsFile, SettingsKind};
+use crate::facts::inventory::{Device, Observed};
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::formats::options::Sources;
 use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusal};
+use crate::plan::needs::{Gathered, NoPlan};
 use crate::plan::{Held, Input, membership};
-use crate::runtime::Templates;
 use crate::spec::model::HoldPoint;
 use crate::units::Bytes;
 use crate::view::{Style, plan_text};
@@ -44,21 +42,13 @@ impl Situation {
     }
 
     fn membership_after(&self, held: Option<&Held>, replace: &[&str]) -> Option<Result<Plan, Vec<Refusal>>> {
-        let input = Input {
-            cluster: &self.cluster,
-            state_dir: Path::new("/srv/prod/.quorate"),
-            modules_dir: None,
-            templates: &Templates::default(),
-            inventory: &self.inventory,
-            knowledge: &KNOWLEDGE,
-            releases: &self.releases,
-            missing_releases: &self.missing,
-            held,
-            creation: self.creation,
-            cut_off: self.interrupted,
-            until: None,
-        };
-        membership::plan(&input, &replace.iter().map(|member| name(member)).collect::<Vec<_>>())
+        let replace: Vec<_> = replace.iter().map(|member| name(member)).collect();
+        let decide = |input: &Input<'_>, gathered: &Gathered| membership::decide(input, &replace, gathered);
+        match self.gathering(held, Default::default(), decide).0 {
+            Ok(plan) => plan.map(Ok),
+            Err(NoPlan::Refused(refusals)) => Some(Err(refusals)),
+            Err(NoPlan::Needs(needs)) => panic!("{needs:?} cannot be met"),
+        }
     }
 
     #[track_caller]
@@ -177,7 +167,7 @@ fn a_member_that_never_started_is_found_by_its_declared_url() {
         let situation = with_members("3.5.33", 4).not_created("m4");
         let url = situation.cluster.peer_url(&situation.cluster.members[3]);
         situation.every_etcd(|etcd| {
-            etcd.members.push(crate::observe::inventory::ListedMember {
+            etcd.members.push(crate::facts::inventory::ListedMember {
                 id: crate::units::MemberId(u64::MAX),
                 name: String::new(),
                 peer_urls: vec![url.clone()],

@@ -2,6 +2,7 @@
 //! plans over random clusters.
 
 mod advice;
+mod apply;
 mod architecture;
 mod authentication;
 pub(crate) mod builders;

@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::V2Entries;
+use crate::facts::inventory::V2Entries;
 use crate::plan::model::{Action, Kind, Plan};
 use crate::units::{Bytes, Minor, Version};
 
@@ -238,7 +238,7 @@ fn unserved_v2_keys_warn_before_an_upgrade_to_3_6() {
 #[test]
 fn wal_starting_in_2_x_is_cleared_before_3_5() {
     let upgrade = healthy("3.4.45").to("3.5.33");
-    let begins = |facts: &mut crate::observe::inventory::MemberFacts, minor: Minor| {
+    let begins = |facts: &mut crate::facts::inventory::MemberFacts, minor: Minor| {
         facts.data_dir.newest_snap = None;
         facts.data_dir.log_begins = Some(minor);
     };

@@ -4,7 +4,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::drift::Check;
-use crate::observe::inventory::{Observed, OwningPackage, PackageManager};
+use crate::facts::inventory::{Observed, OwningPackage, PackageManager};
 use crate::plan::model::{Action, Plan};
 use crate::plan::{basis, wanted_releases};
 

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::builders::*;
-use crate::observe::inventory::{HostFacts, NextStart, Observed, OptionSource, SnapFile};
+use crate::facts::inventory::{HostFacts, NextStart, Observed, OptionSource, SnapFile};
 use crate::spec::model::{HoldPoint, OnFailure, Toggle, Verify};
 use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Span};
 
@@ -317,7 +317,7 @@ impl MemberChange {
         }
     }
 
-    fn change_etcd(&self, etcd: &mut Observed<crate::observe::inventory::EtcdFacts>) {
+    fn change_etcd(&self, etcd: &mut Observed<crate::facts::inventory::EtcdFacts>) {
         let Observed::Known(etcd) = etcd else { return };
         match self {
             Self::Leader(0) => etcd.leader = None,

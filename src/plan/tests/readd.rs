@@ -5,7 +5,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use super::rollback::{RollbackCase, kept, member_of, mixed, rollback_of, with_marker_file};
-use crate::observe::inventory::Observed;
+use crate::facts::inventory::Observed;
 use crate::plan::model::{Action, Gate, Kind, Operation, Plan, Replacement, ReplacementKind, Undo};
 use crate::units::MemberId;
 

@@ -1,15 +1,12 @@
 //! Recovering from a lost quorum.
 
-use std::path::Path;
-
 use super::builders::*;
 use super::membership_changes::{outline, warns};
-use crate::observe::wal::LogEnd;
-use crate::plan::Input;
-use crate::plan::membership::recover::{self, Decision, Proof, Request, Verdict};
+use crate::facts::log_end::LogEnd;
+use crate::plan::membership::recover::{self, Proof, Request, Verdict};
 use crate::plan::model::{Plan, Refusal};
+use crate::plan::needs::{Need, NoPlan, Outcome};
 use crate::plan::testing::member_id;
-use crate::runtime::Templates;
 use crate::units::{ClusterId, RaftIndex};
 use crate::view::{Style, plan_text};
 
@@ -36,35 +33,31 @@ fn all_down() -> Situation {
     healthy("3.5.33").managed().down("m1").down("m2").down("m3")
 }
 
+#[track_caller]
+fn proof(outcome: Outcome) -> (crate::units::MemberName, Proof) {
+    let Err(NoPlan::Needs(needs)) = &outcome else { panic!("nothing is asked for: {outcome:?}") };
+    let [Need::Proof(name, proof)] = needs.as_slice() else { panic!("{needs:?} is not one proof") };
+    (name.clone(), proof.clone())
+}
+
 impl Situation {
     /// Plans, and passes each proof that the request has no verdict for.
     fn recovery(&self, request: &Request) -> Result<Plan, Vec<Refusal>> {
         let mut request = request.clone();
         loop {
-            match self.decide(&request)? {
-                Decision::Plan(plan) => return Ok(*plan),
-                Decision::Prove(name, Proof::Trial(_)) => request.verdicts.insert(name, Verdict::Served),
-                Decision::Prove(name, Proof::ReadOnly(_)) => request.verdicts.insert(name, Verdict::Intact),
+            match self.decide(&request) {
+                Ok(plan) => return Ok(plan),
+                Err(NoPlan::Refused(refusals)) => return Err(refusals),
+                Err(needs) => match proof(Err(needs)) {
+                    (name, Proof::Trial(_)) => request.verdicts.insert(name, Verdict::Served),
+                    (name, Proof::ReadOnly(_)) => request.verdicts.insert(name, Verdict::Intact),
+                },
             };
         }
     }
 
-    fn decide(&self, request: &Request) -> Result<Decision, Vec<Refusal>> {
-        let input = Input {
-            cluster: &self.cluster,
-            state_dir: Path::new("/srv/prod/.quorate"),
-            modules_dir: None,
-            templates: &Templates::default(),
-            inventory: &self.inventory,
-            knowledge: &KNOWLEDGE,
-            releases: &self.releases,
-            missing_releases: &self.missing,
-            held: None,
-            creation: self.creation,
-            cut_off: self.interrupted,
-            until: None,
-        };
-        recover::plan(&input, request)
+    fn decide(&self, request: &Request) -> Outcome {
+        self.gathering(None, request.verdicts.clone(), |input, gathered| recover::decide(input, request, gathered)).0
     }
 
     #[track_caller]
@@ -168,7 +161,7 @@ fn failing(members: &[&str], request: Request) -> Request {
 #[test]
 fn candidates_are_proven_in_the_order_of_their_logs() {
     let logs = || with_logs(&[(1, 80), (2, 90), (3, 70)]);
-    let Ok(Decision::Prove(first, Proof::Trial(trial))) = all_down().decide(&logs()) else { panic!() };
+    let (first, Proof::Trial(trial)) = proof(all_down().decide(&logs())) else { panic!() };
     assert_eq!(first, name("m2"));
     assert!(trial.copies_data && trial.arguments.contains(&"--force-new-cluster=true".to_owned()));
     let plan = all_down().recovery(&failing(&["m2"], logs())).unwrap();
@@ -199,7 +192,7 @@ fn a_running_learner_is_never_the_survivor() {
 fn data_is_checked_in_place_if_a_copy_does_not_fit() {
     let with_free = |mebi| all_down().facts("m1", move |facts| facts.data_dir.free = crate::units::Bytes::mebi(mebi));
     let request = with_logs(&[(1, 90)]);
-    assert!(matches!(with_free(70).decide(&request), Ok(Decision::Prove(_, Proof::ReadOnly(_)))));
+    assert!(matches!(proof(with_free(70).decide(&request)), (_, Proof::ReadOnly(_))));
     let plan = with_free(70).recovery(&request).unwrap();
     assert_eq!(outline(&plan), ALL_STEPS_FROM_M1.replace("copy m1, ", ""));
     assert!(warns(&plan, "disk-rollback-point") && warns(&plan, "survivor-found"));

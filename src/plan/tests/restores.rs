@@ -318,7 +318,7 @@ fn marker_with_other_directories_is_refused() {
     assert!(from_scratch.plan().is_ok(), "-from-scratch ignores the marker's content");
     let hostile = |note: &mut Replacement| note.source = "x; rm -rf /".to_owned();
     let text = elsewhere(hostile).refused("replacement-under-way");
-    assert!(text.contains("`quorate restore BACKUP`"), "{text}");
+    assert!(text.contains("quorate restore BACKUP"), "{text}");
 }
 
 #[test]

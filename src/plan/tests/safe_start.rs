@@ -1,7 +1,7 @@
 //! A member is not started if that would lose its data or form a new cluster.
 
 use super::builders::*;
-use crate::observe::inventory::{NextStart, OptionSource};
+use crate::facts::inventory::{NextStart, OptionSource};
 use crate::units::{Bytes, Minor};
 
 #[test]

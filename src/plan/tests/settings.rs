@@ -3,12 +3,12 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::config_file;
-use crate::observe::inventory::{MemberFacts, OptionSource, V2Left};
-use crate::observe::options::Sources;
-use crate::observe::settings::{
+use crate::facts::inventory::{MemberFacts, OptionSource, V2Left};
+use crate::facts::settings::{
     FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange, SettingsFile, SettingsKind,
 };
+use crate::formats::config_file;
+use crate::formats::options::Sources;
 use crate::plan::model::{Action, MemberAction, Operation, Plan, Step};
 use crate::plan::steps::settings;
 use crate::plan::survey::Survey;

@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::SnapFile;
+use crate::facts::inventory::SnapFile;
 use crate::plan::model::{Action, Plan};
 use crate::units::{Bytes, RaftIndex, Revision};
 

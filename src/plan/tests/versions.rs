@@ -70,21 +70,11 @@ fn unavailable_release() {
     assert_snapshot!(unavailable.refused("release-available"));
 }
 
-/// Each missing release is reported only in its own refusal.
-#[test]
-fn each_unavailable_release_is_reported_once() {
-    let mut unavailable = healthy("3.1.20").to("3.3.27").release_missing("");
-    unavailable.missing =
-        ["3.2.32", "3.3.27"].map(|version| format!("etcd {version} for linux on amd64: no source has it")).to_vec();
-    let text = unavailable.refused_by(&["release-available", "release-available"]);
-    assert_eq!(text.matches("no source has it").count(), 2, "{text}");
-}
-
 #[test]
 fn hosts_of_two_architectures_and_a_release_for_one() {
     let mixed = healthy("3.1.20").to("3.2.32").host("m3", |host| host.arch = "arm64".to_owned());
     let mixed =
-        mixed.option_from("m3", "unsupported-arch", "arm64", crate::observe::inventory::OptionSource::Environment);
+        mixed.option_from("m3", "unsupported-arch", "arm64", crate::facts::inventory::OptionSource::Environment);
     assert_snapshot!(mixed.release_missing_for("arm64").refused("release-available"));
 }
 

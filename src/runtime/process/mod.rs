@@ -5,51 +5,13 @@ use std::time::Duration;
 use tonic::async_trait;
 
 use super::create::CREATE_DEADLINE;
-use super::replace::{RENAME_DEADLINE, check_id, checked};
-use super::response::run_script;
-use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
-use super::site::check_path;
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
-    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log,
-    member_args, scripts, staged_path, store_dir,
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
+    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log, member_args, staged_path, store_dir,
 };
-use crate::host::Host;
-use crate::spec::model::Process;
-use crate::units::MemberName;
-
-impl Site {
-    /// Returns the site of a member of the process runtime. By default, its data is in its own directory.
-    pub fn process(
-        runtime: &Process,
-        name: &MemberName,
-        data_dir: Option<&str>,
-        wal_dir: Option<&str>,
-    ) -> Result<Self, RuntimeError> {
-        let dir = format!("{}/{name}", check_path("folder", &runtime.dir)?);
-        let data_dir = match data_dir {
-            Some(data_dir) => check_path("data directory", data_dir)?,
-            None => format!("{dir}/data"),
-        };
-        let binary = format!("{dir}/etcd");
-        let wal_dir = wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?;
-        Ok(Self { service: Service::Process { dir }, binary, data_dir, wal_dir })
-    }
-}
-
-impl Layout for Process {
-    fn store_dir(&self) -> Result<String, RuntimeError> {
-        Ok(format!("{}/.quorate", check_path("folder", &self.dir)?))
-    }
-
-    fn site(&self, name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
-        Site::process(self, name, known.data_dir, known.wal_dir)
-    }
-
-    fn working_dir(&self, name: &MemberName) -> String {
-        format!("{}/{name}", self.dir)
-    }
-}
+use crate::runtime::prelude::*;
 
 pub(super) struct ProcessMember<'a> {
     pub host: &'a Host,

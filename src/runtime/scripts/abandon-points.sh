@@ -22,4 +22,3 @@ main() {
     done
     finish ok
 }
-main "$@" </dev/null

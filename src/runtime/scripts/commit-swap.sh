@@ -27,5 +27,3 @@ main() {
     emit state swapped
     finish ok
 }
-
-main "$@" </dev/null

@@ -20,4 +20,3 @@ main() {
     emit copied "$copied"
     finish ok
 }
-main "$@" </dev/null

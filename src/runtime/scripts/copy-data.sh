@@ -119,4 +119,3 @@ write_marker() {
         refuse_failed "writing $file" "$output"
     }
 }
-main "$@" </dev/null

@@ -11,4 +11,3 @@ main() {
     } 2>&1) || refuse_failed "writing $parked" "$output"
     finish ok
 }
-main "$@" </dev/null

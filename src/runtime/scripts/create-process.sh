@@ -68,4 +68,3 @@ write() { # NAME TEXT
         refuse_failed "writing $dir/$1" "$errors"
     }
 }
-main "$@" </dev/null

@@ -109,4 +109,3 @@ install_program() { # NAME SOURCE
         refuse_failed "copying $2 to $bin/$1" "$errors"
     }
 }
-main "$@" </dev/null

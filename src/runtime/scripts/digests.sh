@@ -10,4 +10,3 @@ main() {
     done
     finish ok
 }
-main "$@" </dev/null

@@ -4,4 +4,3 @@ main() {
     output=$(systemctl disable --no-reload -- "$1" 2>&1) || refuse failed "disabling $1: $output"
     finish ok
 }
-main "$@" </dev/null

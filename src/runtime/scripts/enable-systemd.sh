@@ -7,4 +7,3 @@ main() {
     fi
     finish ok
 }
-main "$@" </dev/null

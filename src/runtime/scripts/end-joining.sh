@@ -6,4 +6,3 @@ main() {
     fi
     finish ok
 }
-main "$@" </dev/null

@@ -4,4 +4,3 @@ main() {
     ! is_started_once "$manifest" || park_manifest
     finish ok
 }
-main "$@" </dev/null

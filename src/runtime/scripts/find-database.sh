@@ -14,4 +14,3 @@ main() {
     emit missing "$db"
     finish ok
 }
-main "$@" </dev/null

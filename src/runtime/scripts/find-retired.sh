@@ -25,4 +25,3 @@ runs_with() ( # PATH MEMBER-DIR
         [ -z "$(find "$aside" ${wal:+"$wal.quorate-replaced-$id"} -name '*.wal' 2>/dev/null)" ] || printf '%s\n' "$id"
     done
 )
-main "$@" </dev/null

@@ -11,4 +11,3 @@ main() {
     done
     finish ok
 }
-main "$@" </dev/null

@@ -46,4 +46,3 @@ list() {
     fi
     emit left "$kind $(du -sk -- "$1" 2>/dev/null | awk '{ print $1 + 0; exit }') $1"
 }
-main "$@" </dev/null

@@ -58,4 +58,3 @@ report_container_process() { # PID WANT-DIGEST FILE
     now
     emit uptime "$((now - started))"
 }
-

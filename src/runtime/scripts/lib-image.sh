@@ -39,4 +39,3 @@ record_image() { # BINARY DIGEST IMAGE
     output=$({ printf '%s %s\n' "$2" "$3" >"$1.image.part" && flush "$1.image.part" && mv -f -- "$1.image.part" "$1.image"; } 2>&1) ||
         refuse_failed "writing $1.image" "$output"
 }
-

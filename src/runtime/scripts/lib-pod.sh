@@ -82,4 +82,3 @@ require_kubelet() {
     strays=$(stray_manifests "$manifest" "$pod")
     [ -z "$strays" ] || refuse exists "$strays defines the pod $pod too; move it out of ${manifest%/*}"
 }
-

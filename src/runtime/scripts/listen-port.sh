@@ -35,4 +35,3 @@ stop_listener() { # PID
     kill "$1"
     while read_process "$1"; do sleep 0.01 2>/dev/null || sleep 1; done
 }
-main "$@" </dev/null

@@ -14,4 +14,3 @@ main() {
         END { show(nonce " log ") }'
     finish ok
 }
-main "$@" </dev/null

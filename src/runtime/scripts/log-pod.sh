@@ -20,4 +20,3 @@ main() {
     done | cut -d ' ' -f 4- | awk -v max="$max" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
     finish ok
 }
-main "$@" </dev/null

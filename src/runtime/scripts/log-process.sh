@@ -13,4 +13,3 @@ main() {
         awk -v max="$max" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
     finish ok
 }
-main "$@" </dev/null

@@ -73,4 +73,3 @@ main() {
     report_log_file "$bytes" "$max"
     finish ok
 }
-main "$@" </dev/null

@@ -18,4 +18,3 @@ write_marker() { # FILE CONTENT
     }
     flush "${1%/*}/"
 }
-main "$@" </dev/null

@@ -47,4 +47,3 @@ move_back_drop_ins() { # UNIT-FILE
     set -f
     output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
 }
-main "$@" </dev/null

@@ -21,4 +21,3 @@ main() {
     fi
     finish ok
 }
-main "$@" </dev/null

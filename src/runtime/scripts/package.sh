@@ -7,4 +7,3 @@ main() {
     emit protected "$protected"
     finish ok
 }
-main "$@" </dev/null

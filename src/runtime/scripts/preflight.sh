@@ -49,4 +49,3 @@ main() {
     printf '%s\n' "$output" | head -n 40 | emit_lines said
     finish ok
 }
-main "$@" </dev/null

@@ -131,4 +131,3 @@ owner_package() {
     find_package "$1"
     [ "$protected" = yes ] || printf '%s' "$package"
 }
-main "$@" </dev/null

@@ -15,4 +15,3 @@ main() {
     esac
     finish ok
 }
-main "$@" </dev/null

@@ -4,4 +4,3 @@ main() {
     emit id "$image_id"
     finish ok
 }
-main "$@" </dev/null

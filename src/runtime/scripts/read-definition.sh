@@ -12,4 +12,3 @@ main() {
     done
     finish ok
 }
-main "$@" </dev/null

@@ -13,4 +13,3 @@ main() {
     done
     finish ok
 }
-main "$@" </dev/null

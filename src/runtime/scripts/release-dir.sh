@@ -28,4 +28,3 @@ main() {
     done
     finish ok
 }
-main "$@" </dev/null

@@ -42,4 +42,3 @@ remove() {
     [ "$kind" != beside ] || rm -f -- "$1.json" 2>/dev/null
     emit gone "$1"
 }
-main "$@" </dev/null

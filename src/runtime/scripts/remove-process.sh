@@ -25,4 +25,3 @@ main() {
     emit removed "$dir"
     finish ok
 }
-main "$@" </dev/null

@@ -41,4 +41,3 @@ clear_leftovers() {
     fi
     set -f
 }
-main "$@" </dev/null

@@ -26,4 +26,3 @@ main() {
     stage "$wal" "$id" "$user"
     finish ok
 }
-main "$@" </dev/null

@@ -7,4 +7,3 @@ main() {
     [ "$5" = yes ] || move_aside "$parked"
     finish ok
 }
-main "$@" </dev/null

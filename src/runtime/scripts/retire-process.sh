@@ -8,4 +8,3 @@ main() {
     move_aside "$dir"
     finish ok
 }
-main "$@" </dev/null

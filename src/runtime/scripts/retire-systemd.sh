@@ -24,4 +24,3 @@ move_commands_aside() {
     done
     set -f
 }
-main "$@" </dev/null

@@ -88,4 +88,3 @@ link_saved_anyway() {
     esac
     refuse_failed "restoring $saved to $path" "$output"
 }
-main "$@" </dev/null

@@ -7,4 +7,3 @@ main() {
     emit copied "$copied"
     finish ok
 }
-main "$@" </dev/null

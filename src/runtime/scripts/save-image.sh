@@ -11,4 +11,3 @@ main() {
     emit copied "$copied"
     finish ok
 }
-main "$@" </dev/null

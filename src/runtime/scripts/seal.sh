@@ -21,4 +21,3 @@ main() {
     esac
     finish ok
 }
-main "$@" </dev/null

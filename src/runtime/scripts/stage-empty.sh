@@ -50,4 +50,3 @@ stage() {
     flush "${unit%/*}/"
     ready=yes
 }
-main "$@" </dev/null

@@ -22,4 +22,3 @@ main() {
     rm -rf -- "$work"
     finish ok
 }
-main "$@" </dev/null

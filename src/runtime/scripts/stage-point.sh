@@ -89,4 +89,3 @@ stage() { # FROM
     }
     copied=yes
 }
-main "$@" </dev/null

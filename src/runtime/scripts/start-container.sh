@@ -67,5 +67,4 @@ report_death() {
         "$engine" logs --since "$since" -- "$container" 2>&1
     fi | newest_lines "$lines" | emit_lines log
     finish ok
-}
-main "$@" </dev/null 3>&1
+} 3>&1

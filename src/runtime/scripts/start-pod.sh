@@ -66,4 +66,3 @@ report_started() {
     report_container_process "$pid" no "$manifest"
     finish ok
 }
-main "$@" </dev/null

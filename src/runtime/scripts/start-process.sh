@@ -24,13 +24,7 @@ main() {
     now
     start_time=$now
     while :; do
-        if find_exit; then
-            exit_if_running
-            emit died "$exit_pid"
-            report_last_exit "$dir"
-            tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | emit_lines log
-            finish ok
-        fi
+        finish_if_exited
         now
         [ "$((now - start_time))" -lt "$max" ] || break
         short_sleep 005
@@ -39,16 +33,19 @@ main() {
     while ! is_in_pid_file "$dir"; do
         now
         [ "$((now - start_time))" -lt "$((max + 500))" ] || refuse failed "no process is running $dir/etcd 5 s after it was started"
-        if find_exit; then
-            exit_if_running
-            emit died "$exit_pid"
-            report_last_exit "$dir"
-            tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | emit_lines log
-            finish ok
-        fi
+        finish_if_exited
         short_sleep 005
     done
     ready
+}
+
+finish_if_exited() {
+    find_exit || return 0
+    exit_if_running
+    emit died "$exit_pid"
+    report_last_exit "$dir"
+    tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | emit_lines log
+    finish ok
 }
 
 # Exits if the member is already running. The pid and exit files miss a process that was started manually, so this also
@@ -120,4 +117,3 @@ start() { # EXTRA-ARGUMENT...
         printf "%s\n%s\n%s\n" "$child" "$started" "$code" >"$dir/exit.part" && mv -f "$dir/exit.part" "$dir/exit"
     ' runner "$dir" "$@" </dev/null >/dev/null 2>&1 &
 }
-main "$@" </dev/null

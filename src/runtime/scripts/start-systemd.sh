@@ -154,4 +154,3 @@ watch_start() { # PID
     done
     kill -9 "$1"
 }
-main "$@" </dev/null

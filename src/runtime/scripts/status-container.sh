@@ -11,4 +11,3 @@ main() {
     fi
     finish ok
 }
-main "$@" </dev/null

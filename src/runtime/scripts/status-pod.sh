@@ -3,4 +3,3 @@ main() {
     if find_container_process "$2"; then report_container_process "$pid" "$3" "$1"; fi
     finish ok
 }
-main "$@" </dev/null

@@ -10,4 +10,3 @@ main() {
     fi
     finish ok
 }
-main "$@" </dev/null

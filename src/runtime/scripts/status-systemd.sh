@@ -30,4 +30,3 @@ find_in_group() {
         done <"$root$prop_group/cgroup.procs"
     done
 }
-main "$@" </dev/null

@@ -29,4 +29,3 @@ main() {
     if [ -z "$unit" ] && [ -n "$container" ] && inspect_container; then report_container_exit; fi
     finish ok
 }
-main "$@" </dev/null

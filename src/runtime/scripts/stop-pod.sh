@@ -29,4 +29,3 @@ main() {
     emit took "$((now - start_time))"
     finish ok
 }
-main "$@" </dev/null

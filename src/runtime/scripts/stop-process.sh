@@ -46,4 +46,3 @@ refuse_if_in_use() {
         refuse busy "$holder_name still has open files under $data"
     fi
 }
-main "$@" </dev/null

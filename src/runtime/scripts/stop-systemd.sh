@@ -47,4 +47,3 @@ main() {
     fi
     finish ok
 }
-main "$@" </dev/null

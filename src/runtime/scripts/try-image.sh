@@ -11,4 +11,3 @@ main() {
     try_program "$data" "$wal" "$copies" "$seconds" "$lines" '' '' "$arch" "$work/etcd" "$@"
     finish ok
 }
-main "$@" </dev/null

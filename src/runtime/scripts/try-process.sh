@@ -11,4 +11,3 @@ main() {
     try_program "$data" "$wal" "$copies" "$seconds" "$lines" '' "$dir" '' "$dir/etcd" "$@"
     finish ok
 }
-main "$@" </dev/null

@@ -6,4 +6,3 @@ main() {
     try_program "$@"
     finish ok
 }
-main "$@" </dev/null

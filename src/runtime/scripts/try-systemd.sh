@@ -87,4 +87,3 @@ end_trial() {
     rm -f -- "/run/systemd/system/$name"
     close_trial
 }
-main "$@" </dev/null

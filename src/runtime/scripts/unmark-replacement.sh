@@ -24,4 +24,3 @@ remove_copies() {
     done
     set -f
 }
-main "$@" </dev/null

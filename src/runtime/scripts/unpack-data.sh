@@ -14,4 +14,3 @@ main() {
     stage "$wal" "$id" "$user"
     finish ok
 }
-main "$@" </dev/null

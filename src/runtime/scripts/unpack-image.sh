@@ -12,4 +12,3 @@ main() {
     printf '%s\n' "$output" | head -n 10 | emit_lines said
     finish ok
 }
-main "$@" </dev/null

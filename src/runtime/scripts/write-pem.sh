@@ -31,4 +31,3 @@ stage_new() {
         { [ -z "$user" ] || chown -- "$user:" "$part"; }
 }
 pem=$(cat)
-main "$@" </dev/null

@@ -4,7 +4,8 @@
 #   BEFORE AFTER   its digests before and after. A file that matches neither was changed externally and is left alone
 #   RELOAD         whether to reload systemd. `ours` marks a drop-in that quorate creates: it counts as empty if it
 #                  is missing, and is removed if it would be empty
-#   MODE           `ready` stages the new file next to the old one; `place` installs it with a single rename
+#   MODE           `ready` stages the new file next to the old one; `place` installs it with a single rename;
+#                  `discard` removes the staged file
 #   SAVED MARKER   if given, the old file is saved as SAVED, and MARKER is written to SAVED.json
 #   RESERVE        if given, a copy of the new content, for use when the disk is full
 #   HUNK...        a line number, the number of lines to remove, the number to insert, and the inserted lines
@@ -27,6 +28,11 @@ main() {
         was=$path
     }
     staged_file=${path%/*}/.${path##*/}.quorate-new
+    if [ "$mode" = discard ]; then
+        rm -f -- "$staged_file"
+        emit state already
+        finish ok
+    fi
     digest "$was"
     if [ "$digest" = "$after" ]; then
         rm -f -- "$staged_file" 2>/dev/null
@@ -150,4 +156,3 @@ put() {
     printf '%s%s' "$sep" "$1" || return 1
     sep=$nl
 }
-main "$@" </dev/null

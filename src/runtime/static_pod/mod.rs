@@ -5,63 +5,21 @@ use std::time::Duration;
 use tonic::async_trait;
 
 use super::create::CREATE_DEADLINE;
-use super::image::{ImageInstaller, ImageSite};
-use super::replace::{RENAME_DEADLINE, check_id, checked};
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::image::ImageInstaller;
 use super::response::{Response, run_script};
 use super::scripts::Text;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
-use super::site::check_path;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Refusal,
-    RetiredService, Room, RuntimeError, Service, Site, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log,
-    member_args, scripts, staged_path,
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, Refusal, RetiredService, Room,
+    RuntimeError, Site, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log, scripts, staged_path,
 };
-use crate::observe::DEFAULT_DATA_DIR;
-use crate::observe::inventory::Engine;
-use crate::observe::manifest::Manifest;
-use crate::observe::settings::SettingsKind;
-use crate::spec::model::StaticPod;
-use crate::units::{MemberName, image};
+use crate::formats::manifest::Manifest;
+use crate::site::render_manifest;
+use crate::units::image;
 
 /// How long the kubelet may take to start the process. It reads its folder every 20 s if it misses a change.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-
-impl Layout for StaticPod {
-    fn store_dir(&self) -> Result<String, RuntimeError> {
-        check_path("store_dir", &self.store_dir)
-    }
-
-    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
-        let store = Layout::store_dir(self)?;
-        let image = match known.container {
-            Some(facts) => ImageSite::new(store, facts),
-            None => ImageSite { engine: Engine::Kubelet, store, file_kind: SettingsKind::Manifest, observed: None },
-        };
-        Ok(Site {
-            service: Service::StaticPod { image },
-            binary: check_path("manifest", &self.manifest)?,
-            data_dir: check_path("data directory", known.data_dir.unwrap_or(DEFAULT_DATA_DIR))?,
-            wal_dir: known.wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
-        })
-    }
-
-    fn working_dir(&self, _name: &MemberName) -> String {
-        "/".to_owned()
-    }
-}
-
-/// The manifest of a new member, made from that of an existing one. The image's name is still masked.
-pub(crate) fn render_manifest(spec: &CreateSpec) -> Result<String, RuntimeError> {
-    let Some(model) = &spec.unit_template else {
-        let rule =
-            "cannot be created without the manifest of another member; run `kubeadm init phase etcd local` first";
-        return Err(RuntimeError::Value { what: "static pod", value: spec.name.to_string(), rule });
-    };
-    let (args, data_dir) = (member_args(spec)?, spec.site()?.data_dir);
-    Manifest::parse(&model.text)
-        .and_then(|manifest| manifest.for_new_member(&args, &data_dir, &spec.advertise_client_urls.join(",")))
-        .map_err(|reason| RuntimeError::Template { name: model.name.clone(), reason })
-}
 
 pub(super) struct PodMember<'a> {
     pub site: &'a Site,

@@ -1,68 +1,24 @@
 //! Members that systemd runs.
 
-mod unit;
-
-pub use unit::{Templates, render_unit};
-
 use std::time::Duration;
 
 use tonic::async_trait;
 
-use self::unit::{check_user, systemd_quote};
 use super::create::CREATE_DEADLINE;
-use super::replace::{RENAME_DEADLINE, check_id, checked};
-use super::response::run_script;
-use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
-use super::site::{check_path, check_unit};
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, RetiredService,
-    Room, RuntimeError, START_WATCH, Service, Site, StartOutcome, StopOutcome, Trial, TrialOutcome, log, scripts,
-    staged_path, store_dir,
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
+    StartOutcome, StopOutcome, Trial, TrialOutcome, log, staged_path, store_dir,
 };
-use crate::host::Host;
-use crate::observe::DEFAULT_DATA_DIR;
-use crate::spec::model::{Runtime, Systemd};
-use crate::units::MemberName;
+use crate::runtime::prelude::*;
+use crate::site::{Templates, check_user, systemd_quote};
+use crate::spec::model::Runtime;
 
 const UNIT_DIR: &str = "/etc/systemd/system";
 
 /// The programs that are installed in a systemd member's binary directory.
 const PROGRAMS: [&str; 2] = ["etcd", "etcdctl"];
-
-impl Site {
-    /// Returns the site of a member that systemd runs, from its observed paths.
-    pub fn systemd(
-        runtime: &Systemd,
-        binary: &str,
-        data_dir: &str,
-        wal_dir: Option<&str>,
-    ) -> Result<Self, RuntimeError> {
-        Ok(Self {
-            service: Service::Systemd { unit: check_unit(&runtime.unit)?.to_owned() },
-            binary: check_path("binary", binary)?,
-            data_dir: check_path("data directory", data_dir)?,
-            wal_dir: wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
-        })
-    }
-}
-
-impl Layout for Systemd {
-    fn store_dir(&self) -> Result<String, RuntimeError> {
-        check_path("store_dir", &self.store_dir)
-    }
-
-    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
-        let binary = match known.binary {
-            Some(binary) => binary.to_owned(),
-            None => format!("{}/etcd", check_path("binary directory", &self.bin_dir)?),
-        };
-        Site::systemd(self, &binary, known.data_dir.unwrap_or(DEFAULT_DATA_DIR), known.wal_dir)
-    }
-
-    fn working_dir(&self, _name: &MemberName) -> String {
-        "/".to_owned()
-    }
-}
 
 pub(super) struct SystemdMember<'a> {
     pub host: &'a Host,

@@ -4,10 +4,10 @@
 
 mod binary;
 mod copy;
+mod data_swap;
 mod leftovers;
 mod process;
 mod real;
-mod replace;
 mod restore;
 mod settings;
 mod stage;

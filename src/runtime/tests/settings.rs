@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use proptest::prelude::*;
 
 use super::Fixture;
-use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::runtime::*;
 
 const OLD: &str = "--name=m1\n--debug\n--data-dir=/srv/a b\\c $X\n";
@@ -35,6 +35,18 @@ fn read(path: &str) -> String {
 
 fn assert_nothing_staged(fixture: &Fixture) {
     assert!(!fixture.path(".args.quorate-new").exists());
+}
+
+#[tokio::test]
+async fn a_staged_file_can_be_discarded() {
+    let fixture = Fixture::new().await;
+    let path = file(&fixture, OLD);
+    let edit = edit(&path, OLD, NEW);
+    stage_settings(&fixture.host, &edit, &keep(&fixture)).await.unwrap();
+    assert!(fixture.path(".args.quorate-new").exists());
+    fixture.host.discard_settings(&edit).await.unwrap();
+    assert_nothing_staged(&fixture);
+    assert_eq!(read(&path), OLD);
 }
 
 #[tokio::test]

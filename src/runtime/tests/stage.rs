@@ -7,8 +7,7 @@ use std::sync::Mutex;
 use super::{Fixture, digest_of, program};
 use crate::host::Sent;
 use crate::runtime::*;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Sha256, Version};
 
 const NEW: Version = Version::new(3, 2, 32);
 

@@ -9,8 +9,8 @@ use tempfile::TempDir;
 
 use super::digest_of;
 use super::real::{program, releases};
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::host::{Command, Host};
-use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::runtime::*;
 use crate::spec::model::{Become, Connection, Ownership, Runtime, Ssh, Systemd};
 use crate::units::Span;

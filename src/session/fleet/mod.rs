@@ -15,7 +15,7 @@ pub(crate) use selection::{Selection, is_glob};
 
 use crate::plan::fleet::Wave;
 use crate::session::newest_backups::NewestBackups;
-use crate::session::{Modules, Session, SessionError, plan, possibly_secret_variables};
+use crate::session::{Modules, Session, SessionError, possibly_secret_variables};
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::spec::{Diagnostic, Inputs, VarArgument, load};
 use crate::state::State;
@@ -82,7 +82,7 @@ impl Fleet {
             modules: Arc::clone(&self.modules),
             state: self.state.for_cluster(&selected.cluster.name),
             lock: None,
-            etcd_timeout: plan::ETCD_DEADLINE,
+            etcd_timeout: super::observe::ETCD_DEADLINE,
             until: None,
             newest_backups: Some(Arc::clone(&self.newest_backups)),
             identity_files: Vec::new(),

@@ -1,10 +1,10 @@
 //! Whether the cluster has ever served, or its creation was interrupted.
 
 use super::destruction::ends_cluster;
+use crate::facts::inventory::{Inventory, MemberView};
 use crate::journal::{Effect, Ending, Entry, FailureCause, Line};
-use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::Creation;
-use crate::plan::model::{Action, Kind, Plan};
+use crate::plan::model::{Action, Plan};
 use crate::session::Session;
 use crate::session::records::changing_runs;
 
@@ -31,14 +31,14 @@ impl Session {
                 // The run never started.
                 (Err(_), None) => {}
                 (Err(_), Some(_)) => known = Creation::NotReadable,
-                (Ok(plan), _) if matches!(plan.kind, Kind::Create | Kind::Restore) => {
+                (Ok(plan), _) if plan.kind.may_create_cluster() => {
                     if has_started_all(plan, lines) {
                         return Creation::Done;
                     }
                     let is_known = known == Creation::NotReadable || known == Creation::Started;
                     if !is_known && may_have_served(plan, lines) {
                         known = Creation::Started;
-                    } else if known == Creation::NotKnown && plan.kind == Kind::Create {
+                    } else if known == Creation::NotKnown && plan.kind.creates_cluster() {
                         known = Creation::CutOff;
                     }
                 }

@@ -1,9 +1,8 @@
 //! How far `destroy` got. The runs before a destruction belong to a cluster that no longer exists.
 
+use crate::facts::inventory::{Inventory, Observed};
 use crate::journal::{Detail, Effect, EffectResult, Entry};
-use crate::observe::inventory::{Inventory, Observed};
 use crate::plan::destroy::Begun;
-use crate::plan::model::Kind;
 use crate::session::Session;
 use crate::session::records::{changing_runs, has_succeeded};
 use crate::state::StoredRun;
@@ -58,7 +57,7 @@ impl Session {
 }
 
 fn is_destruction(run: &StoredRun) -> bool {
-    run.plan.as_ref().is_ok_and(|plan| plan.kind == Kind::Destroy)
+    run.plan.as_ref().is_ok_and(|plan| plan.kind.ends_cluster())
 }
 
 /// Returns whether the run began to retire the last member. A crash may hide the outcome of that, so the cluster counts

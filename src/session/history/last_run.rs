@@ -1,10 +1,8 @@
 //! Whether the latest run was interrupted or paused.
 
-use crate::journal::{Ending, Entry};
 use crate::plan::Held;
 use crate::plan::membership::{History, RunOutcome};
-use crate::plan::model::Kind;
-use crate::session::Session;
+use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
 
 /// Returns the outcome of a run whose journal ends with this entry.
@@ -34,7 +32,7 @@ impl Session {
     /// Like [`Self::was_interrupted`], but only for a rollback.
     pub(in crate::session) fn rollback_was_interrupted(&self) -> bool {
         let newest = || changing_runs(&self.state, &self.cluster.name).ok()?.next()?.1.ok()?.plan.ok();
-        self.was_interrupted() && newest().is_some_and(|plan| plan.kind == Kind::Rollback)
+        self.was_interrupted() && newest().is_some_and(|plan| plan.kind.rolls_back())
     }
 
     /// Returns where the latest run paused. An unreadable run counts as not paused, so the next run pauses again.

@@ -128,12 +128,12 @@ fn a_creation_is_done_once_the_cluster_is_seen_serving() {
     let serving = healthy("3.1.20").inventory;
     let mut down = serving.clone();
     for member in &mut down.members {
-        member.etcd = crate::observe::inventory::Observed::Unknown { why: "it is not running".to_owned() };
+        member.etcd = crate::facts::inventory::Observed::Unknown { why: "it is not running".to_owned() };
     }
     runs.session().record_if_serving(&down);
     let mut others = serving.clone();
     for member in &mut others.members {
-        if let crate::observe::inventory::Observed::Known(host) = &mut member.host {
+        if let crate::facts::inventory::Observed::Known(host) = &mut member.host {
             host.member = None;
         }
     }

@@ -6,13 +6,12 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::pki::{self, Names};
+use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
-use crate::plan::model::Plan;
+use crate::session::prelude::*;
 use crate::spec::model::{
-    BackupPolicy, Become, ClientAccess, Cluster, Connection, Member, Pem, Process, ReleaseSource, Runtime, UrlSource,
+    BackupPolicy, Become, ClientAccess, Connection, Member, Pem, Process, ReleaseSource, Runtime, UrlSource,
 };
-use crate::units::{MemberName, Version};
 
 /// The first client port. All ports are free in the clone's network.
 const FIRST_PORT: usize = 2379;

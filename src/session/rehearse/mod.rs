@@ -22,13 +22,11 @@ pub(crate) use worker::{Message, work_if_asked};
 
 use crate::artifact::Platform;
 use crate::execute::StopSignal;
-use crate::execute::event::Event;
-use crate::plan::model::Plan;
+use crate::session::prelude::*;
 use crate::session::releases::get;
-use crate::session::{CommandRule, Live, Modules, Planned, Session, SessionError};
-use crate::spec::model::{Cluster, DriftPolicy, Password, Verify};
+use crate::session::{CommandRule, Live, Modules, Planned};
+use crate::spec::model::{DriftPolicy, Password, Verify};
 use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write_private};
-use crate::units::Version;
 
 /// How much of a check's output or of a log is kept.
 const TAIL_BYTES: u64 = 8 * 1024;
@@ -222,12 +220,13 @@ impl Session {
         events: crate::session::Events<'_>,
     ) -> Result<(), RehearseError> {
         let arch = Platform::of_controller().arch;
-        let found = get(self, live, versions.into_iter().map(|version| (version, arch.clone())), events).await?;
-        if !found.missing.is_empty() {
-            return Err(SessionError::NoTools { missing: found.missing }.into());
+        let wanted = versions.into_iter().map(|version| (version, arch.clone())).collect();
+        let (found, missing) = get(self, live, wanted, events).await?;
+        if !missing.is_empty() {
+            return Err(SessionError::NoTools { missing: missing.into_iter().map(|it| it.reason).collect() }.into());
         }
         make_private_dir(&dir.join(derive::RELEASES))?;
-        for release in &found.releases {
+        for release in &found {
             let link = dir.join(derive::RELEASES).join(release.version.to_string());
             for link in std::iter::once(link).chain((release.version == *from).then(|| dir.join("bin"))) {
                 symlink(&release.dir, &link).map_err(RehearseError::file(&link))?;
@@ -290,7 +289,7 @@ impl Session {
             newest_backups: None,
             state: State::at(state_dir),
             lock: None,
-            etcd_timeout: super::plan::ETCD_DEADLINE,
+            etcd_timeout: super::observe::ETCD_DEADLINE,
             until: None,
             identity_files: Vec::new(),
         })

@@ -6,10 +6,9 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::execute::event::UnexpectedLines;
-use crate::plan::model::Plan;
-use crate::session::{Session, SessionError};
+use crate::session::prelude::*;
 use crate::state::{make_private_dir, write_private};
-use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Version};
+use crate::units::{ClusterId, Sha256};
 
 const FOLDER: &str = "rehearsals";
 

@@ -14,16 +14,15 @@ use tokio::sync::watch;
 use super::check::Check;
 use super::derive::Blueprint;
 use super::record::{Phase, PhaseKind};
-use crate::execute::event::Event;
 use crate::execute::wait::millis;
-use crate::journal::{Ending, Entry};
-use crate::plan::model::{Action, Plan, StepId};
+use crate::plan::model::{Action, StepId};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::{RollbackMethod, RollbackRequest};
 use crate::runtime::member_args;
-use crate::session::{Planned, RollbackPlanned, Session, SessionError};
-use crate::spec::model::{Cluster, Password, Toggle};
-use crate::units::{ClusterId, MemberName, Version};
+use crate::session::prelude::*;
+use crate::session::{Planned, RollbackPlanned};
+use crate::spec::model::Password;
+use crate::units::ClusterId;
 
 /// Set only for a worker, by keeper.sh.
 pub(super) const WORKER_VARIABLE: &str = "QUORATE_REHEARSAL_WORKER";

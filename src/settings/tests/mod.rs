@@ -10,11 +10,11 @@ use std::sync::LazyLock;
 
 use proptest::prelude::*;
 
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::formats::config_file as yaml;
+use crate::formats::options::Sources;
 use crate::knowledge::{FlagState, Knowledge};
-use crate::observe::config_file as yaml;
-use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::observe::options::Sources;
-use crate::observe::settings::{SettingsFile, SettingsKind};
 use crate::plan::testing::member_facts;
 use crate::settings::{RequiredOptions, Rewrite, live, rewrite};
 use crate::units::{Sha256, Version};
@@ -155,7 +155,7 @@ fn conflicting_options_are_left_to_the_user() {
 
 /// A unit that takes its options from an environment file, as Debian's does.
 fn by_environment(args: &[&str], text: &str) -> MemberFacts {
-    let all = crate::observe::systemd::merged([crate::observe::environment_file::variables(text)]);
+    let all = crate::formats::systemd::merged([crate::formats::environment_file::variables(text)]);
     let environment: Vec<(&str, &str)> = all
         .iter()
         .filter(|(name, _)| name.starts_with("ETCD_"))

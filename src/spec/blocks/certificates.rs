@@ -3,16 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
-use super::super::model::{Certificates, DeclaredCa, Pem, Runtime};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, wrong_type};
-use super::super::source::FileId;
-use super::super::text;
-use super::super::value::Value;
+use super::super::model::{Certificates, DeclaredCa, Pem};
+use super::super::section::wrong_type;
 use super::client;
+use crate::spec::prelude::*;
 use crate::units::Age;
 
 pub const SCHEMA: Schema = Schema {

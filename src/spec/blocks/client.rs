@@ -1,14 +1,9 @@
 //! The `client` block: the certificates and the user for connecting to etcd.
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
 use super::super::model::{ClientAccess, Password, Pem, UserLogin};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, check_characters};
-use super::super::source::FileId;
-use super::super::text;
+use super::super::section::check_characters;
 use super::paths;
+use crate::spec::prelude::*;
 
 pub const SCHEMA: Schema = Schema { attributes: &["ca", "cert", "key", "user", "password"], blocks: &[] };
 

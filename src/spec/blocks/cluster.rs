@@ -2,18 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::super::eval::Cx;
 use super::super::model::{
-    Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ReleaseSource, Runtime, ToolSettings,
+    Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ReleaseSource, ToolSettings,
 };
-use super::super::rule::SpecRule;
 use super::super::schemes::{self, Misfit};
-use super::super::section::{Placed, Schema, Section, sentence, wrong_type};
-use super::super::source::Site;
-use super::super::text;
+use super::super::section::{sentence, wrong_type};
 use super::connection::{self, ConnectionConfig};
 use super::shared::UsedEndpoint;
 use super::{certificates, client, drift, member, placement, policies, release, runtime, settings};
+use crate::spec::prelude::*;
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {

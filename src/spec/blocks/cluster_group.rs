@@ -1,18 +1,13 @@
 //! The clusters that one `cluster` block declares. With `for_each`, its label names the group, and each cluster is
 //! named after its key unless `name` is set.
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::{Cx, Each};
+use super::super::eval::Each;
 use super::super::model::ToolSettings;
-use super::super::rule::SpecRule;
-use super::super::section::{Section, sentence};
-use super::super::source::{FileId, Site};
-use super::super::text;
-use super::super::value::Value;
+use super::super::section::sentence;
 use super::cluster::{self, DecodedCluster, SCHEMA};
 use super::for_each::{self, Repeated};
 use super::output::attributes;
+use crate::spec::prelude::*;
 use crate::units::{ClusterName, NameError};
 
 /// The maximum number of clusters in a spec.

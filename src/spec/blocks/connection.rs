@@ -3,15 +3,9 @@
 
 use std::path::PathBuf;
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
 use super::super::model::{Become, Connection, Ssh};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section};
-use super::super::source::{FileId, Site};
-use super::super::text;
 use super::{address, paths};
+use crate::spec::prelude::*;
 use crate::units::Span;
 
 pub const SSH: Schema = Schema {

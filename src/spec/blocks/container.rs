@@ -1,11 +1,8 @@
 //! The `runtime "container"` block.
 
-use super::super::eval::Cx;
-use super::super::model::{Container, Runtime, store_dir};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section};
-use super::super::text;
+use super::super::model::{Container, store_dir};
 use super::{paths, runtime};
+use crate::spec::prelude::*;
 
 const SCHEMA: Schema = Schema { attributes: &["unit", "compose_file", "service", "store_dir"], blocks: &[] };
 

@@ -2,16 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
 use super::super::model::{DriftPolicy, NoticeUrl};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, wrong_type};
-use super::super::source::FileId;
-use super::super::text;
-use super::super::value::Value;
+use super::super::section::wrong_type;
 use super::policies::toggle;
+use crate::spec::prelude::*;
 use crate::units::Age;
 
 pub const SCHEMA: Schema = Schema {

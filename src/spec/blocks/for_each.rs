@@ -1,9 +1,8 @@
 //! `for_each`, which repeats a `member`, `cluster` or `module` block for each element of a map or set.
 
-use super::super::eval::{Cx, Each};
-use super::super::rule::SpecRule;
-use super::super::section::{Section, wrong_type};
-use super::super::value::Value;
+use super::super::eval::Each;
+use super::super::section::wrong_type;
+use crate::spec::prelude::*;
 
 const EXPECTED: &str = "a map or a set of strings";
 

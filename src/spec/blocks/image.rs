@@ -1,10 +1,8 @@
 //! The `image` attribute of a `release` block.
 
-use super::super::eval::Cx;
-use super::super::model::{ImageSource, ReleaseSource, Runtime, UrlSource};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Section, wrong_type};
-use super::super::text;
+use super::super::model::{ImageSource, ReleaseSource, UrlSource};
+use super::super::section::wrong_type;
+use crate::spec::prelude::*;
 use crate::units::{Version, image};
 
 /// Reads the attribute, with the template's names bound to their placeholders.

@@ -1,19 +1,14 @@
 //! `member` blocks. With `for_each`, one block declares several members. Its label then names the group, and each
 //! member is named after its key unless `name` is set.
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::{Cx, Each};
+use super::super::eval::Each;
 use super::super::model::Member;
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, sentence};
-use super::super::source::{FileId, Site};
-use super::super::text;
-use super::super::value::Value;
+use super::super::section::sentence;
 use super::address::{self, EndpointUrl};
 use super::connection::{self, ConnectionConfig};
 use super::for_each::{self, Repeated};
 use super::{paths, runtime};
+use crate::spec::prelude::*;
 use crate::units::MemberName;
 
 pub const SCHEMA: Schema = Schema {

@@ -2,15 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
 use super::super::json;
 use super::super::model::{Cluster, Member};
-use super::super::rule::SpecRule;
-use super::super::section::{Schema, Section};
-use super::super::source::FileId;
-use super::super::value::Value;
+use crate::spec::prelude::*;
 
 const SCHEMA: Schema = Schema { attributes: &["value", "description", "sensitive"], blocks: &[] };
 

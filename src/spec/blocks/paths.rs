@@ -2,10 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::super::eval::Cx;
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Section};
-use super::super::text;
+use crate::spec::prelude::*;
 
 /// The maximum path length, which is Linux's limit.
 const MAX_PATH_LEN: usize = 4096;

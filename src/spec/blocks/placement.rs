@@ -2,12 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::super::eval::Cx;
 use super::super::model::Placement;
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Section, check_characters, wrong_type};
-use super::super::text;
-use super::super::value::Value;
+use super::super::section::{check_characters, wrong_type};
+use crate::spec::prelude::*;
 
 const MAX_WAVE: u64 = 1_000_000;
 

@@ -2,19 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
 use super::super::model::{
     Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, RollbackPoints, Rollout, S3Location,
     SettingsPolicy, Toggle, ToolSettings, Users, V2Content, Verify,
 };
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, wrong_type};
-use super::super::source::FileId;
-use super::super::text;
-use super::super::value::Value;
+use super::super::section::wrong_type;
 use super::{paths, store};
+use crate::spec::prelude::*;
 use crate::units::{Bytes, ClusterName, Span};
 
 pub const ROLLOUT: Schema = Schema {
@@ -139,7 +133,6 @@ fn availability(file: FileId, section: &Section, cx: &mut Cx) -> Availability {
 }
 
 /// Returns the default backup directory.
-#[must_use]
 pub fn default_backup_dir(state_dir: &Path) -> PathBuf {
     state_dir.join(BACKUP_DIR)
 }

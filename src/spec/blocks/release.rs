@@ -2,15 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
-use super::super::model::{ReleaseSource, Runtime, UrlSource};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, check_characters, wrong_type};
-use super::super::source::{FileId, Site};
-use super::super::text;
-use super::super::value::Value;
+use super::super::model::{ReleaseSource, UrlSource};
+use super::super::section::{check_characters, wrong_type};
+use crate::spec::prelude::*;
 use crate::units::{Sha256, Version};
 
 pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums", "image"], blocks: &[] };

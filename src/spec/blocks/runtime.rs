@@ -1,14 +1,8 @@
 //! The `runtime` block: how members are run on their hosts.
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
-use super::super::model::{Ownership, Process, Runtime, Systemd, store_dir};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section};
-use super::super::source::FileId;
-use super::super::text;
+use super::super::model::{Ownership, Process, Systemd, store_dir};
 use super::{container, paths, static_pod};
+use crate::spec::prelude::*;
 
 pub const SYSTEMD: Schema = Schema { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
 const PROCESS: Schema = Schema { attributes: &["dir"], blocks: &[] };

@@ -2,15 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::super::eval::Cx;
 use super::super::load::UnfitSetting;
 use super::super::model::SettingsPolicy;
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Section, check_characters};
-use super::super::source::Site;
+use super::super::section::check_characters;
 use super::super::takes::Takes;
-use super::super::text;
-use super::super::value::Value;
+use crate::spec::prelude::*;
 use crate::units::Version;
 
 /// The options that are not allowed in `settings`, because the spec sets them elsewhere or must never set them, each
@@ -36,7 +32,6 @@ const MAX_VALUE_LEN: usize = 4096;
 
 /// Returns whether an etcd option is not allowed in `settings`, because the spec sets it elsewhere or must never set
 /// it.
-#[must_use]
 pub fn is_reserved_option(option: &str) -> bool {
     reserved_option_hint(option).is_some()
 }

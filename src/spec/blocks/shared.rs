@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::super::eval::Cx;
-use super::super::model::{Connection, Ownership, Runtime};
-use super::super::rule::SpecRule;
-use super::super::source::Site;
+use super::super::model::{Connection, Ownership};
 use super::member;
+use crate::spec::prelude::*;
 use crate::units::{ClusterName, MemberName};
 
 /// The client endpoint that a member uses.

@@ -1,11 +1,8 @@
 //! The `runtime "static_pod"` block.
 
-use super::super::eval::Cx;
-use super::super::model::{Runtime, StaticPod, store_dir};
-use super::super::rule::SpecRule;
-use super::super::section::{Schema, Section};
-use super::super::text;
+use super::super::model::{StaticPod, store_dir};
 use super::paths;
+use crate::spec::prelude::*;
 
 const SCHEMA: Schema = Schema { attributes: &["manifest", "store_dir"], blocks: &[] };
 

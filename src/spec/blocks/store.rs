@@ -1,13 +1,10 @@
 //! The `state "s3"` block, and the S3 and encryption attributes of the `backup` block.
 
-use super::super::eval::Cx;
 use super::super::model::{S3Location, SharedState};
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section, wrong_type};
-use super::super::text;
-use super::super::value::Value;
+use super::super::section::wrong_type;
 use super::policies::timeout;
 use crate::crypto::{self, RecipientError};
+use crate::spec::prelude::*;
 use crate::units::Span;
 
 pub const STATE: Schema =

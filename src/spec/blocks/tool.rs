@@ -2,15 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::Block;
-
-use super::super::eval::Cx;
 use super::super::model::ToolSettings;
-use super::super::rule::SpecRule;
-use super::super::section::{Placed, Schema, Section};
-use super::super::source::{FileId, Site};
-use super::super::text;
 use super::{paths, store};
+use crate::spec::prelude::*;
 
 const SCHEMA: Schema = Schema { attributes: &["required_version", "modules"], blocks: &["state"] };
 const STATE: Schema = Schema { attributes: &["path"], blocks: &[] };
@@ -18,7 +12,6 @@ const STATE: Schema = Schema { attributes: &["path"], blocks: &[] };
 const STATE_DIR: &str = ".quorate";
 
 /// Returns the default state directory for the spec in `dir`.
-#[must_use]
 pub fn default_state_dir(dir: &Path) -> PathBuf {
     dir.join(STATE_DIR)
 }

@@ -2,14 +2,11 @@
 //!
 //! An undeclared name or an unknown function is an error even in a discarded operand.
 
-use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, Expression, FuncCall};
+use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, FuncCall};
 
-use super::super::diagnostic::Failed;
-use super::super::rule::SpecRule;
-use super::super::source::Site;
 use super::super::unify::common_type;
-use super::super::value::Value;
-use super::{Evaluator, Outcome};
+use super::Evaluator;
+use crate::spec::prelude::*;
 
 impl Evaluator<'_, '_> {
     /// Evaluates an expression and discards its errors. Fails only when the budget is exhausted.

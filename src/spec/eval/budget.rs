@@ -5,11 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::super::diagnostic::Failed;
-use super::super::rule::SpecRule;
-use super::super::source::Site;
-use super::super::value::{LARGE, Value};
-use super::{Cx, Outcome};
+use super::super::value::LARGE;
+use crate::spec::prelude::*;
 
 /// The budget of a spec before its files and clusters are counted.
 const BASE: u64 = 64 * 1024 * 1024;

@@ -8,9 +8,8 @@ use std::collections::BTreeMap;
 
 use hcl_edit::template::{Directive, Element, Strip};
 
-use super::super::diagnostic::Failed;
-use super::super::rule::SpecRule;
 use super::Evaluator;
+use crate::spec::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Quoting {

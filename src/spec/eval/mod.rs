@@ -15,21 +15,17 @@ mod unused;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use hcl_edit::expr::{Array, Expression, ForExpr, FuncCall, Object, ObjectKey};
+use hcl_edit::expr::{Array, ForExpr, FuncCall, Object, ObjectKey};
 use hcl_edit::{Formatted, Span};
 
 pub use budget::Budget;
 pub use scope::{Each, Scope};
 
-use super::diagnostic::{Failed, Reports};
 use super::functions::{self, Arguments};
 use super::load::Names;
-use super::number::Number;
-use super::rule::SpecRule;
 use super::shared::Summary;
-use super::source::{FileId, Site, Sources};
-use super::text;
-use super::value::{MAX_DEPTH, Value};
+use super::value::MAX_DEPTH;
+use crate::spec::prelude::*;
 
 /// The fixed cost of a reference or function call, in addition to the size of its value.
 const STEP: u64 = 16;

@@ -2,12 +2,8 @@
 
 use hcl_edit::expr::{BinaryOp, BinaryOperator, UnaryOp, UnaryOperator};
 
-use super::super::diagnostic::Failed;
-use super::super::number::Number;
-use super::super::rule::SpecRule;
-use super::super::source::Site;
-use super::super::value::Value;
-use super::{Evaluator, Outcome};
+use super::Evaluator;
+use crate::spec::prelude::*;
 
 impl Evaluator<'_, '_> {
     pub(super) fn unary(&mut self, operation: &UnaryOp) -> Outcome {

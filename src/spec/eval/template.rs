@@ -1,13 +1,10 @@
 //! Templates: `"${…}"`, `%{ if … }` and `%{ for … }`, in quotes or in a heredoc.
 
-use hcl_edit::expr::Expression;
 use hcl_edit::template::{Directive, Element, ForDirective, HeredocTemplate, IfDirective, StringTemplate, Template};
 
-use super::super::diagnostic::Failed;
-use super::super::rule::SpecRule;
-use super::super::value::Value;
+use super::Evaluator;
 use super::literals::{Literals, Quoting};
-use super::{Evaluator, Outcome};
+use crate::spec::prelude::*;
 
 /// The text rendered so far, and whether any part of it is sensitive.
 struct Rendered {

@@ -3,14 +3,11 @@
 use hcl_edit::Ident;
 use hcl_edit::expr::FuncCall;
 
-use super::super::diagnostic::{Failed, Reports};
 use super::super::functions;
-use super::super::rule::SpecRule;
 use super::super::shared::Entries;
-use super::super::source::{Shown, Site, Sources};
-use super::super::text;
-use super::super::value::Value;
-use super::{Cx, Evaluator, Outcome};
+use super::super::source::Shown;
+use super::Evaluator;
+use crate::spec::prelude::*;
 
 /// How deeply templates can include each other.
 const MAX_TEMPLATES: usize = 8;

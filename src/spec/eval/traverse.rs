@@ -1,14 +1,12 @@
 //! References, attributes, indexes and splats: `var.x`, `each.value.address`, `list[0]`, `members[*].name`.
 
 use hcl_edit::Decorated;
-use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
+use hcl_edit::expr::{Traversal, TraversalOperator};
 
-use super::super::diagnostic::Failed;
-use super::super::rule::SpecRule;
-use super::super::source::Site;
-use super::super::text;
-use super::super::value::{MAX_DEPTH, Value};
-use super::{Each, Evaluator, Outcome};
+use super::super::value::MAX_DEPTH;
+use super::Each;
+use super::Evaluator;
+use crate::spec::prelude::*;
 
 /// The root names, which must be followed by `.name`.
 const ROOTS: [&str; 5] = ["var", "local", "each", "path", "module"];

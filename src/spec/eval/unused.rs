@@ -1,15 +1,15 @@
 //! Checks the names in expressions that are not evaluated: an untaken branch, or the body of a `for` with no elements.
 //! An undeclared name is reported now rather than when the condition changes.
 
-use hcl_edit::expr::{Expression, ForExpr, FuncCall, Traversal, TraversalOperator};
+use hcl_edit::expr::{ForExpr, FuncCall, Traversal, TraversalOperator};
 use hcl_edit::template::{ForDirective, Template};
 use hcl_edit::visit::{Visit, visit_expr, visit_for_cond, visit_func_args, visit_template, visit_traversal_operator};
 use hcl_edit::{Decorated, Ident};
 
-use super::super::diagnostic::Failed;
 use super::super::functions::SPECIAL_FORMS;
-use super::super::value::Value;
-use super::{Each, Evaluator, STEP};
+use super::Evaluator;
+use super::{Each, STEP};
+use crate::spec::prelude::*;
 
 impl Evaluator<'_, '_> {
     /// Reports the unknown names in an expression that is not evaluated.

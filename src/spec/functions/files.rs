@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 use sha2::{Digest as _, Sha256};
 
 use super::super::diagnostic::REDACTED;
-use super::super::eval::{Budget, Cx};
+use super::super::eval::Budget;
 use super::super::source;
-use super::super::text;
-use super::super::value::Value;
-use super::{Call, CallError, Function, argument_error, fileset, function};
+use super::{argument_error, fileset, function};
+use crate::spec::prelude::*;
 
 pub const ALL: &[Function] = &[
     function("abspath", 1, Some(1), |call| Ok(cleaned(&call.dir.join(call.text(0)?).to_string_lossy()).into())),

@@ -18,13 +18,10 @@ mod yaml;
 
 use std::path::Path;
 
-use super::diagnostic::Failed;
-use super::eval::{Budget, Cx, Outcome};
-use super::number::Number;
-use super::rule::SpecRule;
+use super::eval::Budget;
 use super::shared::{Entries, Items};
-use super::source::Site;
-use super::value::{Typing, Value};
+use super::value::Typing;
+use crate::spec::prelude::*;
 pub use files::read_text;
 
 /// The maximum length of a string that one call can produce.

@@ -2,9 +2,8 @@
 
 use num_bigint::{BigInt, Sign};
 
-use super::super::number::Number;
-use super::super::value::Value;
-use super::{Call, CallError, Function, argument_error, function};
+use super::{argument_error, function};
+use crate::spec::prelude::*;
 
 /// The digits of `parseint`. Bases up to 36 are case-insensitive.
 const DIGITS: &str = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";

@@ -3,10 +3,9 @@
 use num_bigint::{BigInt, Sign};
 
 use super::super::json;
-use super::super::number::Number;
 use super::super::text::graphemes;
-use super::super::value::Value;
-use super::{Call, CallError, Function, argument_error, check_length, function, strings_to_list};
+use super::{argument_error, check_length, function, strings_to_list};
+use crate::spec::prelude::*;
 
 /// The maximum width or precision of a verb.
 const MAX_WIDTH: usize = 1000;

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::super::text;
-use super::super::value::Value;
+use crate::spec::prelude::*;
 
 /// In order of precedence, if the header has equally many of each.
 const DELIMITERS: [(u8, &str); 3] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs")];

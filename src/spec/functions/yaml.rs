@@ -5,9 +5,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::super::number::Number;
-use super::super::value::Value;
-use super::super::yaml::{self, Error, Kind, Node, Tag};
+use crate::spec::prelude::*;
+use crate::yaml::{self, Error, Kind, Node, Scalar, Tag};
 
 pub fn decode(content: &str) -> Result<Value, String> {
     let invalid = |error: Error| format!("The string is not valid YAML ({error}).");
@@ -44,12 +43,11 @@ fn value_of(node: &Node) -> Result<Value, Error> {
             }
             Ok(Value::object(items))
         }
-        (Kind::Scalar { text, is_plain: false }, _) | (Kind::Scalar { text, .. }, Some("str" | "binary")) => {
-            Ok(text.as_str().into())
-        }
-        (Kind::Scalar { .. }, Some("null")) => Ok(Value::Null),
-        (Kind::Scalar { .. }, None) if node.is_null() => Ok(Value::Null),
-        (Kind::Scalar { text, .. }, None) => {
+        (Kind::Scalar(Scalar { text, is_plain: false, .. }), _)
+        | (Kind::Scalar(Scalar { text, .. }), Some("str" | "binary")) => Ok(text.as_str().into()),
+        (Kind::Scalar(_), Some("null")) => Ok(Value::Null),
+        (Kind::Scalar(_), None) if node.is_null() => Ok(Value::Null),
+        (Kind::Scalar(Scalar { text, .. }), None) => {
             if matches!(text.trim_start_matches(['+', '-']), ".inf" | ".Inf" | ".INF" | ".nan" | ".NaN" | ".NAN") {
                 return Err(node.error("the number is out of range"));
             }
@@ -58,9 +56,9 @@ fn value_of(node: &Node) -> Result<Value, Error> {
                 .or_else(|| timestamp(text))
                 .unwrap_or_else(|| text.as_str().into()))
         }
-        (Kind::Scalar { text, .. }, Some("bool")) => boolean(text).ok_or_else(unsupported),
-        (Kind::Scalar { text, .. }, Some("int" | "float")) => number(text).ok_or_else(unsupported),
-        (Kind::Scalar { text, .. }, Some("timestamp")) => timestamp(text).ok_or_else(unsupported),
+        (Kind::Scalar(Scalar { text, .. }), Some("bool")) => boolean(text).ok_or_else(unsupported),
+        (Kind::Scalar(Scalar { text, .. }), Some("int" | "float")) => number(text).ok_or_else(unsupported),
+        (Kind::Scalar(Scalar { text, .. }), Some("timestamp")) => timestamp(text).ok_or_else(unsupported),
         _ => Err(unsupported()),
     }
 }

@@ -16,8 +16,8 @@ use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
 use crate::backup::Manifest;
-use crate::plan::file::{Envelope, FleetEnvelope};
 use crate::plan::model::PLAN_FORMAT;
+use crate::state::plan_file::{Envelope, FleetEnvelope};
 use crate::view::JSON_FORMAT;
 use crate::view::output::Output;
 use crate::view::testing::schema::violation_by;

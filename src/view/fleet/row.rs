@@ -10,15 +10,14 @@ use crate::drift::trouble::Trouble;
 use crate::drift::{Finding, Severity};
 use crate::journal::Ending;
 use crate::plan::fleet::ClusterPlan;
-use crate::plan::model::Plan;
 use crate::session::BackupSummary;
 use crate::session::fleet::waves::Skip;
 use crate::units::ClusterName;
 use crate::view::health::status::members_up;
 use crate::view::plans::plan::{change_summary, version_path};
+use crate::view::prelude::*;
 use crate::view::records::history::{RunState, describe_state};
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::{count, format_duration};
+use crate::view::terminal::words::format_duration;
 
 /// The result for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

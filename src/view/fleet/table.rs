@@ -12,13 +12,11 @@ use crate::drift::sweep::{MissingShard, ShardGap, Shards};
 use crate::drift::trouble::Trouble;
 use crate::plan::fleet::ClusterPlan;
 use crate::units::ClusterName;
-use crate::units::escape::escape;
 use crate::view::Again;
 use crate::view::fleet::{Outcome, Row};
 use crate::view::health::drift::markdown;
-use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, format_duration, grouped};
+use crate::view::prelude::*;
+use crate::view::terminal::words::format_duration;
 
 /// The space between columns.
 const GAP: usize = 2;

@@ -9,21 +9,17 @@ use time::format_description::well_known::Rfc3339;
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
 use crate::drift::{Drift, Finding, Outcome, Severity};
-use crate::units::escape::escape;
 use crate::units::whole_second;
 use crate::view::fleet::{self, Row};
-use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{self, count};
+use crate::view::prelude::*;
+use crate::view::terminal::words;
 
 const LABEL: usize = 10;
 
-#[must_use]
 pub fn drift_json(drift: &Drift) -> Value {
     Output::Drift { count: drift.findings.len(), drift }.to_value()
 }
 
-#[must_use]
 pub fn drift_text(drift: &Drift, style: Style) -> String {
     let mut page = Page::new(style);
     let tone = match (drift.is_none(), drift.count(Severity::Critical)) {
@@ -127,12 +123,11 @@ pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &F
     let title = format!("{}: {} ({})", subject(finding), finding.check.name(), finding.severity.word());
     page.row(2, &[cell(tone, &number.to_string(), 4)], Tone::Strong, &title);
     for (label, text) in [("declared", &finding.declared), ("found", &finding.found), ("fix", &finding.todo)] {
-        page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
+        page.hint(6, cell(Tone::Faint, label, LABEL), text);
     }
 }
 
 /// Renders one scheduled check for a log: a summary line, and one line per finding.
-#[must_use]
 pub fn check_log_text(last: &Last, style: Style) -> String {
     let mut page = Page::new(style);
     let at = last.at.replace_nanosecond(0).unwrap_or(last.at).format(&Rfc3339).unwrap_or_default();
@@ -171,7 +166,6 @@ pub(crate) fn sweep_log_text(rows: &[Row], at: OffsetDateTime, style: Style) -> 
 }
 
 /// Renders a table of declared and observed values, for a pull request or a chat.
-#[must_use]
 pub fn drift_markdown(drift: &Drift) -> String {
     let mut out = format!("### {}\n\n", markdown(&headline(drift)));
     if let Some(run) = &drift.under_way {
@@ -230,13 +224,11 @@ pub(in crate::view) fn markdown(text: &str) -> String {
 }
 
 /// Renders a failed check as a single JUnit test case with an error.
-#[must_use]
 pub fn drift_junit_failed(cluster: &str, why: &str, at: OffsetDateTime) -> String {
     junit(&suite_name(cluster), &[failed_suite(cluster, why, at)])
 }
 
 /// Renders JUnit XML for CI, with a test case for each check and a class for each member.
-#[must_use]
 pub fn drift_junit(drift: &Drift) -> String {
     junit(&suite_name(drift.cluster.as_str()), &[suite(drift)])
 }

@@ -26,7 +26,6 @@ th,td{text-align:left;vertical-align:top;padding:.4rem .6rem;border-bottom:1px s
 footer{color:#888;font-size:.85rem;margin-top:2rem}";
 
 /// Renders the page. `every` is the check interval.
-#[must_use]
 pub fn page_html(last: Option<&Last>, every: Span) -> String {
     let cluster = last.and_then(|last| last.cluster.as_ref()).map_or("", |cluster| cluster.as_str());
     let mut body = String::new();

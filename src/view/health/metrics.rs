@@ -19,7 +19,6 @@ pub enum Looked<'a> {
 }
 
 /// Renders all metrics of one cluster. `took` is the check's duration, and `at` its end time.
-#[must_use]
 pub fn drift_metrics(cluster: &str, outcome: Looked<'_>, took: Duration, at: OffsetDateTime) -> String {
     let mut page = Metrics::default();
     page.write_check(cluster, outcome, took, at);
@@ -52,7 +51,6 @@ pub(crate) fn sweep_service_metrics(last: &LastSweep) -> String {
 
 /// Renders the service's metrics: the last check, and counters since startup. Before the first check there are only the
 /// counters, at 0.
-#[must_use]
 pub fn watch_metrics(last: Option<&Last>) -> String {
     let counts = last.map(|last| last.counts).unwrap_or_default();
     let cluster = last.and_then(|last| last.cluster.as_ref()).map_or("", |cluster| cluster.as_str());

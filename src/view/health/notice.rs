@@ -10,7 +10,6 @@ use crate::view::health::drift::{headline, subject};
 use crate::view::output::{Output, Reachability};
 
 /// Renders a change for a webhook. `text` is a one-line summary, in the field that chat services display.
-#[must_use]
 pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, change: &Change) -> Value {
     let (sight, why) = match &change.sight {
         Sight::AsBefore => (Reachability::AsBefore, None),
@@ -67,7 +66,6 @@ pub enum Alert<'a> {
 
 /// Renders the body of `POST /api/v2/alerts`. Resolved alerts end now. Active ones expire after `holds` unless they are
 /// sent again.
-#[must_use]
 pub fn alerts_json(
     cluster: &str,
     at: OffsetDateTime,

@@ -7,22 +7,17 @@ use crate::drift::Check;
 use crate::drift::status::{MemberStatus, Role, Status};
 use crate::plan::NO_SPACE;
 use crate::units::Bytes;
-use crate::units::escape::escape;
 use crate::units::whole_second;
 use crate::view::health::drift::write_finding;
-use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped};
+use crate::view::prelude::*;
 
 const LABEL: usize = 10;
 
-#[must_use]
 pub fn status_json(status: &Status) -> Value {
     Output::Status { well: status.is_healthy(), status }.to_value()
 }
 
 /// Renders a table with a row for each member, followed by any problems.
-#[must_use]
 pub fn status_text(status: &Status, style: Style) -> String {
     render(status, false, style)
 }

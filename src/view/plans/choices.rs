@@ -3,15 +3,12 @@
 use serde_json::Value;
 
 use crate::plan::rollback::{Choices, PointSet};
-use crate::view::again::Again;
-use crate::view::output::{Output, PointsOption, RestoreOption};
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::grouped;
+use crate::view::output::{PointsOption, RestoreOption};
+use crate::view::prelude::*;
 
 const LABEL: usize = 8;
 
 /// Renders the options with a command for each. `again` adds the flags that the current command was given.
-#[must_use]
 pub fn choices_text(choices: &Choices, again: &dyn Fn(&[&str]) -> Again, style: Style) -> String {
     let mut page = Page::new(style);
     let Choices { cluster, from, to, cluster_version, .. } = choices;
@@ -63,7 +60,7 @@ fn head(page: &mut Page, number: &str, tone: Tone, text: &str) {
 }
 
 fn row(page: &mut Page, label: &str, text: &str) {
-    page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
+    page.hint(6, cell(Tone::Faint, label, LABEL), text);
 }
 
 fn write_points(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
@@ -118,7 +115,6 @@ fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> 
 }
 
 /// The options as JSON.
-#[must_use]
 pub fn choices_json(choices: &Choices) -> Value {
     let (points, missing) = match &choices.points {
         Ok(set) => (Some(PointsOption { set, lost_raft_entries: set.lost, taken_last: set.taken_last() }), &[][..]),
@@ -145,14 +141,12 @@ pub fn choices_json(choices: &Choices) -> Value {
 }
 
 /// Reports that there is nothing to roll back.
-#[must_use]
 pub fn nothing_text(cluster: &str, why: &str, style: Style) -> String {
     let mut page = Page::new(style);
     page.text(0, Tone::Strong, &format!("Nothing to roll back. Cluster {cluster}: {why}."));
     page.finish()
 }
 
-#[must_use]
 pub fn nothing_json(cluster: &str, why: &str) -> Value {
     Output::NothingToRollBack { cluster, why }.to_value()
 }

@@ -2,23 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use crate::observe::settings::{SettingsChange, SettingsKind};
+use crate::facts::settings::{SettingsChange, SettingsKind};
 use crate::plan::model::{
-    Action, CheckOutcome, DefragAction, Foreseen, GoesOn, Kind, MemberAction, Moment, NoReturn, Plan, ReplacementPhase,
-    Role, Rung, Step,
+    CheckOutcome, DefragAction, Foreseen, GoesOn, MemberAction, Moment, NoReturn, ReplacementPhase, Role, Rung, Step,
 };
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Verify;
-use crate::units::escape::escape;
-use crate::units::{MemberName, Span};
+use crate::units::Span;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{
     alone, is_downgrade, last_line, later_title, mixed_versions, step_after_no_return, unresponsive, version_path,
 };
 use crate::view::plans::step::{database_size, diff_tone, member_list, settings_of, subject};
 use crate::view::plans::{certificates, membership};
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped, listed, names, span};
+use crate::view::prelude::*;
+use crate::view::terminal::words::{listed, names, span};
 
 const NUMBER_WIDTH: usize = 4;
 /// Where the text of a step begins.
@@ -28,7 +26,6 @@ const ATTRIBUTE_WIDTH: usize = 9;
 const RIGHT_EDGE: usize = 88;
 
 /// Renders a plan as a short diff.
-#[must_use]
 pub fn plan_text(plan: &Plan, style: Style) -> String {
     let mut page = Page::new(style);
     page.text(0, Tone::Strong, &cluster_line(plan));
@@ -54,7 +51,6 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
 }
 
 /// Renders the plan of a later rung when its turn comes in a multi-version upgrade.
-#[must_use]
 pub fn rung_text(plan: &Plan, style: Style) -> String {
     format!("\n{}", plan_text(plan, style))
 }
@@ -63,12 +59,11 @@ pub fn rung_text(plan: &Plan, style: Style) -> String {
 fn cluster_line(plan: &Plan) -> String {
     let summary = &plan.summary;
     let members = count(summary.members, "member", "members");
-    if plan.kind == Kind::Create {
+    if plan.kind.creates_cluster() {
         return format!("Cluster {}: new, {members}", plan.cluster);
     }
     let down = unresponsive(plan);
-    let listed_members =
-        if matches!(plan.kind, Kind::Membership | Kind::Recover) { summary.members } else { plan.basis.members.len() };
+    let listed_members = if plan.kind.changes_members() { summary.members } else { plan.basis.members.len() };
     let up = listed_members.saturating_sub(down.len());
     let checked = plan
         .checks
@@ -115,7 +110,7 @@ fn write_changes(page: &mut Page, plan: &Plan) {
         let text = if marker == "~" { format!("{name} (replaced)") } else { name.to_string() };
         write_attribute(page, 2, marker, "member", &text);
     }
-    if plan.kind == Kind::Create {
+    if plan.kind.creates_cluster() {
         write_attribute(page, 2, "+", "version", &plan.summary.to.to_string());
     } else if path.len() > 1 {
         write_attribute(page, 2, "~", "version", &path.join(" -> "));
@@ -391,7 +386,7 @@ fn describe_member(plan: &Plan, action: &MemberAction) -> String {
         format!("upgrade {member}")
     } else if action.from == action.to {
         format!("restart {member}")
-    } else if plan.kind == Kind::Downgrade {
+    } else if plan.kind.downgrades() {
         format!("downgrade {member}")
     } else {
         format!("roll back {member}")

@@ -2,15 +2,14 @@
 //!
 //! The graph is built as data and then written as Mermaid or DOT. `mermaid_label` and `dot_label` escape all text.
 
-use crate::plan::model::{Gate, NoReturn, Plan, Rung, Step, Undo};
-use crate::units::escape::escape;
+use crate::plan::model::{Gate, NoReturn, Rung, Step, Undo};
 use crate::view::plans::phrases::{gate, undo, verb};
 use crate::view::plans::plan::{
     FORECAST_NOTE, alone, last_line, later_title, no_return_rows, no_return_title, rung_title, step_after_no_return,
     title, what_completes,
 };
 use crate::view::plans::step::{headline, subject};
-use crate::view::terminal::words::count;
+use crate::view::prelude::*;
 
 /// Labels are wrapped at this width.
 const LABEL_COLUMNS: usize = 60;
@@ -37,7 +36,6 @@ enum Detail {
 }
 
 /// Renders a plan as a graph. Labels are shortened if it exceeds Mermaid's size limit.
-#[must_use]
 pub fn plan_graph(plan: &Plan, kind: GraphKind) -> String {
     match kind {
         GraphKind::Mermaid => {

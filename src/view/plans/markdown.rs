@@ -30,7 +30,6 @@ enum Detail {
 }
 
 /// Renders a plan. If it exceeds GitHub's size limit, later rungs are shortened and the text says so.
-#[must_use]
 pub fn plan_markdown(plan: &Plan) -> String {
     let all = render(plan, Detail::All);
     let shorter = [Detail::WithoutStepDetails, Detail::Steps].into_iter().map(|detail| render(plan, detail));

@@ -1,6 +1,6 @@
 //! The texts for adding, removing and replacing members.
 
-use crate::observe::settings::SettingsChange;
+use crate::facts::settings::SettingsChange;
 use crate::plan::model::{Joining, MembershipAction, MembershipChange, MembershipOperation, Plan, Retirement};
 use crate::units::MemberName;
 use crate::view::plans::phrases::joined;

@@ -1,16 +1,14 @@
 //! The detailed view of a plan (`-verbose`), and the texts that all views of a plan share.
 
-use crate::plan::model::{
-    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Plan, Rung, StepId, Summary,
-};
+use crate::plan::model::{CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Rung, Summary};
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
 use crate::view::plans::membership;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
 use crate::view::plans::step::StepWriter;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped, listed, span};
+use crate::view::prelude::*;
+use crate::view::terminal::words::{listed, span};
 
 /// Width of the labels of the sections that follow the steps.
 const SECTION_WIDTH: usize = 12;
@@ -35,9 +33,8 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
 }
 
 /// The one-line summary of a plan. It ends the plan, and `apply` of a saved plan begins with it.
-#[must_use]
 pub fn last_line(plan: &Plan) -> String {
-    if plan.kind == Kind::Destroy {
+    if plan.kind.ends_cluster() {
         return match plan.members_changed() {
             0 => format!("No changes. No member of cluster {} is on its hosts.", plan.cluster),
             all => {
@@ -87,7 +84,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         }),
         _ => 0,
     };
-    let downgrades = plan.kind == Kind::Downgrade;
+    let downgrades = plan.kind.downgrades();
     let started_down = changes(|action| action.only_starts() && action.from > action.to);
     let started_down = if downgrades { started_down } else { 0 };
     let parts: Vec<String> = [
@@ -95,7 +92,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         (tally(super::certificates::renewed), "to get new certificates"),
         (created, "to create"),
         (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
-        (replaced, if plan.kind == Kind::Restore { "to restore, all at once" } else { "to roll back, all at once" }),
+        (replaced, if plan.kind.restores() { "to restore, all at once" } else { "to roll back, all at once" }),
         (
             if replaced > 0 {
                 0
@@ -116,7 +113,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
     let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
-    let what = if matches!(plan.kind, Kind::Membership | Kind::Recover) { membership::totals(plan) } else { what };
+    let what = if plan.kind.changes_members() { membership::totals(plan) } else { what };
     if plan.later.is_empty() {
         return format!("{what}. About {}.", span(plan.summary.estimate));
     }

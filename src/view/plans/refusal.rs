@@ -3,14 +3,12 @@
 use crate::plan::model::Refusal;
 use crate::view::plans::merge::{Merged, group_by, merge};
 use crate::view::plans::step::diff_tone;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::count;
+use crate::view::prelude::*;
 
 /// The rule that refuses a stale saved plan.
 pub(in crate::view) const STALE: &str = "saved-plan-holds";
 
 /// Renders why there is no plan: one finding for each cause, however many members it affects.
-#[must_use]
 pub fn refusals_text(cluster: &str, refusals: &[Refusal], style: Style) -> String {
     let mut sorted: Vec<&Refusal> = refusals.iter().collect();
     sorted.sort();
@@ -79,11 +77,11 @@ fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
 /// Members are named only where their texts differ.
 fn write_merged(page: &mut Page, tone: Tone, label: &str, texts: &[Merged<'_>]) {
     match texts {
-        [only] => page.hanging(2, tone, label, &only.text),
+        [only] => page.hint(2, cell(tone, label, 0), &only.text),
         _ => {
             for (index, text) in texts.iter().enumerate() {
                 let label = cell(tone, if index == 0 { label } else { "" }, label.len() + 1);
-                page.row(2, &[label], Tone::Plain, &text.with_members());
+                page.hint(2, label, &text.with_members());
             }
         }
     }
@@ -94,7 +92,6 @@ fn write_details(page: &mut Page, rule: &str) {
 }
 
 /// A line that points to `explain` for the first of the rules. Empty if there is no rule.
-#[must_use]
 pub fn more_about<'a>(rules: impl IntoIterator<Item = &'a str>, style: Style) -> String {
     let mut rules = rules.into_iter();
     let Some(first) = rules.next() else { return String::new() };
@@ -105,7 +102,6 @@ pub fn more_about<'a>(rules: impl IntoIterator<Item = &'a str>, style: Style) ->
 }
 
 /// Renders the refusal of a saved plan that no longer matches the cluster. `replan` is the command for a new plan.
-#[must_use]
 pub fn stale_text(differences: &[String], replan: &str, style: Style) -> String {
     let mut page = Page::new(style);
     let headline = format!("the cluster has changed since the plan was saved, so it was not applied ({STALE})");
@@ -116,18 +112,16 @@ pub fn stale_text(differences: &[String], replan: &str, style: Style) -> String 
     }
     page.blank();
     write_details(&mut page, STALE);
-    page.hanging(2, Tone::Strong, "Fix:", &format!("make a new plan with {replan}"));
+    page.hint(2, cell(Tone::Strong, "Fix:", 0), &format!("make a new plan with {replan}"));
     page.finish()
 }
 
 /// Renders an error that has a rule which `explain` knows.
-#[must_use]
 pub fn ruled_error_text(message: &str, todo: &[String], rule: &str, style: Style) -> String {
     render_error(message, todo, Some(rule), style)
 }
 
 /// Renders an error and its fixes.
-#[must_use]
 pub fn error_text(message: &str, todo: &[String], style: Style) -> String {
     render_error(message, todo, None, style)
 }
@@ -146,7 +140,7 @@ fn render_error(message: &str, fixes: &[String], rule: Option<&str>, style: Styl
         write_details(&mut page, rule);
     }
     for fix in fixes {
-        page.hanging(2, Tone::Strong, "Fix:", fix);
+        page.hint(2, cell(Tone::Strong, "Fix:", 0), fix);
     }
     page.finish()
 }

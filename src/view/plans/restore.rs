@@ -1,12 +1,10 @@
 //! Describes the backup that a plan restores.
 
 use crate::knowledge::RestoreMeans;
-use crate::plan::model::{Plan, Proof, RestoreAction, RestoreMember, RestoreSource};
-use crate::units::MemberName;
+use crate::plan::model::{Proof, RestoreAction, RestoreMember, RestoreSource};
 use crate::view::plans::phrases::joined;
 use crate::view::plans::step::RUN_ID_PLACEHOLDER;
-use crate::view::terminal::page::{Page, Tone, cell};
-use crate::view::terminal::words::{count, grouped};
+use crate::view::prelude::*;
 
 const LABEL: usize = 10;
 

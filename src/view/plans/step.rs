@@ -2,19 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::settings::SettingsChange;
+use crate::facts::settings::SettingsChange;
 use crate::plan::model::{
-    Action, BackupAction, CreateAction, DefragAction, FIRST_KEY, Kind, MemberAction, MemberReplacement, Moment,
-    Operation, Plan, ReleasePin, ReplaceAction, Replacement, ReplacementPhase, Role, Step, StepId, Undo,
+    BackupAction, CreateAction, DefragAction, FIRST_KEY, MemberAction, MemberReplacement, Moment, Operation,
+    ReleasePin, ReplaceAction, Replacement, ReplacementPhase, Role, Step, Undo,
 };
 use crate::spec::model::Verify;
-use crate::units::escape::escape;
-use crate::units::{MemberName, Version};
 use crate::view::plans::membership;
 use crate::view::plans::phrases::{gates, joined, operation, undo, verb};
 use crate::view::plans::restore::{expected, staging_rows};
-use crate::view::terminal::page::{Page, Tone, cell};
-use crate::view::terminal::words::{self, grouped, names, span};
+use crate::view::prelude::*;
+use crate::view::terminal::words::{self, names, span};
 
 /// The column of a step's number.
 const INDENT: usize = 2;
@@ -137,10 +135,10 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
         Action::Defragment(action) => format!("{}: {}", action.member, database_size(action)),
         Action::Certificates(action) => super::certificates::describe(plan, action),
         Action::DisarmNoSpace { .. } => "all members: disarm NOSPACE, if each is below its quota".to_owned(),
-        Action::Preflight { version, members } if plan.kind == Kind::Rollback => {
+        Action::Preflight { version, members } if plan.kind.rolls_back() => {
             format!("{}: check each member's options with the saved etcd {version} binary", member_list(plan, members))
         }
-        Action::Prepare { members } if plan.kind == Kind::Rollback => {
+        Action::Prepare { members } if plan.kind.rolls_back() => {
             format!("{}: verify the saved binary and stage it next to the running one", member_list(plan, members))
         }
         Action::Member(member) if plan.replacement().is_some() => {
@@ -158,7 +156,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
         Action::Prepare { members } if plan.declared.runtime.uses_images() => {
             format!("{}: record the current image, and check that the host has both", member_list(plan, members))
         }
-        Action::Prepare { members } if plan.kind == Kind::Downgrade => {
+        Action::Prepare { members } if plan.kind.downgrades() => {
             format!("{}: save the running binary and stage {} next to it", member_list(plan, members), plan.summary.to)
         }
         Action::Prepare { members } => {

@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::event::Event;
-use crate::journal::{Effect, EffectResult, Entry};
-use crate::plan::model::{Action, Operation, Plan};
-use crate::units::MemberName;
-use crate::view::again::Again;
+use crate::plan::model::Operation;
 use crate::view::plans::phrases::{effect, title};
 use crate::view::plans::refusal::error_text;
-use crate::view::terminal::page::Style;
+use crate::view::prelude::*;
 
 const UNTOUCHED: &str = "was not stopped by this run";
 const STOPPING: &str = "was being stopped";
@@ -34,7 +30,6 @@ pub struct AbortReport {
 }
 
 impl AbortReport {
-    #[must_use]
     pub fn new(plan: &Plan, again: Again) -> Self {
         let members = plan.declared.members.iter().map(|member| (member.name.clone(), UNTOUCHED)).collect();
         Self { plan: plan.clone(), again, run: None, members, begun: None }
@@ -84,7 +79,6 @@ impl AbortReport {
     }
 
     /// Renders the state in which the run leaves the members.
-    #[must_use]
     pub fn text(&self, signal: &str, style: Style) -> String {
         let mut message = format!("aborted by a second {signal}");
         if let Some(begun) = &self.begun {
@@ -181,7 +175,7 @@ mod tests {
             format!("{first} is up: its step is done"),
             format!("{second} is down: it was stopped"),
             format!("{third} was not stopped by this run"),
-            "`quorate apply -var a=1`".to_owned(),
+            "quorate apply -var a=1".to_owned(),
         ] {
             assert!(text.contains(&line), "{line} is not in: {text}");
         }

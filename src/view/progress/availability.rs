@@ -4,14 +4,12 @@ use std::time::Duration;
 
 use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::MemberStrip;
-use crate::plan::model::{Plan, StepId};
 use crate::spec::model::Probe;
-use crate::units::escape::escape;
-use crate::units::{MemberName, Span};
+use crate::units::Span;
+use crate::view::prelude::*;
 use crate::view::progress::members::{Activity, MemberState};
-use crate::view::progress::summary::RunSummary;
-use crate::view::terminal::page::{Style, Tone, paint};
-use crate::view::terminal::words::{format_duration, grouped, milliseconds, span};
+use crate::view::terminal::page::paint;
+use crate::view::terminal::words::{format_duration, milliseconds, span};
 
 /// Shorter stalls are not reported while the run is in progress.
 const MIN_STALL_MS: u64 = 1000;

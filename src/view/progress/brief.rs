@@ -2,13 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::event::Event;
-use crate::journal::{Effect, EffectResult, Entry};
-use crate::plan::model::{Plan, StepId};
 use crate::view::plans::diff::describe;
+use crate::view::prelude::*;
 use crate::view::progress::narrate::ProgressLine;
-use crate::view::progress::summary::RunSummary;
-use crate::view::terminal::page::Tone;
 use crate::view::terminal::words::milliseconds;
 
 pub(super) struct Brief {

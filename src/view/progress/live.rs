@@ -8,15 +8,14 @@ use std::time::{Duration, Instant};
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::execute::event::MemberStrip;
-use crate::units::MemberName;
-use crate::units::escape::escape;
+use crate::view::prelude::*;
 use crate::view::progress::availability::{CompletedRungs, Expected, member_line, short_name, time_line};
 use crate::view::progress::members::MemberState;
 use crate::view::progress::narrate::{ActivityId, ProgressLine};
 use crate::view::terminal::area::{Area, Size};
 use crate::view::terminal::canvas::{BAR, Canvas};
 use crate::view::terminal::output::Output;
-use crate::view::terminal::page::{NARROWEST, Style, WIDEST, paint};
+use crate::view::terminal::page::{NARROWEST, WIDEST, paint};
 
 /// The redraw interval: short enough to look alive, and cheap over a slow link.
 const REDRAW: Duration = Duration::from_millis(125);

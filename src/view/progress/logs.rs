@@ -4,10 +4,8 @@ use std::cmp::Reverse;
 
 use crate::execute::event::{KnownCause, UnexpectedLines};
 use crate::knowledge::LogLevel;
-use crate::units::MemberName;
+use crate::view::prelude::*;
 use crate::view::progress::summary::{LABEL, row};
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped};
 
 /// The default summary shows at most this many messages.
 const MAX_MESSAGES: usize = 3;
@@ -30,7 +28,6 @@ pub(super) fn unexpected_count(number: u64) -> String {
 }
 
 /// Renders the unexpected log lines of a task that has no summary. Empty if there were none.
-#[must_use]
 pub fn unexpected_text(logs: &[UnexpectedLines], style: Style) -> String {
     let mut page = Page::new(style);
     write_lines(&mut page, logs);

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::event::Event;
-use crate::journal::{Effect, EffectResult, Entry};
-use crate::plan::model::{Action, Operation, Plan, StepId};
-use crate::units::{MemberName, Version};
+use crate::plan::model::Operation;
 use crate::view::plans::phrases::effect_name;
+use crate::view::prelude::*;
 use crate::view::progress::abort_report::touched;
 
 /// What is shown beside a member's name.

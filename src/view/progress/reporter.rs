@@ -7,23 +7,20 @@ use std::time::{Duration, Instant};
 
 use time::OffsetDateTime;
 
-use crate::execute::event::Event;
-use crate::journal::{Ending, Entry, Line};
-use crate::plan::model::Plan;
+use crate::journal::Ending;
 use crate::units::ClusterName;
-use crate::units::escape::escape;
-use crate::view::again::Again;
 use crate::view::json::json_line;
 use crate::view::output;
+use crate::view::prelude::*;
 use crate::view::progress::availability::{CompletedRungs, Expected, answers_sentence};
 use crate::view::progress::brief::Brief;
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
 use crate::view::progress::narrate::{ActivityId, Narrator, Pace, ProgressLine};
-use crate::view::progress::summary::{RunSummary, render_summary};
+use crate::view::progress::summary::render_summary;
 use crate::view::records::history::{RunState, describe_state};
 use crate::view::terminal::output::Output;
-use crate::view::terminal::page::{Style, paint};
+use crate::view::terminal::page::paint;
 
 /// Shorter waits get no line.
 const MIN_WAIT: Duration = Duration::from_secs(1);
@@ -54,7 +51,6 @@ pub struct Clock {
 }
 
 impl Clock {
-    #[must_use]
     pub fn system() -> Self {
         let start = Instant::now();
         Self { now: Box::new(OffsetDateTime::now_utc), elapsed: Box::new(move || start.elapsed()) }
@@ -117,7 +113,6 @@ impl LastReport {
 
 impl Reporter {
     /// `plan` is `None` for a single task such as `backup`.
-    #[must_use]
     pub fn new(
         plan: Option<(&Plan, Again)>,
         progress_format: ProgressFormat,
@@ -159,12 +154,6 @@ impl Reporter {
         if let Sink::Live(live) = &self.inner().sink {
             live.set_completed_rungs(completed);
         }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `set_completed_rungs`"]
-    pub fn goes_on_after(&self, completed: CompletedRungs) {
-        self.set_completed_rungs(completed);
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {

@@ -7,17 +7,15 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::execute::availability::{Answers, Measured};
-use crate::execute::event::{Event, UnexpectedLines};
-use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
-use crate::plan::model::{Action, Kind, Plan, StepId};
-use crate::units::{Bytes, MemberName, RaftIndex, Revision, Version};
-use crate::view::again::Again;
-use crate::view::output::Output;
+use crate::execute::event::UnexpectedLines;
+use crate::journal::{Detail, Ending};
+use crate::plan::model::Kind;
+use crate::units::{Bytes, RaftIndex, Revision};
 use crate::view::plans::phrases::{effect, effect_name, title};
+use crate::view::prelude::*;
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::logs;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{checks, count, format_duration, grouped, listed, milliseconds};
+use crate::view::terminal::words::{checks, format_duration, listed, milliseconds};
 
 /// A run that has ended or is in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -136,14 +134,14 @@ impl RunSummary {
             availability: None,
             took_ms: 0,
             ending: None,
-            only_starts: plan.kind == Kind::Upgrade
+            only_starts: plan.kind.upgrades()
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
             still_declared: Some(plan.declared.version.clone())
-                .filter(|_| matches!(plan.kind, Kind::Upgrade | Kind::Rollback) && plan.later.is_empty())
+                .filter(|_| (plan.kind.upgrades() || plan.kind.rolls_back()) && plan.later.is_empty())
                 .filter(|declared| *declared != plan.summary.to),
             not_back: left_on_newer_minor(plan),
             again,
@@ -173,7 +171,6 @@ impl RunSummary {
         self.took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
     }
 
-    #[must_use]
     pub fn json(&self) -> Value {
         Output::Summary { summary: self }.to_value()
     }
@@ -257,7 +254,6 @@ impl RunSummary {
 pub(super) const LABEL: usize = 10;
 
 /// Renders what a run leaves behind, and ends with its outcome and what to do next.
-#[must_use]
 pub fn summary_text(summary: &RunSummary, style: Style) -> String {
     render_summary(summary, false, None, style)
 }
@@ -313,7 +309,7 @@ fn write_overview(page: &mut Page, summary: &RunSummary) {
 }
 
 fn left_on_newer_minor(plan: &Plan) -> Vec<MemberName> {
-    if plan.kind != Kind::Rollback || plan.readding().is_none() {
+    if !plan.kind.rolls_back() || plan.readding().is_none() {
         return Vec::new();
     }
     let has_step = |name: &MemberName| {
@@ -325,7 +321,7 @@ fn left_on_newer_minor(plan: &Plan) -> Vec<MemberName> {
 }
 
 pub(in crate::view) fn row(page: &mut Page, label: &str, text: &str) {
-    page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
+    page.hint(2, cell(Tone::Faint, label, LABEL), text);
 }
 
 /// The outcome of the run in one sentence.
@@ -444,7 +440,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
         Some(Ending::Interrupted { .. }) => {
             let again = summary.again.inline();
             row(page, "continue", &format!("run {again} to finish from the cluster's current state"));
-            if summary.kind == Kind::Upgrade {
+            if summary.kind.upgrades() {
                 row(page, "roll back", &rollback_hint(summary));
             }
         }
@@ -458,7 +454,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
                 row(page, if index == 0 { "fix" } else { "" }, &format!("{}. {what}", index + 1));
             }
         }
-        Some(Ending::Succeeded) if summary.kind == Kind::Destroy => {
+        Some(Ending::Succeeded) if summary.kind.ends_cluster() => {
             let run = summary.run.as_deref().unwrap_or("RUN");
             row(page, "kept", &format!("each member's files on its host, as PATH.quorate-replaced-{run}"));
             for backup in &summary.backups {
@@ -475,7 +471,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
                     let left = listed(&summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
                     row(page, "continue", &format!("run {rollback} to roll back {left} too"));
                 }
-                Some(declared) if summary.kind == Kind::Rollback => {
+                Some(declared) if summary.kind.rolls_back() => {
                     let to = &summary.to;
                     row(
                         page,

@@ -5,7 +5,6 @@ use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{checks, count, grouped};
 
 /// Renders each backup with its location and verification results.
-#[must_use]
 pub fn backups_text(backups: &[BackupSummary], style: Style) -> String {
     let mut page = Page::new(style);
     for backup in backups {

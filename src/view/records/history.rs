@@ -7,17 +7,15 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::execute::event::{Event, UnexpectedLines};
-use crate::journal::{Ending, Entry, Line, stop_signal};
-use crate::plan::model::{Kind, Plan};
+use crate::execute::event::UnexpectedLines;
+use crate::journal::{Ending, stop_signal};
+use crate::plan::model::Kind;
 use crate::units::whole_second;
-use crate::view::again::Again;
-use crate::view::output::Output;
 use crate::view::plans::phrases::{effect, effect_name};
+use crate::view::prelude::*;
 use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
-use crate::view::progress::summary::{RunSummary, row, write_availability, write_kept, write_steps, write_summary};
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, milliseconds};
+use crate::view::progress::summary::{row, write_availability, write_kept, write_steps, write_summary};
+use crate::view::terminal::words::milliseconds;
 
 /// A summary of one run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -70,15 +68,10 @@ impl RunRecord {
     pub(in crate::view) fn describe_outcome(&self) -> (Tone, String) {
         let (tone, mut how) = describe_state(&self.state);
         if matches!(self.state, RunState::Died { .. }) {
-            how.push_str(match self.kind {
-                Some(Kind::Restart) => "; run `quorate restart` to continue",
-                Some(Kind::Defrag) => "; run `quorate defrag` to continue",
-                Some(Kind::Destroy) => "; run `quorate destroy` to continue",
-                Some(Kind::Recover) => "; run `quorate recover` to continue",
-                Some(Kind::Rollback) => "; run `quorate rollback` to continue",
-                Some(Kind::Restore) => "; run `quorate restore` to continue",
-                _ => "; run `quorate plan` to see the remaining work",
-            });
+            match self.kind.filter(|kind| !kind.only_reads()).map(Kind::command) {
+                None | Some("apply") => how.push_str("; run `quorate plan` to see the remaining work"),
+                Some(command) => how.push_str(&format!("; run `quorate {command}` to continue")),
+            }
         }
         match &self.again {
             Some(again) => (tone, again.complete_hint(&how)),
@@ -86,7 +79,6 @@ impl RunRecord {
         }
     }
 
-    #[must_use]
     pub fn new(id: &str, plan: Option<&Plan>, lines: &[Line], is_under_way: bool) -> Self {
         let (first, last) = (lines.first().map(|line| line.at.clone()), lines.last().map(|line| line.at.clone()));
         let mut record = Self {
@@ -109,7 +101,6 @@ impl RunRecord {
         record
     }
 
-    #[must_use]
     pub fn unreadable(id: &str, reason: &str) -> Self {
         Self {
             id: id.to_owned(),
@@ -135,16 +126,12 @@ impl RunRecord {
     /// Returns whether this run completed what an earlier run of the same cluster left unfinished.
     fn finished(&self, earlier: &Self) -> bool {
         let same_target = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
-        if self.kind == Some(Kind::Destroy) || earlier.kind == Some(Kind::Destroy) {
+        if [self.kind, earlier.kind].into_iter().flatten().any(Kind::ends_cluster) {
             let is_same = self.cluster == earlier.cluster && self.kind == earlier.kind;
             return is_same && self.has_succeeded() && !earlier.has_succeeded();
         }
-        let changes = |run: &Self| {
-            run.kind
-                .is_some_and(|kind| !matches!(kind, Kind::Backup | Kind::Restart | Kind::Defrag | Kind::Certificates))
-        };
-        let is_repeat =
-            self.kind == earlier.kind && matches!(self.kind, Some(Kind::Restart | Kind::Defrag | Kind::Certificates));
+        let changes = |run: &Self| run.kind.is_some_and(|kind| !kind.only_reads() && !kind.is_maintenance());
+        let is_repeat = self.kind == earlier.kind && self.kind.is_some_and(Kind::is_maintenance);
         same_target
             && (is_repeat || changes(self) && changes(earlier))
             && self.has_succeeded()
@@ -228,7 +215,6 @@ pub(in crate::view) fn describe_state(state: &RunState) -> (Tone, String) {
 }
 
 /// Renders a list of runs, oldest first.
-#[must_use]
 pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
     let mut page = Page::new(style);
     for (place, run) in runs.iter().enumerate() {
@@ -265,14 +251,12 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
     page.finish()
 }
 
-#[must_use]
 pub fn runs_json(runs: &[RunRecord]) -> Value {
     Output::Runs { count: runs.len(), runs }.to_value()
 }
 
 /// Renders one run step by step. `journal` has its lines and whether the last one was truncated. `unexpected` has the
 /// members' unexpected log lines, if they were recorded.
-#[must_use]
 pub fn history_text(
     record: &RunRecord,
     plan: Option<&Plan>,
@@ -309,7 +293,6 @@ pub fn history_text(
     page.finish()
 }
 
-#[must_use]
 pub fn history_json(
     record: &RunRecord,
     plan: Option<&Plan>,

@@ -24,7 +24,6 @@ pub struct KeptBackup {
     pub needed: Option<String>,
 }
 
-#[must_use]
 pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style) -> String {
     let mut page = Page::new(style);
     for kept in backups {
@@ -41,7 +40,6 @@ pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style)
     page.finish()
 }
 
-#[must_use]
 pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
     let broken: Vec<String> = observed(broken).collect();
     Output::Backups { count: backups.len(), backups, broken }.to_value()
@@ -65,7 +63,6 @@ pub struct Verified {
     pub decrypted: Option<bool>,
 }
 
-#[must_use]
 pub fn verified_text(verified: &[Verified], style: Style) -> String {
     let mut page = Page::new(style);
     for one in verified {
@@ -98,7 +95,6 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
     page.finish()
 }
 
-#[must_use]
 pub fn verified_json(verified: &[Verified]) -> Value {
     let bad = verified.iter().filter(|one| one.problem.is_some()).count();
     Output::BackupVerify { count: verified.len(), bad, backups: verified }.to_value()
@@ -113,7 +109,6 @@ pub struct PruneReport {
     pub kept: Vec<KeptBackup>,
 }
 
-#[must_use]
 pub fn prune_text(report: &PruneReport, style: Style) -> String {
     let mut page = Page::new(style);
     let line = |page: &mut Page, tone, word: &str, backup: &BackupSummary, why: &str| {
@@ -137,7 +132,6 @@ pub fn prune_text(report: &PruneReport, style: Style) -> String {
     page.finish()
 }
 
-#[must_use]
 pub fn prune_json(report: &PruneReport) -> Value {
     Output::BackupPrune { prune: report }.to_value()
 }
@@ -170,7 +164,6 @@ pub struct CleanReport {
 }
 
 /// Renders the leftovers before anything is removed.
-#[must_use]
 pub fn clean_text(report: &CleanReport, style: Style) -> String {
     let mut page = Page::new(style);
     let mut place = "";
@@ -204,7 +197,6 @@ pub fn clean_text(report: &CleanReport, style: Style) -> String {
 }
 
 /// Renders the result of the removal.
-#[must_use]
 pub fn clean_done_text(report: &CleanReport, style: Style) -> String {
     let mut page = Page::new(style);
     for why in &report.failed {
@@ -215,13 +207,11 @@ pub fn clean_done_text(report: &CleanReport, style: Style) -> String {
     page.finish()
 }
 
-#[must_use]
 pub fn clean_json(report: &CleanReport) -> Value {
     Output::Clean { clean: report }.to_value()
 }
 
 /// Renders the note shown when taking over the lock of a holder that died.
-#[must_use]
 pub fn stale_lock_text(holder: &Holder, style: Style) -> String {
     let mut page = Page::new(style);
     let Holder { who, controller, command, pid, since, .. } = holder;
@@ -235,7 +225,6 @@ pub fn stale_lock_text(holder: &Holder, style: Style) -> String {
 }
 
 /// Renders the note shown when another run is changing the cluster.
-#[must_use]
 pub fn active_run_text(run: &str, style: Style) -> String {
     let mut page = Page::new(style);
     let text = format!("run {run} is in progress, so the cluster may be in an intermediate state");
@@ -244,7 +233,6 @@ pub fn active_run_text(run: &str, style: Style) -> String {
 }
 
 /// Renders the lock state that `unlock` found.
-#[must_use]
 pub fn unlock_text(status: &LockSeen, now: OffsetDateTime, style: Style) -> String {
     let mut page = Page::new(style);
     match status {
@@ -269,7 +257,6 @@ fn write_holder(page: &mut Page, holder: &Holder, now: OffsetDateTime) {
     }
 }
 
-#[must_use]
 pub fn unlock_json(status: &LockSeen, unlocked: bool) -> Value {
     let (state, holder) = match status {
         LockSeen::Free => (LockState::Free, None),

@@ -5,9 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::session::Migrated;
-use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::count;
+use crate::view::prelude::*;
 
 pub(crate) fn migrated_text(from: &Path, to: &Path, clusters: &[Migrated], style: Style) -> String {
     let mut page = Page::new(style);

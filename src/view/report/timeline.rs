@@ -9,11 +9,10 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::journal::{EffectResult, Entry, GateStage, Line};
-use crate::plan::model::{Plan, StepId};
-use crate::units::MemberName;
+use crate::journal::GateStage;
 use crate::view::plans::phrases::{effect_name, title};
 use crate::view::plans::step::subject;
+use crate::view::prelude::*;
 use crate::view::terminal::words::milliseconds;
 
 /// The minimum width of a bar, in percent. A narrower one would be invisible.

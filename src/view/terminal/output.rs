@@ -24,7 +24,6 @@ enum Sink {
 impl Output {
     /// Bypasses the standard library's line buffering, which would split a frame at its last newline and draw it in two
     /// parts.
-    #[must_use]
     pub fn stdout() -> Self {
         match std::io::stdout().as_fd().try_clone_to_owned() {
             Ok(stdout) => Self::to(File::from(stdout)),
@@ -32,12 +31,10 @@ impl Output {
         }
     }
 
-    #[must_use]
     pub fn stderr() -> Self {
         Self::to(std::io::stderr())
     }
 
-    #[must_use]
     pub fn to(sink: impl Write + Send + 'static) -> Self {
         Self { sink: Arc::new(Mutex::new(Sink::Open(Box::new(sink)))) }
     }
@@ -54,13 +51,11 @@ impl Output {
     }
 
     /// Returns whether a write has failed.
-    #[must_use]
     pub fn is_closed(&self) -> bool {
         matches!(&*self.sink.lock().unwrap_or_else(PoisonError::into_inner), Sink::Closed(_))
     }
 
     /// Returns the error that truncated the output. A closed pipe does not count, because the reader wanted no more.
-    #[must_use]
     pub fn failure(&self) -> Option<String> {
         match &*self.sink.lock().unwrap_or_else(PoisonError::into_inner) {
             Sink::Closed(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Some(error.to_string()),
@@ -86,7 +81,6 @@ pub enum Kind {
 
 impl Terminal {
     /// Detects the capabilities of standard output.
-    #[must_use]
     pub fn of_stdout(wanted: Option<Color>) -> Self {
         let columns = console::Term::stdout().size_checked().map(|(_, columns)| usize::from(columns));
         let columns = columns.filter(|_| std::io::stdout().is_terminal());
@@ -94,7 +88,6 @@ impl Terminal {
     }
 
     /// Detects the capabilities of standard error.
-    #[must_use]
     pub fn of_stderr(wanted: Option<Color>) -> Self {
         let columns = console::Term::stderr().size_checked().map(|(_, columns)| usize::from(columns));
         let columns = columns.filter(|_| std::io::stderr().is_terminal());
@@ -102,7 +95,6 @@ impl Terminal {
     }
 
     /// Returns the code that erases any live lines below the cursor, to be written before other text.
-    #[must_use]
     pub fn without_live_lines(&self) -> &'static str {
         match self.kind {
             Kind::Live => ERASE_BELOW,

@@ -3,6 +3,7 @@
 use console::measure_text_width;
 
 use crate::units::escape::{escape, escape_lines};
+use crate::view::suggested::{self, Line};
 
 /// The minimum layout width. A narrower terminal wraps the lines itself.
 pub const NARROWEST: usize = 40;
@@ -30,7 +31,6 @@ pub enum Color {
 
 impl Style {
     /// Returns a style without color.
-    #[must_use]
     pub const fn plain(width: usize) -> Self {
         Self { width, color: Color::Off }
     }
@@ -39,12 +39,6 @@ impl Style {
     #[must_use]
     pub const fn unwrapped(self) -> Self {
         Self { width: usize::MAX, color: self.color }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `unwrapped`"]
-    pub const fn in_whole_lines(self) -> Self {
-        self.unwrapped()
     }
 
     fn columns(self) -> usize {
@@ -79,7 +73,6 @@ impl Tone {
 }
 
 /// Colors text that is already escaped and wrapped.
-#[must_use]
 pub fn paint(color: Color, tone: Tone, text: &str) -> String {
     match (color, tone.code()) {
         (Color::On, Some(code)) if !text.trim().is_empty() => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
@@ -107,12 +100,10 @@ pub struct Page {
 }
 
 impl Page {
-    #[must_use]
     pub fn new(style: Style) -> Self {
         Self { style, out: String::new() }
     }
 
-    #[must_use]
     pub fn finish(self) -> String {
         self.out
     }
@@ -182,6 +173,22 @@ impl Page {
                 self.push_line(&format!("{margin}{head}{painted}"));
             } else {
                 self.push_line(&format!("{}{painted}", " ".repeat(hang)));
+            }
+        }
+    }
+
+    /// Like [`Self::row`], for a hint. Each command that it suggests gets its own line, so that it can be copied whole.
+    pub(in crate::view) fn hint(&mut self, indent: usize, label: Cell<'_>, hint: &str) {
+        let width = label.columns.max(measure_text_width(label.text) + 1);
+        let mut label = Some(label);
+        for line in suggested::lines(hint) {
+            match (line, label.take()) {
+                (Line::Prose(text), Some(label)) => self.row(indent, &[label], Tone::Plain, &text),
+                (Line::Prose(text), None) => self.text(indent + width, Tone::Plain, &text),
+                (Line::Command(command), Some(label)) => {
+                    self.line(indent, &[Cell { columns: width, ..label }, cell(Tone::Strong, &command, 0)]);
+                }
+                (Line::Command(command), None) => self.line(indent + width + 2, &[cell(Tone::Strong, &command, 0)]),
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::inventory::ListedMembers;
+use crate::facts::inventory::ListedMembers;
 use crate::plan::model::*;
 use crate::plan::testing::*;
 use crate::runtime::CreateSpec;

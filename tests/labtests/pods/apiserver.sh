@@ -53,8 +53,8 @@ import_lab kubeadm
 apiserver_pid=$(on_host h1 pgrep -x kube-apiserver)
 
 # One request for the whole run, so an interruption shows as missing events.
-"${IN_NET[@]}" "${curl[@]}" -N -o "$WORK/events" "$maps?watch=1&timeoutSeconds=3600&resourceVersion=$(request "$maps" |
-  jq -r .metadata.resourceVersion)" &
+revision=$(request "$maps" | jq -r .metadata.resourceVersion)
+"${IN_NET[@]}" "${curl[@]}" -N -o "$WORK/events" "$maps?watch=1&timeoutSeconds=3600&resourceVersion=$revision" &
 on_exit stop_child $!
 : >"$WORK/acknowledged"
 write &

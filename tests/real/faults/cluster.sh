@@ -38,7 +38,7 @@ an_alarm() {
   wait_for 10 "the alarm" has_alarm
   resume
   halted_untouched "an alarm" "alarm NOSPACE on"
-  refused 3.2.32 no-alarm NOSPACE "etcdctl alarm disarm"
+  refused 3.2.32 no-alarm NOSPACE "defrag -compact"
   revision=$(etcdctl3 endpoint status -w json | jq '[.[].Status.header.revision] | max')
   etcdctl3 compact "$revision" >/dev/null
   etcdctl3 defrag >/dev/null

@@ -25,8 +25,8 @@ full() {
   note_done "full: "
   assert_matches_backup "$keys" -
   no_markers
-  run_expect 1 quorate plan -var release=3.4.23
-  assert_contains "$OUT$ERR" "no-alarm"
+  run_expect 2 quorate status -var release=3.4.23
+  assert_contains "$OUT" "NOSPACE"
 }
 
 during_a_downgrade() {

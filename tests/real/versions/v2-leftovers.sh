@@ -33,7 +33,7 @@ with_own_modules() {
 fails_without() {
   with_own_modules run_expect 1 quorate apply -auto-approve -var "release=$1"
   assert_contains "$OUT$ERR" "$2"
-  assert_contains "$OUT$ERR" "For the fix, see \`quorate explain leftover-v2-entries-${1%.*}\`"
+  assert_contains "$OUT$ERR" "For the fix, see quorate explain leftover-v2-entries-${1%.*}"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back != null' "$(journal)")" true "a member was rolled back"
   assert_eq "$(running | wc -l)" 3 "running members"
 }

@@ -277,7 +277,12 @@ fn an_errors_hint_reaches_the_user() {
         Directive::Perform { step, effect: Effect::Stage } => Some(Entry::Outcome {
             step: step.id,
             effect: Effect::Stage,
-            result: EffectResult::failed(&format!("m1: stage: no space left: /\n  do: {advice}"), Vec::new()),
+            result: EffectResult::Failed {
+                reason: "m1: stage: no space left: /".to_owned(),
+                log: Vec::new(),
+                todo: vec![advice.to_owned()],
+                cause: None,
+            },
             took_ms: 0,
         }),
         _ => None,

@@ -1,8 +1,8 @@
 //! Stopped members in containers, of which only their files tell.
 
 use super::*;
+use crate::facts::inventory::LaunchProblem;
 use crate::observe::access;
-use crate::observe::inventory::LaunchProblem;
 use crate::plan::testing::KNOWLEDGE;
 use crate::spec::model::{Container, store_dir};
 

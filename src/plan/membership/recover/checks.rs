@@ -4,14 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
 use super::survivor::Survivor;
-use crate::observe::inventory::{EtcdFacts, FailureKind};
+use crate::facts::inventory::FailureKind;
 use crate::plan::checks::disk_space::HEADROOM;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{health, restart, safe_start};
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, host_of};
+use crate::plan::host_of;
+use crate::plan::prelude::*;
 use crate::spec::listed;
 use crate::spec::model::Member;
 use crate::units::HIDDEN;
@@ -36,24 +34,22 @@ pub fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &
         return;
     };
     let name = &member.view.name;
-    let text = RefusalText {
-        seen: format!("the unfinished recovery started from {name}, whose host is unreachable"),
-        must: "a recovery continues from the same member, which may have accepted writes".to_owned(),
-        fix: format!("make that host reachable. If it is gone, run the command again with -lost={name}"),
-    };
-    findings.refuse(PlanRule::HostReachable, Some(member.view), text, None);
+    findings.rule(PlanRule::HostReachable).member(member.view).refuse(Finding {
+        observed: format!("the unfinished recovery started from {name}, whose host is unreachable"),
+        expected: "a recovery continues from the same member, which may have accepted writes",
+        hint: format!("make that host reachable. If it is gone, run the command again with -lost={name}"),
+    });
 }
 
 /// A member that an unfinished recovery has forced has a quorum of one, and still has to be restarted.
 pub fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Findings) -> bool {
     let mut serving = survey.serving().filter(|(view, _)| request.forced.as_ref() != Some(&view.name));
     let Some((view, _)) = serving.find(|(_, etcd)| has_quorum(etcd)) else { return true };
-    let text = RefusalText {
-        seen: format!("the cluster has quorum: {} is serving and has a leader", view.name),
-        must: "only a cluster without quorum is recovered, because a recovery may lose writes".to_owned(),
-        fix: "run `quorate apply` to start or add members, or `quorate apply -replace=NAME` to rebuild one".to_owned(),
-    };
-    findings.refuse(PlanRule::QuorumLost, None, text, None);
+    findings.rule(PlanRule::QuorumLost).refuse(Finding {
+        observed: format!("the cluster has quorum: {} is serving and has a leader", view.name),
+        expected: "only a cluster without quorum is recovered, because a recovery may lose writes",
+        hint: "run `quorate apply` to start or add members, or `quorate apply -replace=NAME` to rebuild one",
+    });
     false
 }
 
@@ -61,19 +57,17 @@ pub fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Fin
 pub fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
     health::all_authorized(survey, findings);
     for member in &survey.members {
-        let MemberState::Silent { why, kind, .. } = member.standing else { continue };
+        let MemberState::Silent { why, kind, .. } = member.status else { continue };
         if kind.is_not_asked() || *kind == FailureKind::Tls {
-            let text = RefusalText {
-                seen: format!("the process of {} is running, but {why}", member.view.name),
-                must: "quorate must be able to query every running member, which may have quorum".to_owned(),
-                fix: health::query_failure_hint(member).to_owned(),
+            let text = Finding {
+                observed: format!("the process of {} is running, but {why}", member.view.name),
+                expected: "quorate must be able to query every running member, which may have quorum",
+                hint: health::query_failure_hint(member).to_owned(),
             };
-            findings.refuse(
-                PlanRule::MemberAsked,
-                Some(member.view),
-                text.with_hints(&member.view.failure.hints),
-                None,
-            );
+            findings
+                .rule(PlanRule::MemberAsked)
+                .member(member.view)
+                .refuse(text.with_hints(&member.view.failure.hints));
         }
     }
 }
@@ -89,13 +83,11 @@ pub fn check_one_history(
     let is_open = request.from.is_none() && request.forced.is_none();
     if serves_other || (is_open && survivors.iter().any(|other| other.cluster_id != chosen.cluster_id)) {
         let each = survivors.iter().map(|it| format!("{} has the data of cluster {}", it.name(), it.cluster_id));
-        let text = RefusalText {
-            seen: each.collect::<Vec<_>>().join(", "),
-            must: "it must be clear which cluster to recover".to_owned(),
-            fix: "check the addresses, stop any member of another cluster, and run `quorate recover -from=NAME`"
-                .to_owned(),
-        };
-        findings.refuse(PlanRule::DataOfOneCluster, None, text, None);
+        findings.rule(PlanRule::DataOfOneCluster).refuse(Finding {
+            observed: each.collect::<Vec<_>>().join(", "),
+            expected: "it must be clear which cluster to recover",
+            hint: "check the addresses, stop any member of another cluster, and run `quorate recover -from=NAME`",
+        });
     }
 }
 
@@ -136,12 +128,11 @@ pub fn check_no_hidden_quorum(
     };
     let is_known = |name: &str| voters.urls.contains_key(name) || declared(name).is_some();
     for name in request.lost.iter().filter(|name| !is_known(name.as_str())) {
-        let text = RefusalText {
-            seen: format!("-lost names {name}, which is neither in the spec nor in the member list"),
-            must: "only a member can be named as lost".to_owned(),
-            fix: format!("correct the name; the voters are {}", listed(voters.urls.keys().map(String::as_str))),
-        };
-        findings.refuse(PlanRule::MemberDeclared, None, text, None);
+        findings.rule(PlanRule::MemberDeclared).refuse(Finding {
+            observed: format!("-lost names {name}, which is neither in the spec nor in the member list"),
+            expected: "only a member can be named as lost",
+            hint: format!("correct the name; the voters are {}", listed(voters.urls.keys().map(String::as_str))),
+        });
     }
 
     let (mut doubts, mut unreachable) = (Vec::new(), BTreeSet::new());
@@ -179,18 +170,17 @@ pub fn check_no_hidden_quorum(
              return: a majority of old members would serve the old data as a second cluster",
             listed(unreachable)
         );
-        findings.warn(PlanRule::LostMembers, None, text, None);
+        findings.rule(PlanRule::LostMembers).warn(text);
     }
 }
 
 fn refuse_hidden_quorum(doubts: &[(&String, Doubt)], voters: &Voters, fix: String, findings: &mut Findings) {
     let each: Vec<String> = doubts.iter().map(|(name, doubt)| format!("{name} {}", doubt.describe())).collect();
-    let text = RefusalText {
-        seen: format!("a quorum of {} may still be serving: {}", voters.quorum, each.join(", ")),
-        must: "no quorum may be alive, or the recovery would create a second cluster next to it".to_owned(),
-        fix,
-    };
-    findings.refuse(PlanRule::QuorumLost, None, text, None);
+    findings.rule(PlanRule::QuorumLost).refuse(Finding {
+        observed: format!("a quorum of {} may still be serving: {}", voters.quorum, each.join(", ")),
+        expected: "no quorum may be alive, or the recovery would create a second cluster next to it",
+        hint: fix,
+    });
 }
 
 /// Why a voter may be part of a quorum.
@@ -208,7 +198,7 @@ impl Doubt {
     fn about(declared: &Member, member: &SurveyedMember<'_>, urls: &[String]) -> Option<Self> {
         let declared_host = declared.peer_url.as_deref().and_then(host_of).unwrap_or(declared.address.as_str());
         let is_elsewhere = !urls.is_empty() && urls.iter().all(|url| host_of(url) != Some(declared_host));
-        match member.standing {
+        match member.status {
             MemberState::HostUnknown { .. } => Some(Self::Unreachable),
             MemberState::Absent { .. } => is_elsewhere.then_some(Self::Moved),
             MemberState::Silent { .. } => Some(Self::Running),
@@ -239,7 +229,7 @@ pub fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'
     let mut refuse = |rule: PlanRule, seen: String, fix: &str| {
         let must = "the survivor must be started once with an additional option".to_owned();
         let fix = format!("{fix}, or choose another member with `quorate recover -from=NAME`");
-        findings.refuse(rule, Some(member.view), RefusalText { seen, must, fix }, None);
+        findings.rule(rule).member(member.view).refuse(Finding { observed: seen, expected: must, hint: fix });
     };
     if facts.started_by_other {
         let seen = format!("the unit of {name} starts etcd through a script");
@@ -261,7 +251,7 @@ pub fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'
             data.path,
             chosen.space_for_copy()
         );
-        findings.warn(PlanRule::DiskRollbackPoint, Some(name), text, None);
+        findings.rule(PlanRule::DiskRollbackPoint).member(name).warn(text);
     }
 }
 
@@ -291,14 +281,14 @@ pub fn warn_of_loss(
         text.push_str(&format!(" How far {} got is unknown.", listed(unread)));
     }
     text.push_str(" Revisions may be reused, so restart clients that watch or cache");
-    findings.warn(PlanRule::RecoveryLosesWrites, None, text, None);
+    findings.rule(PlanRule::RecoveryLosesWrites).warn(text);
 
     if survivors.len() >= voters.quorum && survivors.iter().any(|survivor| survivor.member.etcd().is_none()) {
         let text = format!(
             "a quorum of members still has its data ({}). If they can run, start them instead, which loses nothing",
             listed(survivors.iter().map(|survivor| survivor.name().as_str()))
         );
-        findings.warn(PlanRule::QuorumLost, None, text, None);
+        findings.rule(PlanRule::QuorumLost).warn(text);
     }
 }
 
@@ -309,5 +299,5 @@ pub fn warn_left_out(member: &Member, findings: &mut Findings) {
          \"absent\", and run `quorate apply`",
         member.name
     );
-    findings.warn(PlanRule::LostMembers, Some(&member.name), text, None);
+    findings.rule(PlanRule::LostMembers).member(&member.name).warn(text);
 }

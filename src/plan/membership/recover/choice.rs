@@ -5,13 +5,8 @@ use std::cmp::Reverse;
 use super::proof::{Proof, Verdict};
 use super::survivor::Survivor;
 use super::{Request, checks};
-use crate::observe::inventory::EtcdFacts;
-use crate::plan::Input;
-use crate::plan::checks::findings::{Findings, RefusalText};
 use crate::plan::checks::health;
-use crate::plan::rules::PlanRule;
-use crate::plan::survey::Survey;
-use crate::units::MemberName;
+use crate::plan::prelude::*;
 
 pub enum Choice<'a> {
     Survivor(Survivor<'a>),
@@ -74,7 +69,7 @@ pub fn choose<'a>(
     }
     report_proof(input, request, &chosen, findings);
     for (name, why) in candidates.objections.iter().filter(|(name, _)| candidates.is_rejected(name)) {
-        findings.warn(PlanRule::SurvivorFound, Some(name), format!("{name} is not the survivor: {why}"), None);
+        findings.rule(PlanRule::SurvivorFound).member(*name).warn(format!("{name} is not the survivor: {why}"));
     }
     candidates.usable.retain(|other| other.cluster_id == chosen.cluster_id);
     candidates.rejected.retain(|other| other.cluster_id == chosen.cluster_id);
@@ -160,7 +155,7 @@ impl<'a> Candidates<'a> {
             }
         };
         let must = "a cluster is recovered from a declared voter that can start on its data".to_owned();
-        findings.refuse(PlanRule::SurvivorFound, None, RefusalText { seen, must, fix }, None);
+        findings.rule(PlanRule::SurvivorFound).refuse(Finding { observed: seen, expected: must, hint: fix });
     }
 }
 
@@ -176,20 +171,18 @@ fn report_proof(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, fin
                 "the data of {name} was only checked in place, because its host lacks the disk space or the network \
                  namespace to start a copy"
             );
-            findings.warn(PlanRule::SurvivorFound, Some(name), text, None);
+            findings.rule(PlanRule::SurvivorFound).member(name).warn(text);
         }
         Some(Verdict::TimedOut) => {
-            let text = RefusalText {
-                seen: format!(
+            findings.rule(PlanRule::SurvivorFound).member(chosen.member.view).refuse(Finding {
+                observed: format!(
                     "a copy of the data of {name} did not serve within {}",
                     input.cluster.rollout.ready_timeout
                 ),
-                must: "the survivor must be shown to start before any member is stopped".to_owned(),
-                fix: "raise `ready_timeout` in the `rollout` block, or choose another member with `quorate recover \
-                      -from=NAME`"
-                    .to_owned(),
-            };
-            findings.refuse(PlanRule::SurvivorFound, Some(chosen.member.view), text, None);
+                expected: "the survivor must be shown to start before any member is stopped",
+                hint: "raise `ready_timeout` in the `rollout` block, or choose another member with `quorate recover \
+                       -from=NAME`",
+            });
         }
         _ => {}
     }

@@ -9,21 +9,18 @@ mod proof;
 mod steps;
 mod survivor;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::changes::Changes;
-use super::{Purpose, only, plan_changes};
-use crate::observe::inventory::{Inventory, Observed};
-use crate::observe::wal::LogEnd;
-use crate::plan::checks::findings::{Findings, RefusalText};
+use super::{Purpose, plan_changes};
+use crate::facts::inventory::Observed;
+use crate::facts::log_end::LogEnd;
 use crate::plan::checks::safe_start::is_forced;
-use crate::plan::model::{Kind, Plan, Refusal};
-use crate::plan::rules::PlanRule;
-use crate::plan::summary::estimate;
-use crate::plan::survey::Survey;
-use crate::plan::{Input, basis, create, replacing};
-use crate::spec::model::Cluster;
-use crate::units::{MemberName, Version};
+use crate::plan::draft::number_steps;
+use crate::plan::needs::{Gathered, Need, NoPlan, Outcome};
+use crate::plan::path::releases;
+use crate::plan::prelude::*;
+use crate::plan::{basis, data_swap};
 
 use choice::Choice;
 pub(crate) use proof::{Proof, Verdict};
@@ -48,36 +45,39 @@ pub(crate) struct Request {
     pub has_moved_back: bool,
 }
 
-#[derive(Debug)]
-pub(crate) enum Decision {
-    Plan(Box<Plan>),
-    /// Plan again with the verdict of this proof.
-    Prove(MemberName, Proof),
-}
-
-/// Returns the release that the members join with, for each architecture.
-pub(crate) fn wanted_releases(input: &Input<'_>, request: &Request) -> BTreeSet<(Version, String)> {
-    let Ok(Ok(start)) = Start::find(input, request, &mut Findings::default()) else { return BTreeSet::new() };
-    let hosts = start.inventory.members.iter().filter_map(|view| view.host.known());
-    hosts.map(|host| (start.cluster.version.clone(), host.arch.clone())).collect()
-}
-
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
-pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Decision, Vec<Refusal>> {
+pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
+    let request = &Request { verdicts: gathered.verdicts.clone(), ..request.clone() };
     let mut findings = Findings::default();
     if !input.cluster.runtime.changes_membership() {
-        let text = RefusalText {
-            seen: "the members run in Docker or podman containers".to_owned(),
-            must: "a recovery adds members again, which quorate does not do with such containers".to_owned(),
-            fix: "restore a backup with `quorate restore BACKUP`".to_owned(),
-        };
-        findings.refuse(PlanRule::ContainerMembership, None, text, None);
-        return Err(findings.refusals);
+        findings.rule(PlanRule::ContainerMembership).refuse(Finding {
+            observed: "the members run in Docker or podman containers",
+            expected: "a recovery adds members again, which quorate does not do with such containers",
+            hint: "restore a backup with `quorate restore BACKUP`",
+        });
+        return Err(findings.refusals.into());
     }
-    let start = match Start::find(input, request, &mut findings)? {
-        Ok(start) => start,
-        Err(first) => return Ok(first),
+    data_swap::check(input.inventory)?;
+    let survey = Survey::from_inventory(input.inventory);
+    let recovered = request.forced.as_ref().and_then(|name| survey.member(name)).and_then(|member| {
+        let (facts, etcd) = (member.facts()?, member.etcd().filter(|etcd| checks::has_quorum(etcd))?);
+        (!is_forced(facts)).then_some(etcd)
+    });
+    let (etcd, survivor) = match recovered {
+        Some(etcd) => (etcd.clone(), None),
+        None => match choice::choose(input, &survey, request, &mut findings).filter(|_| findings.refusals.is_empty()) {
+            Some(Choice::Survivor(survivor)) => (survivor.alone(input.cluster), Some(survivor)),
+            Some(Choice::Unproven(name, proof)) => return Err(NoPlan::Needs(vec![Need::Proof(name, proof)])),
+            Some(Choice::Retired(name, run)) => return Ok(plan_move_back(input, &survey, &name, &run)),
+            None => return Err(findings.refusals.into()),
+        },
     };
+    let start = Start::new(input, survivor, &etcd, &mut findings);
+    let wanted = releases::for_each_host(&start.inventory, std::slice::from_ref(&start.cluster.version));
+    gathered.plan(input, (&wanted, &[]), |input| plan(input, request, &start, findings.clone()))
+}
+
+fn plan(input: &Input<'_>, request: &Request, start: &Start<'_>, findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let rejoining = Input { cluster: &start.cluster, inventory: &start.inventory, cut_off: true, ..*input };
     let survey = Survey::from_inventory(&start.inventory);
     let others = start.cluster.members.iter().map(|member| &member.name);
@@ -90,7 +90,6 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Decision, Vec
     let planned = plan_changes(&rejoining, &changes, Purpose::Recovery { former: &basis.member_list });
     let mut plan = planned.map_err(|refusals| with_hint_to_leave_out(refusals, &replace))?;
 
-    plan.kind = Kind::Recover;
     (plan.declared, plan.basis) = (input.cluster.sealed(), basis);
     plan.summary.members = input.cluster.members.len();
     plan.warnings.splice(..0, findings.warnings);
@@ -102,10 +101,11 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request) -> Result<Decision, Vec
             rung.steps = steps::with_forced_start(input, request, survivor, std::mem::take(&mut rung.steps));
             rung.clients = vec![format!("only {} serves at first", survivor.name())];
         }
+        number_steps(&mut plan.rungs);
         plan.summary.estimate = estimate::total(plan.steps());
     }
     plan.checks.splice(..0, findings.checks);
-    Ok(Decision::Plan(Box::new(plan)))
+    Ok(plan)
 }
 
 /// A member that cannot join need not keep the cluster down.
@@ -120,13 +120,12 @@ fn with_hint_to_leave_out(mut refusals: Vec<Refusal>, rejoining: &[MemberName]) 
 }
 
 /// Returns the plan that only brings back the data of a member. What it holds is known once it is in place.
-fn plan_move_back(input: &Input<'_>, name: &MemberName, run: &str) -> Plan {
+fn plan_move_back(input: &Input<'_>, survey: &Survey<'_>, name: &MemberName, run: &str) -> Plan {
     let mut findings = Findings::default();
     let text = format!("the data of {name} is as run {run} left it. The recovery is planned once it is back in place");
-    findings.warn(PlanRule::SurvivorFound, Some(name), text, None);
-    let survey = Survey::from_inventory(input.inventory);
-    let plan = create::assemble(input, &survey, findings, steps::move_back(name, run), Vec::new());
-    Plan { kind: Kind::Recover, ..plan }
+    findings.rule(PlanRule::SurvivorFound).member(name).warn(text);
+    let draft = Draft::new(Kind::Recover, None, &input.cluster.version);
+    draft.steps(steps::move_back(name, run), Vec::new()).finish(input, survey, findings)
 }
 
 fn is_about_health(rule: PlanRule) -> bool {
@@ -144,41 +143,11 @@ struct Start<'a> {
 }
 
 impl<'a> Start<'a> {
-    /// The inner error is what must be done before there is a survivor.
-    fn find(
-        input: &Input<'a>,
-        request: &Request,
-        findings: &mut Findings,
-    ) -> Result<Result<Self, Decision>, Vec<Refusal>> {
-        let under_way = replacing::refusals(input.inventory);
-        if !under_way.is_empty() {
-            return Err(under_way);
-        }
-        let survey = Survey::from_inventory(input.inventory);
-        let recovered = request.forced.as_ref().and_then(|name| survey.member(name)).and_then(|member| {
-            let (facts, etcd) = (member.facts()?, member.etcd().filter(|etcd| checks::has_quorum(etcd))?);
-            (!is_forced(facts)).then_some(etcd)
-        });
-        let (survivor, etcd) = match recovered {
-            Some(etcd) => (None, etcd.clone()),
-            None => {
-                let choice = choice::choose(input, &survey, request, findings);
-                let survivor = match choice.filter(|_| findings.refusals.is_empty()) {
-                    Some(Choice::Survivor(survivor)) => survivor,
-                    Some(Choice::Unproven(name, proof)) => return Ok(Err(Decision::Prove(name, proof))),
-                    Some(Choice::Retired(name, run)) => {
-                        return Ok(Err(Decision::Plan(Box::new(plan_move_back(input, &name, &run)))));
-                    }
-                    None => return Err(std::mem::take(&mut findings.refusals)),
-                };
-                let etcd = survivor.alone(input.cluster);
-                (Some(survivor), etcd)
-            }
-        };
-
+    /// `etcd` is what the survivor will report as a cluster of one.
+    fn new(input: &Input<'a>, survivor: Option<Survivor<'a>>, etcd: &EtcdFacts, findings: &mut Findings) -> Self {
         let is_listed = |name: &MemberName| etcd.members.iter().any(|listed| listed.name == name.as_str());
         let is_gone = |name: &MemberName| input.inventory.member(name).is_none_or(|view| view.host.known().is_none());
-        let mut inventory = only(input.inventory, |name| !is_gone(name) || is_listed(name));
+        let mut inventory = input.inventory.only(|name| !is_gone(name) || is_listed(name));
         for view in &mut inventory.members {
             let is_in_list = |id| survivor.is_none() && etcd.members.iter().any(|listed| listed.id == id);
             if survivor.as_ref().is_some_and(|survivor| *survivor.name() == view.name) {
@@ -200,6 +169,6 @@ impl<'a> Start<'a> {
         for member in input.cluster.members.iter().filter(|member| inventory.member(&member.name).is_none()) {
             checks::warn_left_out(member, findings);
         }
-        Ok(Ok(Self { survivor, cluster, inventory }))
+        Self { survivor, cluster, inventory }
     }
 }

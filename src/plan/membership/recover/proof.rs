@@ -1,12 +1,12 @@
 //! How a survivor is proven before a recovery depends on it, and what came of that.
 
 use super::survivor::Survivor;
+use crate::facts::inventory::Damage;
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::Damage;
 use crate::plan::checks::disk_space::HEADROOM;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::membership::trial::Existing;
-use crate::runtime::Trial;
+use crate::site::Trial;
 use crate::units::{Bytes, MemberId};
 
 /// What the planner needs to have done on a candidate's host.

@@ -4,11 +4,8 @@ use super::Request;
 use super::survivor::Survivor;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::membership::steps::action;
-use crate::plan::model::{Action, Gate, MembershipChange, Step, StepId, Suspension, Undo};
-use crate::plan::summary::estimate;
-use crate::plan::survey::{Survey, SurveyedMember};
-use crate::plan::{Input, create};
-use crate::units::MemberName;
+use crate::plan::model::{MembershipChange, Suspension};
+use crate::plan::prelude::*;
 
 /// Puts the forced start after the steps that only prove something, and before the membership change. The other members are
 /// stopped for it, because a majority of them would be a second cluster with the same ID. Their data stays in place until the
@@ -33,7 +30,7 @@ pub fn with_forced_start(
         let size = rollback_point_size(survivor.facts);
         let why = "a forced start rewrites its log, so the original is kept".to_owned();
         let copy = action(name, MembershipChange::CopyAside { size });
-        steps.push(create::step(copy, why, Vec::new(), Undo::NothingToUndo, estimate::transfer(size)));
+        steps.push(Step::new(copy, why).takes(estimate::transfer(size)));
     }
     let survey = Survey::from_inventory(input.inventory);
     let others = retirements.iter().filter_map(|step| survey.member(step.membership_change()?.0));
@@ -46,9 +43,6 @@ pub fn with_forced_start(
         "the survivor serves, so the cluster can no longer use this data".clone_into(&mut step.why);
     }
     steps.extend(retirements.into_iter().chain(rest));
-    for (number, step) in (1..).zip(&mut steps) {
-        step.id = StepId(number);
-    }
     steps
 }
 
@@ -56,7 +50,7 @@ pub fn with_forced_start(
 pub fn move_back(name: &MemberName, run: &str) -> Vec<Step> {
     let why = "no member has usable data in place".to_owned();
     let change = MembershipChange::MoveBack { run: run.to_owned() };
-    vec![create::step(action(name, change), why, Vec::new(), Undo::MoveBack, estimate::SHORT)]
+    vec![Step::new(action(name, change), why).undo(Undo::MoveBack)]
 }
 
 /// A member without data is never started again, because it could found a cluster.
@@ -68,7 +62,7 @@ fn suspend(member: &SurveyedMember<'_>, may_resume: bool, why: &str) -> Step {
         enables_again: may_resume && has_data && service.is_some_and(|service| service.is_enabled()),
     };
     let stop = action(&member.view.name, MembershipChange::Suspend(suspension));
-    create::step(stop, why.to_owned(), Vec::new(), Undo::StartAgain, estimate::SHORT)
+    Step::new(stop, why).undo(Undo::StartAgain)
 }
 
 fn force(input: &Input<'_>, request: &Request, survivor: &Survivor<'_>) -> Step {
@@ -80,5 +74,5 @@ fn force(input: &Input<'_>, request: &Request, survivor: &Survivor<'_>) -> Step 
     let within = input.cluster.rollout.gate_timeout;
     let alone = Gate::Voters { members: vec![name.clone()], peer_urls, corrupt: Vec::new(), no_space: true, within };
     let why = format!("without quorum, the member list can only be rewritten by force; {}", survivor.reason);
-    create::step(force, why, vec![alone], Undo::MoveBack, estimate::START)
+    Step::new(force, why).after(vec![alone]).undo(Undo::MoveBack).takes(estimate::START)
 }

@@ -1,12 +1,11 @@
 //! The members that a cluster can be recovered from.
 
 use super::Request;
-use crate::knowledge::{Feature, Knowledge};
-use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, MemberFacts};
+use crate::facts::inventory::{Alarm, ListedMember};
 use crate::plan::membership::joining::instead_of_config_file;
-use crate::plan::survey::SurveyedMember;
-use crate::spec::model::{Cluster, Member};
-use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, Version};
+use crate::plan::prelude::*;
+use crate::spec::model::Member;
+use crate::units::{ClusterId, MemberId, RaftIndex};
 
 /// A member with data that it can start on.
 #[derive(Clone)]

@@ -10,7 +10,7 @@ use insta::assert_snapshot;
 use proptest::prelude::*;
 
 use super::builders::*;
-use crate::observe::inventory::*;
+use crate::facts::inventory::*;
 use crate::plan::model::{
     Action, Kind, Operation, Plan, Refusal, ReleasePin, Replacement, ReplacementKind, ReplacementPhase, Step,
 };

@@ -1,0 +1,89 @@
+//! The facts of a member that runs from an image.
+
+use serde::{Deserialize, Serialize};
+
+use crate::facts::settings::SettingsKind;
+use crate::units::{Sha256, is_below};
+
+/// What holds a host's images and runs its containers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Engine {
+    /// Whichever container runtime the kubelet uses.
+    Kubelet,
+    Docker,
+    Podman,
+}
+
+impl Engine {
+    /// The engine's name in host scripts.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Kubelet => "kubelet",
+            Self::Docker => "docker",
+            Self::Podman => "podman",
+        }
+    }
+}
+
+/// A path of the host that is visible in the container.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mount {
+    pub inner: String,
+    pub host: String,
+}
+
+/// A member's container. The path in its [`BinaryFacts`](super::BinaryFacts) is that of the file that names the image, and the
+/// digest and version are those of the etcd in the image.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContainerFacts {
+    pub engine: Engine,
+    /// The image of the next start.
+    pub image: String,
+    /// The kind of the file that names the image.
+    pub file_kind: SettingsKind,
+    pub mounts: Vec<Mount>,
+    /// The container's name, or its Compose service.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// `None` if the container uses the host's network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ports: Option<Vec<super::PublishedPort>>,
+}
+
+impl ContainerFacts {
+    /// Maps an absolute path in the container to the host. Returns `None` for a path that only the container has.
+    pub(crate) fn host_path(&self, path: &str) -> Option<String> {
+        let containing = self.mounts.iter().filter(|mount| path == mount.inner || is_below(path, &mount.inner));
+        let mount = containing.max_by_key(|mount| mount.inner.len())?;
+        Some(format!("{}{}", mount.host, &path[mount.inner.len()..]))
+    }
+}
+
+/// The manifest of a static pod, and what surrounds it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PodFacts {
+    pub manifest: String,
+    /// `None` if the manifest does not exist or cannot be read.
+    pub sha256: Option<Sha256>,
+    /// Where the manifest is, if a run has moved it out of the kubelet's folder to stop the member.
+    pub parked: Option<String>,
+    /// Other files in that folder that define the same pod.
+    pub strays: Vec<String>,
+    pub kubelet_runs: bool,
+    pub by_kubeadm: bool,
+    #[serde(default)]
+    pub ca_key: CaKeyState,
+}
+
+/// Whether kubeadm's `etcd/ca.key` is the key of the first certificate in `etcd/ca.crt`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CaKeyState {
+    #[default]
+    Absent,
+    Matches,
+    Differs,
+    /// The host has no openssl, or that cannot read one of the files.
+    Unknown,
+}

@@ -1,0 +1,88 @@
+//! Why a host or a member could not be observed, in a form that decisions can use.
+
+use super::{NOT_ASKED, NOT_LET_IN};
+use crate::etcd::EtcdError;
+use crate::units::{Advised, Hinted};
+
+/// Accompanies the message in [`Seen::Unknown`](super::Seen::Unknown). It has no meaning for a member that answered.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Failure {
+    pub kind: FailureKind,
+    /// What the underlying error suggests.
+    pub hints: Vec<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum FailureKind {
+    /// The host or the member gave no usable answer.
+    #[default]
+    NoAnswer,
+    /// No request was sent, because a URL or a file that it needs is unusable.
+    NotAsked,
+    /// No request was sent, because a certificate or key file does not exist.
+    FileMissing,
+    /// The member rejected the credentials.
+    Denied { error: String },
+    /// The member's port is open, but the TLS handshake failed.
+    Tls,
+}
+
+impl FailureKind {
+    /// Whether the member itself is unresponsive. After any other failure it may well be serving other clients.
+    pub fn is_unresponsive(&self) -> bool {
+        *self == Self::NoAnswer
+    }
+
+    /// Whether no request was sent.
+    pub fn is_not_asked(&self) -> bool {
+        matches!(self, Self::NotAsked | Self::FileMissing)
+    }
+}
+
+/// A [`Failure`] with its message.
+#[derive(Debug, Clone)]
+pub(crate) struct Unobserved {
+    pub why: String,
+    pub failure: Failure,
+}
+
+impl Unobserved {
+    pub fn no_answer(why: String) -> Self {
+        Self { why, failure: Failure::default() }
+    }
+
+    pub fn not_asked(kind: FailureKind, why: &str) -> Self {
+        Self { why: format!("{NOT_ASKED}{why}"), failure: Failure { kind, hints: Vec::new() } }
+    }
+}
+
+impl From<Advised> for Unobserved {
+    fn from(Advised { seen, advice }: Advised) -> Self {
+        Self { why: seen, failure: Failure { kind: FailureKind::NoAnswer, hints: advice } }
+    }
+}
+
+impl From<EtcdError> for Unobserved {
+    fn from(cause: EtcdError) -> Self {
+        let Advised { seen: error, advice: hints } = cause.advised();
+        let (why, kind) = match cause {
+            EtcdError::Denied { .. } => (format!("{NOT_LET_IN}{error}"), FailureKind::Denied { error }),
+            EtcdError::Tls { .. } => (error, FailureKind::Tls),
+            _ => (error, FailureKind::NoAnswer),
+        };
+        Self { why, failure: Failure { kind, hints } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kind_follows_the_error_and_not_its_text() {
+        let tls = EtcdError::Tls { endpoint: "m1".into(), problem: "expired".into(), fix: "renew it".into() };
+        let quoting = EtcdError::Dial { endpoint: "m1".into(), reason: tls.to_string() };
+        assert_eq!(Unobserved::from(quoting).failure.kind, FailureKind::NoAnswer);
+        assert_eq!(Unobserved::from(tls).failure, Failure { kind: FailureKind::Tls, hints: vec!["renew it".into()] });
+    }
+}

@@ -1,0 +1,10 @@
+//! What an observation found, as plain data. `observe` produces it, and the pure decisions consume it.
+
+mod compat;
+pub mod inventory;
+pub(crate) mod kubeadm;
+pub(crate) mod log_end;
+pub(crate) mod peer_identity;
+pub(crate) mod service;
+pub mod settings;
+pub(crate) mod tls_files;

@@ -1,0 +1,228 @@
+//! Determines the container that a unit or a Compose file would start, from the probe's records. Pure functions.
+
+use serde_json::Value;
+
+use super::records::{Inspected, LaunchRecords};
+use crate::facts::inventory::{Engine, LaunchProblem, PublishedPort};
+use crate::formats::environment_file;
+use crate::formats::run_command::{DeclaredMount, RunCommand, etcd_arguments_at};
+use crate::formats::shell_script::{self, is_resolved};
+use crate::formats::systemd;
+use crate::observe::prelude::*;
+use crate::observe::runtimes::Unit;
+use crate::observe::specifiers;
+use crate::units::{absolute, host_text, image};
+use crate::yaml::Node;
+
+type Variables = Vec<(String, String)>;
+
+/// The container of a member's next start.
+pub(super) struct Launch {
+    pub engine: Engine,
+    pub image: String,
+    /// The container's name, or its Compose service.
+    pub name: Option<String>,
+    /// The file with the command and the variables, if one file has them all.
+    pub command_file: Option<String>,
+    /// The files that may name the image, the likeliest first.
+    pub files: Vec<(String, SettingsKind)>,
+    pub mounts: Vec<DeclaredMount>,
+    pub ports: Option<Vec<PublishedPort>>,
+    /// `None` if a script in the image, or the shell, decides them.
+    pub next: Option<Sources>,
+    pub environment_files: Vec<String>,
+    pub working_dir: Option<String>,
+    /// Another Compose service with the same image.
+    pub twin: Option<String>,
+}
+
+impl Launch {
+    /// Reads the run command in a unit's `ExecStart`, or in the script that it starts.
+    pub fn of_unit(output: &ProbeOutput, name: &str) -> Result<Self, LaunchProblem> {
+        let unit = output.unit.as_ref().filter(|unit| unit.properties.get("LoadState") != "not-found");
+        let unit = unit.ok_or_else(|| LaunchProblem::NoUnit { unit: name.to_owned() })?;
+        let variables_of = |path: &String| {
+            let file = output.file("env", path).filter(|file| !file.missing && !file.unreadable)?;
+            Some(environment_file::variables(&String::from_utf8_lossy(&file.content)))
+        };
+        let unit_environment = unit.properties.environment_files();
+        let environment = systemd::merged(
+            [unit.variables.clone()].into_iter().chain(unit_environment.iter().filter_map(variables_of)),
+        );
+        let (script, commands) = commands_of(output, unit, &environment);
+        // A script may run etcdctl in a container of its own first.
+        let mut runs: Vec<_> = commands.iter().filter_map(|words| Some((words, RunCommand::parse(words)?))).collect();
+        if runs.len() > 1 {
+            runs.retain(|(_, run)| run.arguments_at.is_some());
+        }
+        let [(words, run)] = &runs[..] else { return Err(LaunchProblem::NoRunCommand { unit: name.to_owned() }) };
+        let image = &words[run.image_at];
+        if !image::is_valid(image) {
+            return Err(LaunchProblem::UnknownWord {
+                unit: name.to_owned(),
+                word: host_text::sanitize(image.as_bytes()),
+            });
+        }
+
+        let base = Some(unit.properties.get("WorkingDirectory")).filter(|dir| dir.starts_with('/')).unwrap_or("/");
+        let environment_files: Vec<String> = run.all(&["env-file"]).map(|file| absolute(file.value, base)).collect();
+        let from_files: Option<Vec<Variables>> = environment_files.iter().map(variables_of).collect();
+        // A name without a value passes on the variable of the unit.
+        let own = run.variables().filter_map(|option| match option.value.split_once('=') {
+            Some((name, value)) => Some((name.to_owned(), value.to_owned())),
+            None => environment.iter().find(|(name, _)| name == option.value).cloned(),
+        });
+        let own: Variables = own.collect();
+        let next = run.arguments_at.zip(from_files).map(|(at, from_files)| {
+            sources(words[at..].to_vec(), systemd::merged(from_files.into_iter().chain([own])))
+        });
+        let is_literal = |next: &Sources| {
+            next.args.iter().chain(next.environment.iter().map(|(_, value)| value)).all(|it| is_resolved(it))
+        };
+
+        // What a generator writes is lost at the next reload.
+        let paths = output.launch.files.iter().rev().map(|(path, _)| path);
+        let files: Vec<(String, SettingsKind)> = paths
+            .filter(|path| !path.starts_with("/run/systemd/generator"))
+            .map(|path| match script == Some(path.as_str()) {
+                true => (path.clone(), SettingsKind::ContainerScript),
+                false => (path.clone(), SettingsKind::ContainerUnit),
+            })
+            .collect();
+        let has_command = |(path, kind): &&(String, SettingsKind)| {
+            *kind == SettingsKind::ContainerScript || output.launch.text(path).is_some_and(has_exec_start)
+        };
+        Ok(Self {
+            engine: run.engine,
+            image: image.clone(),
+            name: run.value(&["name"]).filter(|name| is_resolved(name)).map(str::to_owned),
+            command_file: files.iter().find(has_command).map(|(path, _)| path.clone()),
+            files,
+            mounts: run.mounts(),
+            ports: run.ports(),
+            next: next.filter(is_literal),
+            environment_files,
+            working_dir: run.value(&["w", "workdir"]).map(str::to_owned),
+            twin: None,
+        })
+    }
+
+    /// Reads a service from the output of `docker compose config`, in which Compose has merged and expanded everything.
+    pub fn of_compose(records: &LaunchRecords, file: &str, declared: Option<&str>) -> Result<Self, LaunchProblem> {
+        let Some(services) = records.compose_config["services"].as_object() else {
+            return Err(LaunchProblem::ComposeFailed { file: file.to_owned(), said: records.compose_error.clone() });
+        };
+        let name = declared.or_else(|| only_etcd_service(records, file));
+        let name = name.ok_or_else(|| LaunchProblem::UnclearService { file: file.to_owned() })?;
+        let service = services.get(name);
+        let service =
+            service.ok_or_else(|| LaunchProblem::NoService { file: file.to_owned(), service: name.to_owned() })?;
+        let Some(image) = service["image"].as_str().filter(|image| image::is_valid(image)) else {
+            return Err(LaunchProblem::ImageNotLiteral { file: file.to_owned(), image: "an image".to_owned() });
+        };
+
+        // Compose prints a file that it could read again, in which a dollar sign is doubled.
+        let unescaped = |value: &Value| value.as_str().map(|text| text.replace("$$", "$"));
+        let words = |key: &str| items(&service[key]).iter().filter_map(unescaped).collect::<Vec<_>>();
+        let (entrypoint, command) = (words("entrypoint"), words("command"));
+        let args = etcd_arguments_at(entrypoint.first().map(String::as_str), &command)
+            .map(|at| entrypoint.iter().skip(1).chain(&command[at..]).cloned().collect());
+        let variables = service["environment"].as_object().into_iter().flatten();
+        let variables: Variables =
+            variables.filter_map(|(name, value)| Some((name.clone(), unescaped(value)?))).collect();
+
+        let mount = |mount: &Value| {
+            let source = mount["source"].as_str()?;
+            let volume = records.compose_config["volumes"][source]["name"].as_str();
+            let source = volume.unwrap_or(source).to_owned();
+            Some(DeclaredMount { source, inner: mount["target"].as_str()?.to_owned() })
+        };
+        let port = |port: &Value| {
+            let number = |value: &Value| value.to_string().trim_matches('"').parse().ok();
+            let address = port["host_ip"].as_str().unwrap_or_default().to_owned();
+            (port["protocol"] != "udp").then_some(())?;
+            Some(PublishedPort { inner: number(&port["target"])?, address, port: number(&port["published"])? })
+        };
+        let ports = || items(&service["ports"]).iter().filter_map(port).collect();
+
+        let documents = records.files.iter().filter_map(|(path, text)| Some((path, Node::parse(text).ok()?)));
+        let documents: Vec<(&String, Node)> = documents.collect();
+        let written = documents.iter().map(|(path, root)| (*path, root.get("services").get(name)));
+        let sets_options = |(_, service): &(&String, &Node)| {
+            ["entrypoint", "command", "environment", "env_file"].iter().any(|key| service.get(key).is_known())
+        };
+        let written: Vec<(&String, &Node)> = written.filter(sets_options).collect();
+        let environment_files = written.iter().flat_map(|(_, service)| environment_files_of(service));
+        Ok(Self {
+            engine: Engine::Docker,
+            image: image.to_owned(),
+            name: Some(name.to_owned()),
+            command_file: if let [(path, _)] = written[..] { Some(path.clone()) } else { None },
+            files: records.files.iter().rev().map(|(path, _)| (path.clone(), SettingsKind::Compose)).collect(),
+            mounts: items(&service["volumes"]).iter().filter_map(mount).collect(),
+            ports: (service["network_mode"] != "host").then(ports),
+            next: args.map(|args| sources(args, variables)),
+            environment_files: environment_files.map(|path| absolute(path, &records.compose_dir)).collect(),
+            working_dir: service["working_dir"].as_str().map(str::to_owned),
+            twin: services
+                .iter()
+                .find(|(other, it)| *other != name && it["image"] == image)
+                .map(|(other, _)| other.clone()),
+        })
+    }
+}
+
+/// Returns the commands that a unit runs to start, and the script that contains them, if there is one.
+fn commands_of<'o>(
+    output: &'o ProbeOutput,
+    unit: &Unit,
+    environment: &Variables,
+) -> (Option<&'o str>, Vec<Vec<String>>) {
+    let Some(exec) = unit.exec.clone().or_else(|| unit.properties.exec_start()) else { return (None, Vec::new()) };
+    let exec = specifiers::expand(exec, &unit.properties);
+    let words = [vec![exec.path], systemd::expanded(&exec.args, environment)].concat();
+    let is_shell = matches!(words[0].rsplit('/').next(), Some("sh" | "bash" | "dash"));
+    let rest = &words[usize::from(is_shell)..];
+    if let [option, script, ..] = rest
+        && is_shell
+        && option.starts_with('-')
+        && option.ends_with('c')
+    {
+        return (None, shell_script::expanded_commands(script, environment, &[]));
+    }
+    match output.launch.files.iter().find(|(path, _)| Some(path) == rest.first()) {
+        Some((path, text)) => (Some(path.as_str()), shell_script::expanded_commands(text, environment, &rest[1..])),
+        None => (None, vec![words]),
+    }
+}
+
+fn has_exec_start(unit: &str) -> bool {
+    unit.lines().filter_map(|line| line.split_once('=')).any(|(key, _)| key.trim() == "ExecStart")
+}
+
+/// Keeps the variables that the probe reports for a running process.
+fn sources(args: Vec<String>, mut environment: Variables) -> Sources {
+    let is_hidden = |name: &str| ["PASSWORD", "SECRET"].iter().any(|word| name.to_ascii_uppercase().contains(word));
+    environment.retain(|(name, _)| name.starts_with("ETCD_") && !is_hidden(name));
+    Sources { args, environment }
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The file's only service whose image is called etcd or, failing that, the only one that runs an etcd now.
+fn only_etcd_service<'r>(records: &'r LaunchRecords, file: &str) -> Option<&'r str> {
+    let only = |names: Vec<&'r str>| if let [name] = names[..] { Some(name) } else { None };
+    let is_etcd = |service: &Value| {
+        service["image"].as_str().is_some_and(|name| image::repository(name).rsplit('/').next() == Some("etcd"))
+    };
+    let named = records.compose_config["services"].as_object()?.iter().filter(|(_, service)| is_etcd(service));
+    let running = records.containers.values().filter_map(Inspected::compose).filter(|(files, _)| files.contains(&file));
+    only(named.map(|(name, _)| name.as_str()).collect()).or_else(|| only(running.map(|(_, service)| service).collect()))
+}
+
+fn environment_files_of(service: &Node) -> Vec<&str> {
+    let files = service.get("env_file");
+    [files].into_iter().chain(files.items()).filter_map(|file| file.text().or(file.get("path").text())).collect()
+}

@@ -1,0 +1,93 @@
+//! Builds every [`Plan`].
+
+use std::path::Path;
+
+use crate::plan::basis;
+use crate::plan::model::{CheckOutcome, Foreseen, PLAN_FORMAT, Rung, StepId, Summary};
+use crate::plan::prelude::*;
+
+/// The parts of a plan that depend on its kind.
+#[must_use]
+pub(super) struct Draft {
+    kind: Kind,
+    from: Option<Version>,
+    to: Version,
+    rungs: Vec<Rung>,
+    releases: Vec<ReleasePin>,
+    later: Vec<Foreseen>,
+}
+
+impl Draft {
+    /// `from` is `None` if the cluster does not exist yet.
+    pub fn new(kind: Kind, from: Option<&Version>, to: &Version) -> Self {
+        Self { kind, from: from.cloned(), to: to.clone(), rungs: Vec::new(), releases: Vec::new(), later: Vec::new() }
+    }
+
+    /// Starts a plan that leaves the cluster at its version.
+    pub fn at(kind: Kind, version: &Version) -> Self {
+        Self::new(kind, Some(version), version)
+    }
+
+    /// Adds a rung without a point of no return. `clients` are its effects on clients.
+    pub fn steps(self, steps: Vec<Step>, clients: Vec<String>) -> Self {
+        let rung = Rung { clients, ..Rung::new(self.from.as_ref().map(Version::minor), self.to.minor(), steps) };
+        self.rungs([rung])
+    }
+
+    pub fn rungs(mut self, rungs: impl IntoIterator<Item = Rung>) -> Self {
+        self.rungs.extend(rungs);
+        self
+    }
+
+    pub fn releases<'a>(self, pins: impl IntoIterator<Item = &'a ReleasePin>) -> Self {
+        Self { releases: pins.into_iter().cloned().collect(), ..self }
+    }
+
+    pub fn later(self, later: Vec<Foreseen>) -> Self {
+        Self { later, ..self }
+    }
+
+    /// Numbers the steps, and describes the cluster as `survey` shows it.
+    pub fn finish(self, input: &Input<'_>, survey: &Survey<'_>, findings: Findings) -> Plan {
+        let Self { kind, from, to, mut rungs, releases, later } = self;
+        number_steps(&mut rungs);
+        let Findings { mut checks, warnings, .. } = findings;
+        checks.sort_by_key(|check| check.outcome != CheckOutcome::Passed);
+        let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
+        Plan {
+            format: PLAN_FORMAT,
+            made_by: env!("CARGO_PKG_VERSION").to_owned(),
+            kind,
+            cluster: input.cluster.name.clone(),
+            state_dir: input.state_dir.to_owned(),
+            modules_dir: input.modules_dir.map(Path::to_owned),
+            declared: input.cluster.sealed(),
+            basis: basis::from_inventory(input.inventory),
+            summary: Summary {
+                from,
+                to,
+                members: survey.members.len(),
+                leader: survey.leader().cloned(),
+                db_size: serving().filter_map(|etcd| etcd.db_size).max(),
+                v2_keys: serving().next().and_then(|etcd| etcd.v2_keys),
+                v3_keys: serving().next().and_then(|etcd| etcd.v3_keys),
+                revision: serving().filter_map(|etcd| etcd.revision).max(),
+                estimate: estimate::total(rungs.iter().flat_map(|rung| &rung.steps)),
+            },
+            releases,
+            rungs,
+            given: Vec::new(),
+            untold: Vec::new(),
+            spec_dir: None,
+            later,
+            checks,
+            warnings,
+        }
+    }
+}
+
+pub(super) fn number_steps(rungs: &mut [Rung]) {
+    for (number, step) in (1..).zip(rungs.iter_mut().flat_map(|rung| &mut rung.steps)) {
+        step.id = StepId(number);
+    }
+}

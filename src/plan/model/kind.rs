@@ -1,0 +1,127 @@
+//! The kinds of plan, and the questions that other modules ask about them.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// A rolling restart that changes nothing.
+    Restart,
+    /// A defragmentation of every member.
+    Defrag,
+    NothingToDo,
+    Create,
+    Upgrade,
+    /// A downgrade by one minor version, through etcd's downgrade API.
+    Downgrade,
+    /// A backup only.
+    Backup,
+    /// A rollback to the members' previous version.
+    Rollback,
+    /// A restore of the whole cluster from a backup.
+    Restore,
+    /// All members are stopped and moved aside.
+    Destroy,
+    /// Certificates are renewed, or the trusted CAs change.
+    Certificates,
+    /// Members are added, removed or replaced.
+    Membership,
+    /// A cluster without quorum is rebuilt from one of its members.
+    Recover,
+}
+
+impl Kind {
+    /// Returns the command that makes this kind of plan, and that finishes an interrupted run of it.
+    pub(crate) fn command(self) -> &'static str {
+        match self {
+            Self::Restart => "restart",
+            Self::Defrag => "defrag",
+            Self::Destroy => "destroy",
+            Self::Backup => "backup",
+            Self::Rollback => "rollback",
+            Self::Restore => "restore",
+            Self::Recover => "recover",
+            Self::NothingToDo | Self::Create | Self::Upgrade | Self::Downgrade => "apply",
+            Self::Membership | Self::Certificates => "apply",
+        }
+    }
+}
+
+/// Defines each question as an exhaustive match, so that a new kind does not compile until it answers all of them.
+macro_rules! questions {
+    ($($(#[$doc:meta])* $visibility:vis $name:ident: $($yes:ident)|+, not $($no:ident)|+;)+) => {
+        impl Kind {
+            $($(#[$doc])* $visibility fn $name(self) -> bool {
+                match self {
+                    $(Self::$yes)|+ => true,
+                    $(Self::$no)|+ => false,
+                }
+            })+
+        }
+    };
+}
+
+questions! {
+    /// The plan may stop all members at once, which the user must have requested explicitly.
+    pub may_stop_all: Certificates | Destroy | Rollback | Restore,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Membership | Recover;
+    /// The run changes nothing, so it does not count as the latest run.
+    pub(crate) only_reads: Backup,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
+        | Membership | Recover;
+    /// The run passes over the members, and leaves their versions, options, number and data as they are.
+    pub(crate) is_maintenance: Restart | Defrag | Certificates,
+        not NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Membership | Recover;
+    /// `apply` changes an existing cluster with it, and may follow it with another plan.
+    pub(crate) is_phase_of_apply: Upgrade | Downgrade | Certificates | Membership,
+        not Restart | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Recover;
+    /// The members move toward the declared version, or are restarted at it.
+    pub(crate) moves_to_declared_version: Upgrade | Downgrade,
+        not Restart | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Certificates | Membership
+        | Recover;
+    /// The members get a newer release, or keep theirs.
+    pub(crate) upgrades: Upgrade,
+        not Restart | Defrag | NothingToDo | Create | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
+        | Membership | Recover;
+    /// The members get an older minor version through etcd's downgrade API.
+    pub(crate) downgrades: Downgrade,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Backup | Rollback | Restore | Destroy | Certificates
+        | Membership | Recover;
+    /// The members return to the binaries, and maybe the data, that they had before.
+    pub(crate) rolls_back: Rollback,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Restore | Destroy | Certificates
+        | Membership | Recover;
+    /// The data comes from a backup.
+    pub(crate) restores: Restore,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
+        | Membership | Recover;
+    /// The cluster has no quorum at first, and some hosts may be gone.
+    pub(crate) recovers: Recover,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates | Membership;
+    /// Members leave or join, so the observation includes absent and new members.
+    pub(crate) changes_members: Membership | Recover,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates;
+    /// The members that neither leave nor join keep running as they are.
+    pub(crate) only_changes_members: Membership,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates | Recover;
+    /// The members' certificates or CAs change.
+    pub(crate) changes_certificates: Certificates,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        | Membership | Recover;
+    /// The cluster does not exist before the run.
+    pub(crate) creates_cluster: Create,
+        not Restart | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
+        | Membership | Recover;
+    /// The run also works on empty hosts.
+    pub(crate) may_create_cluster: Create | Restore,
+        not Restart | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
+        | Membership | Recover;
+    /// No member is left after the run.
+    pub(crate) ends_cluster: Destroy,
+        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Certificates
+        | Membership | Recover;
+}

@@ -1,0 +1,28 @@
+//! Builds a step.
+
+use crate::plan::model::StepId;
+use crate::plan::prelude::*;
+
+impl Step {
+    /// Returns a short step without gates, which changes nothing that is in use. It is numbered with its plan.
+    pub(in crate::plan) fn new(action: Action, why: impl Into<String>) -> Self {
+        let (before, after, undo) = (Vec::new(), Vec::new(), Undo::NothingToUndo);
+        Self { id: StepId(0), action, why: why.into(), before, after, undo, estimate: estimate::SHORT }
+    }
+
+    pub(in crate::plan) fn before(self, before: Vec<Gate>) -> Self {
+        Self { before, ..self }
+    }
+
+    pub(in crate::plan) fn after(self, after: Vec<Gate>) -> Self {
+        Self { after, ..self }
+    }
+
+    pub(in crate::plan) fn undo(self, undo: Undo) -> Self {
+        Self { undo, ..self }
+    }
+
+    pub(in crate::plan) fn takes(self, estimate: Span) -> Self {
+        Self { estimate, ..self }
+    }
+}

@@ -1,0 +1,115 @@
+//! The order of changes in `apply`, and what the planner asks for before it decides.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::builders::{Situation, healthy};
+use crate::plan::membership::History;
+use crate::plan::membership::recover::Verdict;
+use crate::plan::model::{Kind, Refusal};
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
+use crate::plan::path::releases::MissingRelease;
+use crate::plan::testing::KNOWLEDGE;
+use crate::plan::{Held, Input, apply};
+use crate::site::Templates;
+use crate::units::MemberName;
+
+impl Situation {
+    /// Calls the planner until it decides or asks for a proof. Also returns the needs that were met.
+    pub(super) fn gathering<T>(
+        &self,
+        held: Option<&Held>,
+        verdicts: BTreeMap<MemberName, Verdict>,
+        planner: impl Fn(&Input<'_>, &Gathered) -> Outcome<T>,
+    ) -> (Outcome<T>, Vec<Need>) {
+        let input = Input {
+            cluster: &self.cluster,
+            state_dir: Path::new("/srv/prod/.quorate"),
+            modules_dir: None,
+            templates: &Templates::default(),
+            inventory: &self.inventory,
+            knowledge: &KNOWLEDGE,
+            releases: &[],
+            missing_releases: &[],
+            held,
+            creation: self.creation,
+            cut_off: self.interrupted,
+            until: None,
+        };
+        let mut gathered = Gathered { controller_arch: "amd64".to_owned(), verdicts, ..Gathered::default() };
+        loop {
+            let needs = match planner(&input, &gathered) {
+                Err(NoPlan::Needs(needs)) if !matches!(needs[0], Need::Proof(..)) => needs,
+                outcome => return (outcome, gathered.met),
+            };
+            for need in needs {
+                assert!(!gathered.met.contains(&need), "the planner asks for {need:?} again");
+                if let Need::Release(version, arch) = need.clone() {
+                    match self.releases.iter().find(|pin| pin.version == version && pin.arch == arch) {
+                        Some(pin) => gathered.releases.push(pin.clone()),
+                        None => {
+                            let reason = format!("no source has {}", version.minor());
+                            gathered.missing.push(MissingRelease { version, arch, reason });
+                        }
+                    }
+                }
+                gathered.met.push(need);
+            }
+        }
+    }
+
+    fn apply(&self, replace: &[&str]) -> (Outcome, Vec<Need>) {
+        let replace: Vec<MemberName> = replace.iter().map(|name| name.parse().unwrap()).collect();
+        let history = &History::default();
+        let request = apply::Request { replace: &replace, history, is_partly_destroyed: false, certificates: None };
+        self.gathering(None, BTreeMap::new(), |input, gathered| apply::plan(input, &request, gathered))
+    }
+}
+
+fn fetched(needs: &[Need]) -> Vec<String> {
+    let version = |need: &Need| if let Need::Release(version, _) = need { Some(version.to_string()) } else { None };
+    needs.iter().filter_map(version).collect()
+}
+
+#[track_caller]
+fn refusals(outcome: Outcome) -> Vec<Refusal> {
+    let Err(NoPlan::Refused(refusals)) = outcome else { panic!("it is not refused: {outcome:?}") };
+    refusals
+}
+
+#[test]
+fn nothing_is_fetched_for_an_empty_or_refused_plan() {
+    let (plan, needs) = healthy("3.5.33").apply(&[]);
+    assert_eq!((plan.unwrap().kind, needs), (Kind::NothingToDo, vec![Need::Lookup(Lookup::Packages)]));
+
+    let (refused, needs) = healthy("3.1.20").to("3.2.32").down("m2").apply(&[]);
+    assert!(refusals(refused).iter().all(|refusal| refusal.rule != "release-available"));
+    assert!(fetched(&needs).is_empty(), "{needs:?}");
+}
+
+#[test]
+fn an_upgrade_asks_for_its_release_and_the_keys_of_its_backup() {
+    let (plan, needs) = healthy("3.1.20").to("3.2.32").apply(&[]);
+    assert_eq!(plan.unwrap(), healthy("3.1.20").to("3.2.32").plan().unwrap());
+    assert_eq!(fetched(&needs), ["3.2.32"]);
+    assert!(needs.contains(&Need::Lookup(Lookup::HiddenV2Keys)), "{needs:?}");
+}
+
+#[test]
+fn each_missing_release_is_refused_with_its_own_reason() {
+    let mut situation = healthy("3.1.20").to("3.3.27");
+    situation.releases.clear();
+    let observed: Vec<String> = refusals(situation.apply(&[]).0).into_iter().map(|refusal| refusal.seen).collect();
+    assert_eq!(observed, ["no source has 3.2", "no source has 3.3"]);
+}
+
+#[test]
+fn members_change_before_the_version() {
+    let mut situation = healthy("3.4.23").managed().to("3.5.33");
+    situation.releases.extend(healthy("3.4.23").to("3.4.23").releases);
+    let (plan, needs) = situation.apply(&["m2"]);
+    let plan = plan.unwrap();
+    assert_eq!((plan.kind, plan.summary.to.to_string()), (Kind::Membership, "3.4.23".to_owned()));
+    assert_eq!(plan.goal().to_string(), "3.5.33");
+    assert_eq!(fetched(&needs), ["3.4.23", "3.5.33"]);
+}

@@ -1,0 +1,62 @@
+# Moves a stopped member's data aside and the staged data into its place. Arguments: DATA WAL ID.
+#
+# It uses only renames, and the names show the progress, so it can be rerun after an interruption at any point:
+#
+#   UNIT.quorate-in-ID exists                  not done: move UNIT aside, then rename this to UNIT
+#   UNIT and UNIT.quorate-replaced-ID exist    done
+main() {
+    data=$1 wal=$2 id=$3
+    data_dir "$data"
+    [ -f "$marker" ] || refuse not-prepared "the marker file $marker does not exist, and data is never replaced without it"
+    refuse_if_busy "$real" "$wal"
+    replaced=no
+    # Replace the WAL first. Until it is in place, the data directory is not either, so the member cannot start.
+    unit_of_wal "$wal"
+    [ -z "$unit" ] || check_staged
+    unit_of_data
+    check_staged
+    mark
+    unit_of_wal "$wal"
+    [ -z "$unit" ] || replace
+    unit_of_data
+    replace
+    emit aside "$aside"
+    emit replaced "$replaced"
+    finish ok
+}
+
+# Checks that a directory is either staged or already replaced. Both must pass before anything is moved.
+check_staged() {
+    [ ! -d "$unit.quorate-in-$id" ] || return 0
+    [ -d "$unit" ] && [ -d "$unit.quorate-replaced-$id" ] && return 0
+    refuse not-prepared "$unit.quorate-in-$id does not exist"
+}
+
+# Marks the staged data. A host that boots without its disk starts the member on an empty directory, and this file
+# distinguishes the two.
+mark() {
+    member=$unit.quorate-in-$id
+    [ -n "$inner" ] || member=$member/member
+    [ -d "$member/snap" ] || return 0
+    output=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing to $member" "$output"
+    flush "$member"
+}
+
+replace() {
+    aside=$unit.quorate-replaced-$id
+    [ -d "$unit.quorate-in-$id" ] || return 0
+    if [ -e "$unit" ] && [ -e "$aside" ]; then
+        # A member has run on data that was installed earlier, so move that aside too.
+        number=2
+        while [ -e "$aside.$number" ]; do number=$((number + 1)); done
+        output=$(mv -- "$unit" "$aside.$number" 2>&1) || refuse_failed "moving $unit aside" "$output"
+    elif [ -e "$unit" ]; then
+        output=$(mv -- "$unit" "$aside" 2>&1) || refuse_failed "moving $unit aside" "$output"
+    elif [ ! -e "$aside" ]; then
+        # There was no data. An empty directory records that.
+        output=$(mkdir -- "$aside" 2>&1) || refuse_failed "creating $aside" "$output"
+    fi
+    output=$(mv -- "$unit.quorate-in-$id" "$unit" 2>&1) || refuse_failed "moving $unit.quorate-in-$id to $unit" "$output"
+    flush "${unit%/*}/"
+    replaced=yes
+}

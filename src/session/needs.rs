@@ -1,0 +1,82 @@
+//! Calls a planner until it has what it needs.
+
+use crate::observe::{peer_names, v2_left, wal};
+use crate::plan::Input;
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
+use crate::session::observe::{Live, PROBE_DEADLINE};
+use crate::session::{Events, Session, SessionError, packages, releases};
+use crate::state::new_id;
+
+impl Session {
+    /// Returns the planner's decision. The loop ends because a planner never asks for the same thing twice.
+    pub(super) async fn decide<T>(
+        &self,
+        live: &mut Live,
+        events: Events<'_>,
+        planner: impl Fn(&Input<'_>, &Gathered) -> Outcome<T>,
+    ) -> Result<T, SessionError> {
+        let (creation, held, cut_off) = (self.creation(), self.paused_at(), self.was_interrupted());
+        loop {
+            tracing::debug!("planning");
+            let input = Input {
+                cluster: &self.cluster,
+                state_dir: self.state.dir(),
+                modules_dir: self.modules.dir.as_deref(),
+                templates: &self.modules.templates,
+                inventory: &live.observation.inventory,
+                knowledge: &self.modules.knowledge,
+                releases: &[],
+                missing_releases: &[],
+                held: held.as_ref(),
+                creation,
+                cut_off,
+                until: self.until,
+            };
+            match planner(&input, &live.gathered) {
+                Ok(decision) => return Ok(decision),
+                Err(NoPlan::Refused(refusals)) => return Err(SessionError::Refused(refusals)),
+                Err(NoPlan::Needs(needs)) => self.gather(live, needs, events).await?,
+            }
+        }
+    }
+
+    async fn gather(&self, live: &mut Live, needs: Vec<Need>, events: Events<'_>) -> Result<(), SessionError> {
+        let mut wanted = Vec::new();
+        for need in &needs {
+            match need {
+                Need::Release(version, arch) => wanted.push((version.clone(), arch.clone())),
+                Need::Lookup(lookup) => self.look_up(live, *lookup).await,
+                Need::PastChanges(to) => live.gathered.past = self.past_changes(to.as_ref())?,
+                Need::Proof(name, proof) => {
+                    let verdict = self.prove(live, name, proof, events).await?;
+                    live.gathered.verdicts.insert(name.clone(), verdict);
+                }
+            }
+        }
+        if !wanted.is_empty() {
+            tracing::debug!("fetching the releases");
+            let (found, missing) = releases::get(self, live, wanted, events).await?;
+            live.gathered.releases.extend(found.iter().map(releases::pin));
+            live.gathered.missing.extend(missing);
+            live.releases.extend(found);
+        }
+        live.gathered.met.extend(needs);
+        Ok(())
+    }
+
+    async fn look_up(&self, live: &mut Live, lookup: Lookup) {
+        let mut hosts = live.hosts.clone();
+        hosts.retain(|name, _| !self.is_absent(name));
+        let plain = hosts.iter().map(|(name, host)| (name.clone(), host.clone().map_err(|why| why.seen))).collect();
+        let (observation, nonce, timeout) = (&mut live.observation, new_id(), PROBE_DEADLINE.duration());
+        let members = &mut observation.inventory.members;
+        match lookup {
+            Lookup::NewMembers => self.observe_new_members(observation, &hosts).await,
+            Lookup::PeerNames => peer_names::look_up(&self.cluster, members, &plain, (&nonce, timeout)).await,
+            Lookup::Packages => packages::look_up(&self.cluster, members, &hosts, timeout).await,
+            Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
+            Lookup::V2Entries => wal::look_up(observation, &hosts).await,
+            Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
+        }
+    }
+}

@@ -1,0 +1,214 @@
+//! Connects to the hosts and observes the cluster.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use futures_util::future::join_all;
+use time::OffsetDateTime;
+
+use crate::artifact::{Platform, Release};
+use crate::execute::world::RestoreWorld;
+use crate::facts::inventory::{Device, Holds, PlaceHere};
+use crate::observe::{FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for};
+use crate::plan::membership;
+use crate::plan::needs::Gathered;
+use crate::session::connect::Hosts;
+use crate::session::locks::HostLocks;
+use crate::session::prelude::*;
+use crate::state::new_id;
+use crate::units::{Bytes, Span};
+
+/// The timeouts for each round trip to a host during an observation, and for each etcd request.
+pub(super) const PROBE_DEADLINE: Span = Span::from_secs(30);
+pub(super) const ETCD_DEADLINE: Span = Span::from_secs(5);
+
+/// Which members an observation covers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    Present,
+    /// Also the absent members.
+    Membership,
+}
+
+/// Open connections, and the observation made over them.
+pub struct Live {
+    pub(super) hosts: Hosts,
+    pub(super) observation: Observation,
+    /// What the planner has asked for.
+    pub(super) gathered: Gathered,
+    /// The local copies of the gathered releases.
+    pub(super) releases: Vec<Release>,
+    /// The backup to restore, if any.
+    pub(super) restore: Option<RestoreWorld>,
+    pub(super) locks: HostLocks,
+    pub(super) scope: Scope,
+}
+
+impl Live {
+    /// Returns why the releases that could not be fetched are missing.
+    pub(super) fn missing_releases(&self) -> Vec<String> {
+        self.gathered.missing.iter().map(|missing| missing.reason.clone()).collect()
+    }
+
+    /// Returns the number of round trips to each host so far, by label.
+    pub fn round_trips(&self) -> Vec<(String, u64)> {
+        let mut counts: Vec<(String, u64)> = self
+            .hosts
+            .values()
+            .filter_map(|host| host.as_ref().ok())
+            .map(|host| (host.label().to_owned(), host.round_trips()))
+            .collect();
+        counts.sort();
+        counts.dedup();
+        counts
+    }
+
+    /// Releases the locks and closes all connections.
+    pub async fn close(self) {
+        self.locks.held.release().await;
+        for host in self.hosts.into_values().flatten() {
+            host.close().await;
+        }
+    }
+}
+
+impl Session {
+    pub(super) async fn observe(&self, hashes: Toggle) -> Result<Live, SessionError> {
+        self.observe_in(Purpose::Plan, Scope::Present, hashes).await
+    }
+
+    pub(super) async fn observe_in(
+        &self,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
+        let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
+        let seen_files = FileCache::read(&self.state.seen_files());
+        let nonce = new_id();
+        let options = || self.observe_options(&seen_files, &nonce, hashes);
+        tracing::debug!("connecting to the hosts and observing each one");
+        let (hosts, locks, observations) = self
+            .connect(&cluster, async |connection, host| {
+                let (host, options) = (Ok(host.clone()), options());
+                let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
+                join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &options))).await
+            })
+            .await?;
+        let mut observations: Vec<_> = observations.into_iter().flatten().collect();
+        let options = options();
+        for member in &cluster.members {
+            if let Some(unreached @ Err(_)) = hosts.get(&member.name) {
+                observations.push(observe_member_for(purpose, &cluster, member, unreached, &options).await);
+            }
+        }
+        let mut observation = combine_observations(&cluster, observations, &options).await;
+        observation.inventory.places_here = self.local_disks();
+        tracing::debug!("observed all hosts and members");
+        self.remember_files(&seen_files, &observation);
+        self.record_if_serving(&observation.inventory);
+        self.ignore_destroyed_data(&mut observation.inventory);
+        self.remember_new_members(&observation.inventory);
+        let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
+        Ok(Live { hosts, observation, gathered, releases: Vec::new(), restore: None, locks, scope })
+    }
+
+    /// Observes the members of `cluster` that have a connection in `hosts`.
+    pub(super) async fn observe_again(&self, purpose: Purpose, cluster: &Cluster, hosts: &Hosts) -> Observation {
+        let seen_files = FileCache::read(&self.state.seen_files());
+        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let members = cluster.members.iter().filter_map(|member| Some((member, hosts.get(&member.name)?)));
+        let each = members.map(|(member, host)| observe_member_for(purpose, cluster, member, host, &options));
+        let observation = combine_observations(cluster, join_all(each).await, &options).await;
+        self.remember_files(&seen_files, &observation);
+        observation
+    }
+
+    /// Observes the empty hosts of an adopted cluster again. Which paths and certificates matter there, and how to reach
+    /// the new member, is known only once the existing members have been observed.
+    pub(super) async fn observe_new_members(&self, observation: &mut Observation, hosts: &Hosts) {
+        let seen_files = FileCache::default();
+        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let each = self.cluster.members.iter().map(async |new| {
+            let cluster = membership::derived_cluster(&self.cluster, &observation.inventory, new, options.knowledge)?;
+            Some(
+                observe_member_for(Purpose::Plan, &cluster, cluster.members.first()?, hosts.get(&new.name)?, &options)
+                    .await,
+            )
+        });
+        let observed = join_all(each).await;
+        for member in observed.into_iter().flatten() {
+            let name = member.view.name.clone();
+            observation.clients.remove(&name);
+            observation.clients.extend(member.client.map(|client| (name.clone(), client)));
+            if let Some(view) = observation.inventory.members.iter_mut().find(|view| view.name == name) {
+                *view = member.view;
+            }
+        }
+    }
+
+    pub(super) fn is_absent(&self, name: &MemberName) -> bool {
+        self.cluster.absent.iter().any(|absent| absent.name == *name)
+    }
+
+    /// Narrows `live` to the present members.
+    pub(super) fn drop_absent(&self, live: &mut Live) {
+        live.scope = Scope::Present;
+        for absent in &self.cluster.absent {
+            live.observation.inventory.members.retain(|view| view.name != absent.name);
+            live.observation.clients.remove(&absent.name);
+            live.hosts.remove(&absent.name);
+        }
+    }
+
+    /// Caches the file digests, so that the next observation need not read the files again.
+    fn remember_files(&self, before: &FileCache, observation: &Observation) {
+        let next = before.clone().with(&observation.seen_files);
+        if next != *before {
+            self.state.save_seen_files(&next.text());
+        }
+    }
+
+    pub(super) fn observe_options<'a>(
+        &'a self,
+        seen_files: &'a FileCache,
+        nonce: &str,
+        hashes: Toggle,
+    ) -> ObserveOptions<'a> {
+        ObserveOptions {
+            knowledge: &self.modules.knowledge,
+            seen_files,
+            now: OffsetDateTime::now_utc(),
+            nonce: nonce.to_owned(),
+            probe_deadline: PROBE_DEADLINE.duration(),
+            etcd_deadline: self.etcd_timeout.duration(),
+            hashes,
+        }
+    }
+
+    /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any
+    /// problem appears when it is used.
+    fn local_disks(&self) -> Vec<PlaceHere> {
+        let (policy, scratch) = (&self.cluster.backup, self.state.scratch_dir().ok());
+        let stored = policy.s3.is_none().then(|| policy.dir.clone());
+        // A backup for a bucket or with encryption is first taken in the scratch directory.
+        let plain = scratch.clone().filter(|_| policy.s3.is_some() || !policy.encrypt_to.is_empty());
+        let backups = stored.into_iter().chain(plain).map(|dir| (Holds::Backups, dir));
+        backups
+            .chain(scratch.map(|dir| (Holds::Trials, dir)))
+            .filter_map(|(holds, path)| local_disk(holds, &path))
+            .collect()
+    }
+}
+
+/// The directory may not exist yet, so this uses its nearest existing ancestor.
+fn local_disk(holds: Holds, path: &Path) -> Option<PlaceHere> {
+    let existing = path.ancestors().find(|dir| dir.is_dir())?;
+    let (stats, dir) = (rustix::fs::statvfs(existing).ok()?, existing.metadata().ok()?);
+    Some(PlaceHere {
+        holds,
+        path: path.display().to_string(),
+        free: Bytes(stats.f_bavail.saturating_mul(stats.f_frsize)),
+        device: Device(dir.dev()),
+    })
+}

@@ -1,0 +1,120 @@
+//! Where each runtime keeps a member on its host.
+
+use super::{ContainerSite, ImageSite, Service, Site, SiteError, check_path, check_unit};
+use crate::facts::inventory::{ContainerFacts, Engine};
+use crate::facts::settings::SettingsKind;
+use crate::spec::capabilities::DEFAULT_DATA_DIR;
+use crate::spec::model::{Container, Process, Runtime, StaticPod, Systemd};
+use crate::units::MemberName;
+
+/// The paths of a member that were observed or declared. The runtime supplies defaults for the others.
+#[derive(Clone, Copy)]
+pub(crate) struct KnownPaths<'a> {
+    pub binary: Option<&'a str>,
+    pub data_dir: Option<&'a str>,
+    pub wal_dir: Option<&'a str>,
+    pub container: Option<&'a ContainerFacts>,
+}
+
+impl KnownPaths<'_> {
+    fn site(self, service: Service, (what, binary): (&'static str, &str), data_dir: &str) -> Result<Site, SiteError> {
+        Ok(Site {
+            service,
+            binary: check_path(what, binary)?,
+            data_dir: check_path("data directory", self.data_dir.unwrap_or(data_dir))?,
+            wal_dir: self.wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
+        })
+    }
+}
+
+/// Where a declared runtime keeps things on a host.
+pub(crate) trait Layout {
+    fn store_dir(&self) -> Result<String, SiteError>;
+    fn site(&self, name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError>;
+    /// The directory against which etcd resolves relative paths.
+    fn working_dir(&self, _name: &MemberName) -> String {
+        "/".to_owned()
+    }
+}
+
+pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
+    match runtime {
+        Runtime::Systemd(systemd) => systemd,
+        Runtime::Process(process) => process,
+        Runtime::StaticPod(pod) => pod,
+        Runtime::Container(container) => container,
+    }
+}
+
+impl Layout for Systemd {
+    fn store_dir(&self) -> Result<String, SiteError> {
+        check_path("store_dir", &self.store_dir)
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+        systemd_site(self, known)
+    }
+}
+
+pub(crate) fn systemd_site(runtime: &Systemd, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+    let binary = match known.binary {
+        Some(binary) => binary.to_owned(),
+        None => format!("{}/etcd", check_path("binary directory", &runtime.bin_dir)?),
+    };
+    known.site(Service::Systemd { unit: check_unit(&runtime.unit)?.to_owned() }, ("binary", &binary), DEFAULT_DATA_DIR)
+}
+
+impl Layout for Process {
+    fn store_dir(&self) -> Result<String, SiteError> {
+        Ok(format!("{}/.quorate", check_path("folder", &self.dir)?))
+    }
+
+    fn site(&self, name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+        let dir = format!("{}/{name}", check_path("folder", &self.dir)?);
+        known.site(Service::Process { dir: dir.clone() }, ("binary", &format!("{dir}/etcd")), &format!("{dir}/data"))
+    }
+
+    fn working_dir(&self, name: &MemberName) -> String {
+        format!("{}/{name}", self.dir)
+    }
+}
+
+impl Layout for StaticPod {
+    fn store_dir(&self) -> Result<String, SiteError> {
+        check_path("store_dir", &self.store_dir)
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+        let store = Layout::store_dir(self)?;
+        let image = match known.container {
+            Some(facts) => ImageSite::new(store, facts),
+            None => ImageSite { engine: Engine::Kubelet, store, file_kind: SettingsKind::Manifest, observed: None },
+        };
+        known.site(Service::StaticPod { image }, ("manifest", &self.manifest), DEFAULT_DATA_DIR)
+    }
+}
+
+impl Layout for Container {
+    fn store_dir(&self) -> Result<String, SiteError> {
+        check_path("store_dir", &self.store_dir)
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+        let store = Layout::store_dir(self)?;
+        let image = match known.container {
+            Some(facts) => ImageSite::new(store, facts),
+            None => ImageSite { engine: Engine::Docker, store, file_kind: SettingsKind::ContainerUnit, observed: None },
+        };
+        let container = ContainerSite {
+            image,
+            unit: self.unit.as_deref().map(check_unit).transpose()?.map(str::to_owned),
+            compose_file: self.compose_file.as_deref().map(|file| check_path("compose_file", file)).transpose()?,
+            name: known.container.and_then(|facts| facts.name.clone()).or_else(|| self.service.clone()),
+        };
+        known.site(
+            Service::Container { container },
+            ("file", known.binary.unwrap_or(&self.definition_path())),
+            DEFAULT_DATA_DIR,
+        )
+    }
+}

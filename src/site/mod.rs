@@ -1,0 +1,180 @@
+//! A member's place on its host: its paths and service, the files that create it, and what quorate leaves there. Pure,
+//! so that the planner decides them and `runtime` only writes them.
+
+mod create_spec;
+mod layout;
+mod leftover;
+mod manifest;
+mod trial;
+mod unit;
+
+pub(crate) use create_spec::member_args;
+pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate};
+pub(crate) use layout::{KnownPaths, Layout, layout, systemd_site};
+pub use leftover::{Leftover, LeftoverKind};
+pub(crate) use manifest::render_manifest;
+pub use trial::{Trial, TrialProgram};
+pub use unit::Templates;
+pub(crate) use unit::{UNIT_TEMPLATE_FILE, check_user, render_unit, systemd_quote};
+
+use crate::facts::inventory::{ContainerFacts, Engine};
+use crate::facts::settings::SettingsKind;
+use crate::units::{Bytes, Hinted, Version};
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SiteError {
+    /// A value that is unsafe to use in a script, a path or a unit file.
+    #[error("{what} {value:?} {rule}")]
+    Value { what: &'static str, value: String, rule: &'static str },
+    #[error("template {name}: {reason}")]
+    Template { name: String, reason: String },
+}
+
+impl Hinted for SiteError {
+    fn hints(&self) -> Vec<String> {
+        let hint = "fix the template, or remove it to use the built-in one";
+        Vec::from_iter(matches!(self, Self::Template { .. }).then(|| hint.to_owned()))
+    }
+}
+
+/// The maximum path length: PATH_MAX minus the suffixes that this module adds.
+const MAX_PATH_BYTES: usize = 3800;
+
+/// What every operation needs to know about a member on its host. All paths are absolute.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Site {
+    pub service: Service,
+    /// The binary that is started.
+    pub binary: String,
+    pub data_dir: String,
+    /// A dedicated WAL directory outside the data directory.
+    pub wal_dir: Option<String>,
+}
+
+/// What runs the member.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Service {
+    /// The unit name, including `.service`.
+    Systemd { unit: String },
+    /// The member's directory.
+    Process { dir: String },
+    /// The kubelet. The site's `binary` is the manifest.
+    StaticPod { image: ImageSite },
+    /// Docker or podman.
+    Container { container: ContainerSite },
+}
+
+/// Returns the path at which a release's program is staged: `STORE/VERSION/etcd`.
+pub fn staged_path(store: &str, version: &Version, program: &str) -> String {
+    format!("{store}/{version}/{program}")
+}
+
+/// Checks that a path is safe to pass to a script (absolute, normalized and on one line), and returns it without a
+/// trailing slash.
+pub(crate) fn check_path(what: &'static str, path: &str) -> Result<String, SiteError> {
+    let invalid = |rule| Err(SiteError::Value { what, value: path.chars().take(200).collect(), rule });
+    let path_trimmed = path.trim_end_matches('/');
+    if !path.starts_with('/') {
+        invalid("is not an absolute path")
+    } else if path_trimmed.is_empty() {
+        invalid("is the root of the file system")
+    } else if path.len() > MAX_PATH_BYTES {
+        invalid("is too long for a path")
+    } else if path.chars().any(char::is_control) {
+        invalid("contains a control character")
+    } else if path.split('/').any(|part| part == "..") {
+        invalid("contains \"..\"")
+    } else {
+        Ok(path_trimmed.to_owned())
+    }
+}
+
+pub(crate) fn check_unit(unit: &str) -> Result<&str, SiteError> {
+    let good = |c: char| c.is_ascii_alphanumeric() || "-_.@:\\".contains(c);
+    if unit.ends_with(".service")
+        && unit.len() <= 255
+        && unit.chars().all(good)
+        && unit.starts_with(|c: char| c.is_ascii_alphanumeric())
+    {
+        return Ok(unit);
+    }
+    let value = unit.chars().take(200).collect();
+    Err(SiteError::Value {
+        what: "unit",
+        value,
+        rule: "is not a valid service name: use letters, digits and -_.@:, followed by .service",
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::store_dir;
+    use crate::spec::model::Process;
+    use crate::spec::model::Runtime;
+
+    #[test]
+    fn paths_must_be_absolute_normalized_and_on_one_line() {
+        assert_eq!(check_path("x", "/var/lib/etcd//").unwrap(), "/var/lib/etcd");
+        for bad in
+            ["", "/", "//", "a", "./a", "/a/../b", "/a\nb", "/a\0", "/\u{1b}[1m", &format!("/{}", "x".repeat(9000))]
+        {
+            assert!(check_path("x", bad).is_err(), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn units_are_plain_service_names() {
+        for good in ["etcd.service", "etcd@m1.service", "etcd-a_b.service"] {
+            assert!(check_unit(good).is_ok(), "{good}");
+        }
+        for bad in ["etcd", "-x.service", "a b.service", "../x.service", "a/b.service", "$(x).service", ".service"] {
+            assert!(check_unit(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_process_member_has_a_directory_with_its_name() {
+        let process = Process { dir: "/srv/etcd/".into() };
+        let site = Site::process(&process, &"m1".parse().unwrap(), None, None).unwrap();
+        assert_eq!((site.binary.as_str(), site.data_dir.as_str()), ("/srv/etcd/m1/etcd", "/srv/etcd/m1/data"));
+        let store = store_dir(&Runtime::Process(process)).unwrap();
+        assert_eq!(staged_path(&store, &Version::new(3, 2, 32), "etcd"), "/srv/etcd/.quorate/3.2.32/etcd");
+    }
+}
+
+/// What is needed to change a member's image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImageSite {
+    pub(crate) engine: Engine,
+    pub(crate) store: String,
+    pub(crate) file_kind: SettingsKind,
+    /// The image that the member's file named when it was observed.
+    pub(crate) observed: Option<String>,
+}
+
+impl ImageSite {
+    pub(crate) fn new(store: String, facts: &ContainerFacts) -> Self {
+        Self { engine: facts.engine, store, file_kind: facts.file_kind, observed: Some(facts.image.clone()) }
+    }
+}
+
+/// What is needed to stop and start a container. The site's `binary` is the file that names its image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ContainerSite {
+    pub(crate) image: ImageSite,
+    pub(crate) unit: Option<String>,
+    pub(crate) compose_file: Option<String>,
+    /// The container's name, or its Compose service.
+    pub(crate) name: Option<String>,
+}
+
+/// The disk space that etcd allocates at its first start, whatever the data: the current WAL file and the next one.
+pub const FIRST_LOG: Bytes = Bytes::mebi(2 * 64);
+
+/// Returns the disk space that a restore of this size needs next to the data directory: the file that is sent, the
+/// restored data, and what etcd allocates at startup.
+#[must_use]
+pub fn room_for_restore(size: Bytes) -> Bytes {
+    Bytes(size.0.saturating_mul(2).saturating_add(FIRST_LOG.0))
+}

@@ -1,0 +1,490 @@
+//! Saved plans: `plan -out FILE` writes one, and `show FILE` and `apply FILE` read it.
+//!
+//! The file is one JSON object with a type, a format version, the plan's digest and the plan. Each kind of malformed
+//! file has its own error, because each has its own fix.
+
+use std::io::Read as _;
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::atomic_file::{self, Kind};
+use crate::plan::fleet::FleetPlan;
+use crate::plan::model::{PLAN_FORMAT, Plan};
+use crate::units::{Bytes, Sha256};
+
+/// The value of the `type` field.
+const FILE_TYPE: &str = "quorate-plan";
+const FLEET_FILE_TYPE: &str = "quorate-fleet-plan";
+/// The size limit of a plan file. A plan for 100 members with all their options is under 1 MB.
+const MAX_FILE_SIZE: Bytes = Bytes::mebi(64);
+
+/// An error in loading or saving a plan.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanFileError {
+    #[error("{}: cannot read the file: {source}", path.display())]
+    Read { path: PathBuf, source: std::io::Error },
+    #[error("{}: cannot write the file: {source}", path.display())]
+    Write { path: PathBuf, source: std::io::Error },
+    #[error("{}: cannot write the file: the path is {what}, not a regular file", path.display())]
+    NotAFile { path: PathBuf, what: &'static str },
+    #[error("{}: cannot save the plan here: {what}", path.display())]
+    NotForPlans { path: PathBuf, what: &'static str },
+    #[error("{}: cannot save the plan: {reason}", path.display())]
+    Unsaveable { path: PathBuf, reason: String },
+    #[error("{}: the file is empty, not a saved plan", path.display())]
+    Empty { path: PathBuf },
+    #[error("{}: the file is larger than {MAX_FILE_SIZE}, too large to be a saved plan", path.display())]
+    TooLarge { path: PathBuf },
+    #[error("{}: the file is truncated at line {line}, column {column}", path.display())]
+    CutShort { path: PathBuf, line: usize, column: usize },
+    #[error("{}: the file is not a saved plan: invalid JSON ({reason})", path.display())]
+    NotJson { path: PathBuf, reason: String },
+    #[error("{}: the file is JSON, but not a saved plan: {reason}", path.display())]
+    NotAPlan { path: PathBuf, reason: String },
+    #[error(
+        "{}: plan format {seen} is too old; this version of quorate reads format {PLAN_FORMAT}",
+        path.display()
+    )]
+    OlderFormat { path: PathBuf, seen: u64 },
+    #[error(
+        "{}: plan format {seen} is too new; this version of quorate reads format {PLAN_FORMAT}",
+        path.display()
+    )]
+    NewerFormat { path: PathBuf, seen: u64 },
+    #[error("{}: the plan is corrupt: {reason}", path.display())]
+    Damaged { path: PathBuf, reason: String },
+    #[error(
+        "{}: the plan was edited after it was saved: its digest is {is}, but the file records {says}",
+        path.display()
+    )]
+    Edited { path: PathBuf, is: Sha256, says: Sha256 },
+}
+
+impl PlanFileError {
+    /// Returns the hint for this error.
+    pub fn fix(&self) -> &'static str {
+        match self {
+            Self::Read { .. } | Self::Write { .. } => "check the path and its permissions",
+            Self::NotAFile { .. } | Self::NotForPlans { .. } => {
+                "choose a file that does not exist yet, such as -out=new.plan"
+            }
+            Self::Unsaveable { .. } => "apply without saving: `quorate apply`",
+            Self::NewerFormat { .. } => {
+                "use the version of quorate that saved it, or make a new plan: `quorate plan -out=FILE`"
+            }
+            Self::NotJson { .. } | Self::NotAPlan { .. } | Self::TooLarge { .. } => {
+                "pass a file saved by `quorate plan -out=FILE`; to apply the spec in a directory, run: quorate \
+                 -chdir=DIR apply"
+            }
+            Self::Empty { .. }
+            | Self::CutShort { .. }
+            | Self::OlderFormat { .. }
+            | Self::Damaged { .. }
+            | Self::Edited { .. } => "make a new plan: `quorate plan -out=FILE`",
+        }
+    }
+}
+
+/// A saved plan: `plan -out FILE` writes it, and `show`, `graph` and `apply` read it.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Envelope<'a> {
+    r#type: &'static str,
+    format: u32,
+    /// The digest of `plan` as stored in the file, so that an edited plan is refused.
+    sha256: Sha256,
+    plan: &'a Plan,
+}
+
+/// A saved plan for several clusters: `plan -all -out FILE` writes it, and `show` and `apply` read it.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct FleetEnvelope<'a> {
+    r#type: &'static str,
+    format: u32,
+    /// The digest of `plan` as stored in the file, so that an edited plan is refused.
+    sha256: Sha256,
+    plan: &'a FleetPlan,
+}
+
+/// The content of a plan file.
+pub(crate) enum Saved {
+    One(Box<Plan>),
+    Fleet(FleetPlan),
+}
+
+/// Saves a plan atomically, readable only by its owner. A symlink is followed and kept. A device or pipe is never
+/// replaced.
+pub fn save(plan: &Plan, path: &Path) -> Result<(), PlanFileError> {
+    save_envelope(&Envelope { r#type: FILE_TYPE, format: plan.format, sha256: plan.digest(), plan }, path)
+}
+
+pub(crate) fn save_fleet(plan: &FleetPlan, path: &Path) -> Result<(), PlanFileError> {
+    save_envelope(&FleetEnvelope { r#type: FLEET_FILE_TYPE, format: PLAN_FORMAT, sha256: digest(plan), plan }, path)
+}
+
+fn digest(plan: &impl Serialize) -> Sha256 {
+    Sha256::of(&serde_json::to_vec(plan).unwrap_or_default())
+}
+
+fn save_envelope(envelope: &impl Serialize, path: &Path) -> Result<(), PlanFileError> {
+    let unsaveable = |reason: String| PlanFileError::Unsaveable { path: path.to_owned(), reason };
+    let mut text = serde_json::to_vec(envelope).map_err(|error| unsaveable(error.to_string()))?;
+    text.push(b'\n');
+    if text.len() as u64 > MAX_FILE_SIZE.0 {
+        return Err(unsaveable(format!("it is larger than {MAX_FILE_SIZE}")));
+    }
+    check_place(path)?;
+    write(&text, path)
+}
+
+/// Checks that `path` is new, a saved plan, or an empty file such as `mktemp` creates. This protects the spec, whose
+/// name is easy to type here by mistake.
+pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
+    let refused = |what| Err(PlanFileError::NotForPlans { path: path.to_owned(), what });
+    if crate::units::has_extension(path, "hcl") {
+        return refused("a file with the .hcl extension would be read as a spec");
+    }
+    // If the path cannot be read, the write reports the error.
+    let existing = match target(path).and_then(|target| read_bounded(&target)) {
+        Ok(existing) => existing,
+        Err(PlanFileError::TooLarge { .. }) => return refused("the existing file is not a saved plan"),
+        Err(_) => return Ok(()),
+    };
+    let is_plan = |file: &Value| matches!(file.get("type").and_then(Value::as_str), Some(FILE_TYPE | FLEET_FILE_TYPE));
+    // A truncated plan counts too.
+    let has_prefix = |kind: &str| existing.starts_with(format!("{{\"type\":\"{kind}\"").as_bytes());
+    let has_plan_prefix = has_prefix(FILE_TYPE) || has_prefix(FLEET_FILE_TYPE);
+    if existing.is_empty() || has_plan_prefix || serde_json::from_slice(&existing).as_ref().is_ok_and(is_plan) {
+        Ok(())
+    } else {
+        refused("the existing file is not a saved plan")
+    }
+}
+
+/// Writes any file the way a plan is saved: atomically, readable only by its owner, following symlinks, and never
+/// replacing a device.
+pub fn write(bytes: &[u8], path: &Path) -> Result<(), PlanFileError> {
+    let target = target(path)?;
+    atomic_file::write(&target, bytes, Kind::Private)
+        .map_err(|source| PlanFileError::Write { path: path.to_owned(), source })
+}
+
+/// Resolves `path` to the regular file to create or replace.
+fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
+    let failed = |source| PlanFileError::Write { path: path.to_owned(), source };
+    let kind = match path.symlink_metadata() {
+        Ok(metadata) if metadata.is_symlink() => path.metadata().map_err(failed)?.file_type(),
+        Ok(metadata) => metadata.file_type(),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(path.to_owned()),
+        Err(error) => return Err(failed(error)),
+    };
+    let what = if kind.is_file() {
+        return path.canonicalize().map_err(failed);
+    } else if kind.is_dir() {
+        "a directory"
+    } else if kind.is_char_device() || kind.is_block_device() {
+        "a device"
+    } else if kind.is_fifo() {
+        "a pipe"
+    } else {
+        "a socket"
+    };
+    Err(PlanFileError::NotAFile { path: path.to_owned(), what })
+}
+
+/// Reads a saved plan and verifies its digest.
+pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
+    match load_any(path)? {
+        Saved::One(plan) => Ok(*plan),
+        Saved::Fleet(_) => {
+            let reason = "it plans several clusters, and this command takes the plan of one".to_owned();
+            Err(PlanFileError::NotAPlan { path: path.to_owned(), reason })
+        }
+    }
+}
+
+/// Like [`load`], but also accepts a plan for several clusters.
+pub(crate) fn load_any(path: &Path) -> Result<Saved, PlanFileError> {
+    let bytes = read_bounded(path)?;
+    let owned = || path.to_owned();
+    if bytes.iter().all(u8::is_ascii_whitespace) {
+        return Err(PlanFileError::Empty { path: owned() });
+    }
+    let envelope: Value = serde_json::from_slice(&bytes).map_err(|error| {
+        if error.is_eof() {
+            PlanFileError::CutShort { path: owned(), line: error.line(), column: error.column() }
+        } else {
+            PlanFileError::NotJson { path: owned(), reason: error.to_string() }
+        }
+    })?;
+    let not_a_plan = |reason: String| PlanFileError::NotAPlan { path: owned(), reason };
+    match envelope.get("type").and_then(Value::as_str) {
+        Some(FILE_TYPE) => open_envelope(envelope, &bytes, path).map(Saved::One),
+        Some(FLEET_FILE_TYPE) => open_envelope(envelope, &bytes, path).map(Saved::Fleet),
+        // For example the output of `show -json`, which is meant for other programs.
+        Some(other) => Err(not_a_plan(format!("its type is \"{other}\", not \"{FILE_TYPE}\""))),
+        None => Err(not_a_plan(format!("it has no \"type\": \"{FILE_TYPE}\""))),
+    }
+}
+
+fn open_envelope<T>(mut envelope: Value, bytes: &[u8], path: &Path) -> Result<T, PlanFileError>
+where
+    T: Serialize + DeserializeOwned,
+{
+    let owned = || path.to_owned();
+    check_format(&envelope, path)?;
+    let damaged = |reason: String| PlanFileError::Damaged { path: owned(), reason };
+    let says: Sha256 = envelope
+        .get("sha256")
+        .and_then(Value::as_str)
+        .and_then(|text| text.parse().ok())
+        .ok_or_else(|| damaged("it has no \"sha256\"".to_owned()))?;
+    let raw = envelope.get_mut("plan").map(Value::take).ok_or_else(|| damaged("it has no \"plan\"".to_owned()))?;
+    let plan = T::deserialize(&raw).map_err(|error| damaged(error.to_string()))?;
+    // The digest covers the stored bytes, whichever release wrote them. The digest of the re-serialized plan is a
+    // fallback for a file that a tool such as jq has reformatted.
+    let is = digest(&plan);
+    if stored_plan(bytes).map(Sha256::of) != Some(says) && is != says {
+        return Err(PlanFileError::Edited { path: owned(), is, says });
+    }
+    let reserialized = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
+    if !is_subset(&raw, &reserialized) {
+        return Err(damaged("it has a field or value that this version of quorate does not recognize".to_owned()));
+    }
+    Ok(plan)
+}
+
+/// Returns the bytes of the plan in a file written by [`save`], where `plan` is the last key.
+fn stored_plan(file: &[u8]) -> Option<&[u8]> {
+    const KEY: &[u8] = b",\"plan\":";
+    let start = memchr::memmem::find(file, KEY)? + KEY.len();
+    file[start..].trim_ascii_end().strip_suffix(b"}")
+}
+
+/// Returns whether deserializing `stored` lost nothing. The second value may have more keys: the defaults of fields
+/// added after the plan was saved.
+pub(crate) fn is_subset(stored: &Value, reserialized: &Value) -> bool {
+    match (stored, reserialized) {
+        (Value::Object(stored), Value::Object(reserialized)) => {
+            stored.iter().all(|(key, value)| reserialized.get(key).is_some_and(|other| is_subset(value, other)))
+        }
+        (Value::Array(stored), Value::Array(reserialized)) => {
+            stored.len() == reserialized.len()
+                && stored.iter().zip(reserialized).all(|(one, other)| is_subset(one, other))
+        }
+        _ => stored == reserialized,
+    }
+}
+
+fn check_format(envelope: &Value, path: &Path) -> Result<(), PlanFileError> {
+    let path = path.to_owned();
+    match envelope.get("format").and_then(Value::as_u64) {
+        Some(found) if found == u64::from(PLAN_FORMAT) => Ok(()),
+        Some(found) if found < u64::from(PLAN_FORMAT) => Err(PlanFileError::OlderFormat { path, seen: found }),
+        Some(found) => Err(PlanFileError::NewerFormat { path, seen: found }),
+        None => Err(PlanFileError::Damaged { path, reason: "it has no \"format\"".to_owned() }),
+    }
+}
+
+fn read_bounded(path: &Path) -> Result<Vec<u8>, PlanFileError> {
+    let failed = |source| PlanFileError::Read { path: path.to_owned(), source };
+    let file = std::fs::File::open(path).map_err(failed)?;
+    let mut bytes = Vec::new();
+    file.take(MAX_FILE_SIZE.0 + 1).read_to_end(&mut bytes).map_err(failed)?;
+    if bytes.len() as u64 > MAX_FILE_SIZE.0 {
+        return Err(PlanFileError::TooLarge { path: path.to_owned() });
+    }
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+    use crate::view::testing::fixtures;
+
+    struct Saved {
+        _dir: tempfile::TempDir,
+        path: PathBuf,
+        text: String,
+    }
+
+    fn saved() -> Saved {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("plan");
+        save(&fixtures::upgrade(), &path).unwrap();
+        let text = std::fs::read_to_string(&path).unwrap();
+        Saved { _dir: dir, path, text }
+    }
+
+    fn load_changed(change: impl FnOnce(String) -> String) -> PlanFileError {
+        let saved = saved();
+        let changed = change(saved.text.clone());
+        assert_ne!(changed, saved.text, "the edit did not change the file");
+        std::fs::write(&saved.path, changed).unwrap();
+        load(&saved.path).unwrap_err()
+    }
+
+    #[test]
+    fn saved_plan_round_trips() {
+        for plan in [fixtures::upgrade(), fixtures::creation(), fixtures::nothing_to_do()] {
+            let dir = tempfile::tempdir().unwrap();
+            let path = dir.path().join("plan");
+            save(&plan, &path).unwrap();
+            assert_eq!(load(&path).unwrap(), plan);
+        }
+    }
+
+    #[test]
+    fn saved_plan_is_private_and_leaves_no_temp_file() {
+        let saved = saved();
+        assert_eq!(saved.path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+        assert_eq!(std::fs::read_dir(saved.path.parent().unwrap()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn existing_plan_is_replaced() {
+        let saved = saved();
+        save(&fixtures::creation(), &saved.path).unwrap();
+        assert_eq!(load(&saved.path).unwrap(), fixtures::creation());
+    }
+
+    #[test]
+    fn special_files_are_not_replaced() {
+        let plan = fixtures::upgrade();
+        let error = save(&plan, Path::new("/dev/null")).unwrap_err();
+        assert!(error.to_string().contains("the path is a device"), "{error}");
+        let dir = tempfile::tempdir().unwrap();
+        let socket = dir.path().join("socket");
+        let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
+        assert!(matches!(save(&plan, &socket), Err(PlanFileError::NotAFile { what: "a socket", .. })));
+        assert!(std::fs::symlink_metadata(&socket).unwrap().file_type().is_socket());
+        let dangling = dir.path().join("nowhere");
+        std::os::unix::fs::symlink(dir.path().join("gone"), &dangling).unwrap();
+        assert!(matches!(save(&plan, &dangling), Err(PlanFileError::Write { .. })));
+        assert!(dangling.is_symlink());
+    }
+
+    #[test]
+    fn a_spec_is_not_replaced_by_its_plan() {
+        let dir = tempfile::tempdir().unwrap();
+        let refused = |path: &Path| matches!(save(&fixtures::upgrade(), path), Err(PlanFileError::NotForPlans { .. }));
+        let (spec, notes, empty) = (dir.path().join("new.hcl"), dir.path().join("notes"), dir.path().join("empty"));
+        assert!(refused(&spec) && !spec.exists());
+        std::fs::write(&notes, "mine").unwrap();
+        assert!(refused(&notes));
+        assert_eq!(std::fs::read_to_string(&notes).unwrap(), "mine");
+        std::fs::write(&empty, "").unwrap();
+        save(&fixtures::upgrade(), &empty).unwrap();
+    }
+
+    #[test]
+    fn symlink_is_followed_and_kept() {
+        let saved = saved();
+        let dir = tempfile::tempdir().unwrap();
+        let link = dir.path().join("link");
+        std::os::unix::fs::symlink(&saved.path, &link).unwrap();
+        save(&fixtures::creation(), &link).unwrap();
+        assert!(link.is_symlink());
+        assert_eq!(load(&saved.path).unwrap(), fixtures::creation());
+    }
+
+    #[test]
+    fn truncation_at_any_offset_is_reported() {
+        let length = saved().text.trim_end().len();
+        for at in [1, 10, length / 2, length - 1] {
+            let error = load_changed(|text| text[..at].to_owned());
+            assert!(matches!(error, PlanFileError::CutShort { .. }), "{at}: {error}");
+        }
+        assert!(matches!(load_changed(|_| String::new()), PlanFileError::Empty { .. }));
+        assert!(matches!(load_changed(|_| "\n \n".to_owned()), PlanFileError::Empty { .. }));
+    }
+
+    #[test]
+    fn other_files_are_rejected() {
+        let text = |text: &'static str| load_changed(|_| text.to_owned());
+        assert!(matches!(text("cluster \"prod\" {}"), PlanFileError::NotJson { .. }));
+        assert!(matches!(text("{} {}"), PlanFileError::NotJson { .. }));
+        assert!(matches!(text("{}"), PlanFileError::NotAPlan { .. }));
+        assert!(matches!(text("[1, 2]"), PlanFileError::NotAPlan { .. }));
+        assert!(matches!(text("null"), PlanFileError::NotAPlan { .. }));
+        assert!(matches!(text("{\"type\": 1}"), PlanFileError::NotAPlan { .. }));
+        assert!(matches!(text("{\"type\": \"plan\", \"format\": 1}"), PlanFileError::NotAPlan { .. }));
+        let deep = load_changed(|_| "[".repeat(100_000));
+        assert!(matches!(deep, PlanFileError::NotJson { .. } | PlanFileError::CutShort { .. }), "{deep}");
+    }
+
+    #[test]
+    fn older_newer_and_invalid_formats_are_distinguished() {
+        let format = |number: &'static str| {
+            load_changed(|text| text.replacen("\"format\":1", &format!("\"format\":{number}"), 1))
+        };
+        assert!(matches!(format("0"), PlanFileError::OlderFormat { seen: 0, .. }));
+        assert!(matches!(format("2"), PlanFileError::NewerFormat { seen: 2, .. }));
+        assert!(matches!(format("\"1\""), PlanFileError::Damaged { .. }));
+        assert!(matches!(format("-1"), PlanFileError::Damaged { .. }));
+    }
+
+    #[test]
+    fn an_edited_plan_is_refused() {
+        let edited = |from: &'static str, to: &'static str| load_changed(|text| text.replacen(from, to, 1));
+        assert!(matches!(edited("/usr/bin/etcd", "/usr/bin/evil"), PlanFileError::Edited { .. }));
+        assert!(matches!(edited("\"members\":3", "\"members\":2"), PlanFileError::Edited { .. }));
+        assert!(matches!(edited("\"made_by\"", "\"extra\":1,\"made_by\""), PlanFileError::Damaged { .. }));
+        assert!(matches!(edited("\"made_by\"", "\"made_bi\""), PlanFileError::Damaged { .. }));
+        assert!(matches!(edited("3.2.32", "v3.2.32"), PlanFileError::Damaged { .. }));
+        let other_digest = load_changed(|text| {
+            let digest = fixtures::upgrade().digest().to_string();
+            text.replacen(&digest, &"0".repeat(64), 1)
+        });
+        assert!(matches!(other_digest, PlanFileError::Edited { .. }));
+    }
+
+    /// Saves `plan` with a correct digest, as a release with other fields would.
+    fn load_from_another_release(plan: &Value) -> Result<Plan, PlanFileError> {
+        let (saved, plan) = (saved(), plan.to_string());
+        let digest = Sha256::of(plan.as_bytes());
+        let text = format!(r#"{{"type":"{FILE_TYPE}","format":1,"sha256":"{digest}","plan":{plan}}}"#);
+        std::fs::write(&saved.path, text).unwrap();
+        load(&saved.path)
+    }
+
+    #[test]
+    fn a_plan_with_fewer_or_reordered_fields_loads() {
+        // A `Value` sorts its keys, so the order already differs from the struct's.
+        let mut older = serde_json::to_value(fixtures::upgrade()).unwrap();
+        assert_eq!(load_from_another_release(&older).unwrap(), fixtures::upgrade());
+        older["summary"].as_object_mut().unwrap().remove("db_size").unwrap();
+        assert_eq!(load_from_another_release(&older).unwrap().summary.db_size, None);
+    }
+
+    #[test]
+    fn a_plan_with_an_unknown_field_is_refused() {
+        let mut newer = serde_json::to_value(fixtures::upgrade()).unwrap();
+        newer["rungs"][0]["steps"][0]["skip"] = true.into();
+        assert!(matches!(load_from_another_release(&newer), Err(PlanFileError::Damaged { .. })));
+    }
+
+    #[test]
+    fn a_reformatted_plan_loads() {
+        let saved = saved();
+        let pretty = format!("{:#}", serde_json::from_str::<Value>(&saved.text).unwrap());
+        std::fs::write(&saved.path, pretty).unwrap();
+        assert_eq!(load(&saved.path).unwrap(), fixtures::upgrade());
+    }
+
+    #[test]
+    fn missing_file_and_directory_are_reported() {
+        let dir = tempfile::tempdir().unwrap();
+        assert!(matches!(load(&dir.path().join("none")), Err(PlanFileError::Read { .. })));
+        assert!(matches!(load(dir.path()), Err(PlanFileError::Read { .. })));
+        assert!(matches!(save(&fixtures::upgrade(), dir.path()), Err(PlanFileError::NotAFile { .. })));
+        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
+}

@@ -1,0 +1,3 @@
+//! Exported items that only earlier releases need.
+
+crate::units::renamed!(super: CheckResult as Look);

@@ -1,0 +1,200 @@
+//! The YAML tree of specs, inventories, config files, manifests and Compose files. Scalars stay text, because
+//! OpenTofu, Ansible and etcd give them different types.
+
+mod edit;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use saphyr_parser::{Event, Parser, ScalarStyle};
+
+use crate::units::host_text::sanitize;
+pub(crate) use edit::replace;
+
+const MAX_DEPTH: usize = 64;
+/// The maximum size of a document with its aliases expanded, in nodes plus bytes of text.
+const MAX_SIZE: usize = 32 * 1024 * 1024;
+/// The size of a node without its text.
+const NODE_SIZE: usize = 8;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Node {
+    pub kind: Kind,
+    pub tag: Option<Tag>,
+    pub line: usize,
+    /// As the parser reports it, in characters.
+    pub chars: Range<usize>,
+    size: usize,
+    depth: usize,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Kind {
+    Scalar(Scalar),
+    List(Vec<Arc<Node>>),
+    /// Keys and values in the order of the text.
+    Map(Vec<(Arc<Node>, Arc<Node>)>),
+    /// A missing key, or an alias in a document that is read for editing.
+    Unknown,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Scalar {
+    pub text: String,
+    pub is_plain: bool,
+    /// In bytes, including any quotes. It is set only in a document that is read for editing.
+    pub span: Range<usize>,
+}
+
+static MISSING: Node = Node { kind: Kind::Unknown, tag: None, line: 0, chars: 0..0, size: 0, depth: 0 };
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Tag {
+    /// Such as `!!str`, without the exclamation marks.
+    Core(String),
+    /// Such as `!vault`, without the exclamation mark.
+    Custom(String),
+}
+
+/// The reason never quotes the document.
+#[derive(Debug, thiserror::Error)]
+#[error("line {line}: {reason}")]
+pub(crate) struct Error {
+    pub line: usize,
+    pub reason: String,
+}
+
+impl Node {
+    /// Reads the first document for editing. Aliases are not followed, because an edit must affect only one place.
+    pub fn parse(text: &str) -> Result<Self, Error> {
+        let offsets: Vec<usize> = text.char_indices().map(|(at, _)| at).collect();
+        Ok(read(text, Some(&offsets))?.map_or_else(|| MISSING.clone(), Arc::unwrap_or_clone))
+    }
+
+    pub fn is_known(&self) -> bool {
+        !matches!(self.kind, Kind::Unknown)
+    }
+
+    pub fn entries(&self) -> impl DoubleEndedIterator<Item = (&str, &Self)> {
+        let pairs = if let Kind::Map(pairs) = &self.kind { pairs.as_slice() } else { &[] };
+        pairs.iter().map(|(key, value)| (key.text().unwrap_or_default(), &**value))
+    }
+
+    pub fn get(&self, key: &str) -> &Self {
+        self.entries().rfind(|(name, _)| *name == key).map_or(&MISSING, |(_, value)| value)
+    }
+
+    pub fn items(&self) -> impl Iterator<Item = &Self> {
+        let items = if let Kind::List(items) = &self.kind { items.as_slice() } else { &[] };
+        items.iter().map(|item| &**item)
+    }
+
+    pub fn scalar(&self) -> Option<&Scalar> {
+        if let Kind::Scalar(scalar) = &self.kind { Some(scalar) } else { None }
+    }
+
+    pub fn text(&self) -> Option<&str> {
+        self.scalar().map(|scalar| scalar.text.as_str())
+    }
+
+    pub fn error(&self, reason: impl Into<String>) -> Error {
+        Error { line: self.line, reason: reason.into() }
+    }
+
+    /// Returns the text of a scalar without quotes or a tag.
+    pub fn plain(&self) -> Option<&str> {
+        self.scalar().filter(|scalar| scalar.is_plain && self.tag.is_none()).map(|scalar| scalar.text.as_str())
+    }
+
+    pub fn is_null(&self) -> bool {
+        matches!(self.plain(), Some("" | "~" | "null" | "Null" | "NULL"))
+    }
+}
+
+/// A list or map whose end has not been read yet.
+struct Open {
+    is_map: bool,
+    anchor: usize,
+    tag: Option<Tag>,
+    line: usize,
+    start: usize,
+    children: Vec<Arc<Node>>,
+}
+
+impl Open {
+    fn close(self, end: usize) -> Node {
+        let size = NODE_SIZE + self.children.iter().map(|child| child.size).sum::<usize>();
+        let depth = 1 + self.children.iter().map(|child| child.depth).max().unwrap_or(0);
+        let kind = if self.is_map {
+            Kind::Map(self.children.as_chunks().0.iter().map(|[key, value]| (key.clone(), value.clone())).collect())
+        } else {
+            Kind::List(self.children)
+        };
+        Node { kind, tag: self.tag, line: self.line, chars: self.start..end, size, depth }
+    }
+}
+
+/// Reads the only document, with its aliases expanded. Returns `None` if the text has none.
+pub(crate) fn parse(text: &str) -> Result<Option<Arc<Node>>, Error> {
+    read(text.trim_start_matches('\u{feff}'), None)
+}
+
+/// Returns where a scalar is written. The parser's span of a quoted one may include what follows it on the line.
+fn byte_span(text: &str, offsets: &[usize], value: &str, chars: &Range<usize>) -> Range<usize> {
+    let [start, end] = [chars.start, chars.end].map(|index| offsets.get(index).copied().unwrap_or(text.len()));
+    let spellings = [format!("\"{value}\""), format!("'{value}'"), value.to_owned()];
+    let spelling = spellings.iter().find(|raw| text[start..].starts_with(raw.as_str()));
+    start..spelling.map_or(end.max(start), |raw| start + raw.len())
+}
+
+/// `offsets` has the byte offset of each character, if the document is read for editing.
+fn read(content: &str, offsets: Option<&[usize]>) -> Result<Option<Arc<Node>>, Error> {
+    let (mut open, mut anchors, mut root) = (Vec::<Open>::new(), BTreeMap::new(), None);
+    let tag_of = |tag: &saphyr_parser::Tag| {
+        if tag.is_yaml_core_schema() { Tag::Core(tag.suffix.clone()) } else { Tag::Custom(tag.suffix.clone()) }
+    };
+    for event in Parser::new_from_str(content) {
+        let (event, span) =
+            event.map_err(|error| Error { line: error.marker().line(), reason: sanitize(error.info().as_bytes()) })?;
+        let (line, chars) = (span.start.line(), span.start.index()..span.end.index());
+        let error = |reason: &str| Error { line, reason: reason.to_owned() };
+        let is_map = matches!(event, Event::MappingStart(..));
+        let (anchor, node) = match event {
+            Event::DocumentStart(_) if root.is_some() => return Err(error("only one document is allowed")),
+            Event::SequenceStart(anchor, tag) | Event::MappingStart(anchor, tag) => {
+                let tag = tag.as_deref().map(tag_of);
+                open.push(Open { is_map, anchor, tag, line, start: chars.start, children: Vec::new() });
+                continue;
+            }
+            Event::SequenceEnd | Event::MappingEnd => {
+                let Some(last) = open.pop() else { continue };
+                (last.anchor, Arc::new(last.close(chars.end)))
+            }
+            Event::Scalar(text, style, anchor, tag) => {
+                let size = NODE_SIZE + text.len();
+                let span = offsets.map(|offsets| byte_span(content, offsets, &text, &chars)).unwrap_or_default();
+                let kind =
+                    Kind::Scalar(Scalar { text: text.into_owned(), is_plain: style == ScalarStyle::Plain, span });
+                (anchor, Arc::new(Node { kind, tag: tag.as_deref().map(tag_of), line, chars, size, depth: 0 }))
+            }
+            Event::Alias(_) if offsets.is_some() => (0, Arc::new(Node { line, chars, ..MISSING.clone() })),
+            Event::Alias(anchor) => {
+                (0, anchors.get(&anchor).cloned().ok_or_else(|| error("an alias is inside its own anchor"))?)
+            }
+            _ => continue,
+        };
+        if node.size > MAX_SIZE || node.depth > MAX_DEPTH {
+            return Err(error("the document is too large or too deeply nested"));
+        }
+        if anchor != 0 {
+            anchors.insert(anchor, node.clone());
+        }
+        match open.last_mut() {
+            Some(parent) => parent.children.push(node),
+            None if offsets.is_some() => return Ok(Some(node)),
+            None => root = Some(node),
+        }
+    }
+    Ok(root)
+}
