@@ -65,7 +65,7 @@ a_long_stall_ends_the_run_with_no_member_down() {
   local output
   output=$(collapse_whitespace "$(cat "$WORK/run")")
   assert_contains "$output" "no member responded for"
-  assert_contains "$output" "apply -var release=3.3.27\`, which continues with the remaining steps"
+  assert_contains "$output" "apply -var release=3.3.27 which continues with the remaining steps"
   assert_contains "$output" "quorate -chdir=$SPEC rollback"
   assert_eq "$(running | wc -l)" 3 "running members"
   assert_eq "$(of_journal 'map(select(.entry == "intent" and .effect.operation.type == "stop")) | length')" 1 "stopped members"
