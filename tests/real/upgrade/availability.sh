@@ -102,7 +102,7 @@ an_election_that_takes_too_long_ends_the_run_safely() {
   output=$(collapse_whitespace "$OUT$ERR")
   assert_contains "$output" "no member responded for"
   assert_contains "$output" "max_stall"
-  assert_contains "$output" 'apply -var release=2.2.5`, which continues with the remaining steps'
+  assert_contains "$output" 'apply -var release=2.2.5 which continues with the remaining steps'
   assert_contains "$output" "quorate -chdir=$SPEC rollback"
   assert_eq "$(of_journal 'map(select(.entry == "stall-too-long")) | length')" 1 "stalls in the journal"
   assert_eq "$(running | wc -l)" 3 "running members"
