@@ -68,7 +68,8 @@ impl Session {
 
     /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
     pub(super) fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
-        if plan.is_empty() {
+        // The pace of these runs says nothing about the version changes that they forecast.
+        if plan.is_empty() || plan.kind.changes_members() || plan.kind.changes_certificates() {
             return plan;
         }
         let ids = self.state.run_ids().unwrap_or_default();
