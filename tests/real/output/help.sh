@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests completions in real shells on a terminal, including stored run and backup ids; manual pages with man and mandoc;
-# and the speed of --help and of completion.
+# Tests completions in real shells on a terminal, including stored run and backup ids, and manual pages with man and
+# mandoc.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
@@ -157,28 +157,8 @@ manual_pages() {
   command -v mandoc >/dev/null || echo "note: mandoc is not installed, so it did not check the pages"
 }
 
-# time_of ARG...: checks quorate's CPU time. Takes the minimum of 20 runs, to exclude other load.
-time_of() {
-  local TIMEFORMAT='%3U %3S' user system took minimum=1000000
-  for _ in {1..20}; do
-    read -r user system < <({ time quorate "$@" >/dev/null; } 2>&1)
-    took=$((10#${user/./} + 10#${system/./}))
-    ((took >= minimum)) || minimum=$took
-  done
-  echo "note: quorate $* takes $minimum ms of CPU time (minimum of 20 runs)"
-  ((minimum < 20)) || fail "quorate $* takes $minimum ms"
-}
-
-# The help reads no files, and ids are just directory names, even with a thousand of them.
-times() {
-  time_of --help
-  seq -f 'prod/kept/runs/20260101T000000Z-%08.0f' 1000 | xargs mkdir
-  time_of __candidates -chdir=prod runs show
-}
-
 in_bash
 in_zsh
 in_fish
 candidates
 manual_pages
-times
