@@ -104,16 +104,16 @@ async fn check_removed_members(
     let (removed_names, to) = (names.join(", "), &summary.to);
     Ok(Some(EffectResult::Refused {
         reason: format!(
-            "the database of {} marks {removed_names} as removed, although they are still members; {to} trusts the database and \
+            "the database of {} marks current members as removed ({removed_names}); {to} trusts the database and \
              would reject them, so quorum would be lost",
             action.member
         ),
         todo: vec![
             "no member was stopped; the cluster is serving as before, and can stay at its current version".to_owned(),
             format!(
-                "see `quorate explain members-taken-for-removed` for the cause; a restore rewrites the member list, \
-                 so declare the version that the members run, run `quorate restore {}`, and then declare the new \
-                 version again",
+                "a restore rewrites the member list, but stops the cluster and loses later writes: stop the clients, \
+                 declare the running version, take a new backup (the one of run {} may be outdated) and restore it, then \
+                 declare {to} again. See `quorate explain members-taken-for-removed`",
                 performer.run
             ),
         ],

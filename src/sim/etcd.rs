@@ -319,12 +319,13 @@ impl EtcdAdmin for SimMember<'_> {
         }
     }
 
+    /// The product only writes a key that it deletes again, so a write needs quorum and leaves the data as it is.
     async fn put(&self, _key: &[u8], _value: &[u8]) -> Result<Revision, EtcdError> {
-        self.unmodeled("Put")
+        self.linearizable_read().await
     }
 
     async fn delete(&self, _key: &[u8]) -> Result<Revision, EtcdError> {
-        self.unmodeled("DeleteRange")
+        self.linearizable_read().await
     }
 
     async fn linearizable_read(&self) -> Result<Revision, EtcdError> {

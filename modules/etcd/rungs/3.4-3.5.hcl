@@ -15,9 +15,9 @@ rung "3.4" "3.5" {
     to      = "3.5.26+"
     hazard  = "log-replayed-into-database"
     cure    = "v3-write-on-old-version"
-    what    = "If nothing was ever written through the v3 API and there is no raft snapshot, 3.5 marks members that it has not reached yet in the log as removed, and stores that in its database. 3.6 trusts the database, so it rejects those members and quorum is lost."
-    why     = "After each membership change that they apply to the database, 3.5.26 and later delete the members that are not in the v2 store. If the database was never written, all changes are replayed from the start, when some members are not in the v2 store yet."
-    fix     = "quorate writes and deletes one key through the v3 API before it stops the first member. To fix this manually, do the same while all members run the old version, and wait until every member has applied it."
+    what    = "If there was no v3 write and no raft snapshot since the cluster was created, or since members were added, 3.5 marks members that it has not reached yet in the log as removed, and stores that in its database. 3.6 trusts the database, so it rejects those members and quorum is lost."
+    why     = "After each membership change that they apply to the database, 3.5.26 and later delete the members that are not in the v2 store. They replay the changes since the last write, when some members are not in the v2 store yet."
+    fix     = "quorate writes and deletes one key through the v3 API before it stops the first member, if nothing was ever written or a member has initial-cluster-state=existing. To fix this manually, do the same while all members run the old version, and wait until every member has applied it."
     sources = ["observed 3.3.27, 3.4.23, 3.5.33, 3.6.14", "code v3.5.33:server/etcdserver/api/membership/cluster.go", "issue #20967"]
   }
 

@@ -59,8 +59,8 @@ rung "3.5" "3.6" {
   change "members-taken-for-removed-3.6" {
     general = true
     affects = "members-without-raft-snapshot"
-    what    = "If a cluster was upgraded from 3.4 or older to 3.5.26 or later before any v3 write or raft snapshot, its database marks current members as removed. 3.5 ignores that, but the first 3.6 member would reject the others and quorum would be lost. quorate checks for this in the backup that it takes before it stops the first member, and aborts the run if it finds it."
-    why     = "While they replay the log from the start, 3.5.26 and later delete members from the database that are not in the v2 store yet."
+    what    = "If a cluster was upgraded from 3.4 or older to 3.5.26 or later with no v3 write or raft snapshot since members were added, its database marks current members as removed. 3.5 ignores that, but the first 3.6 member would reject the others and quorum would be lost. quorate checks for this in the backup that it takes before it stops the first member, and aborts the run if it finds it."
+    why     = "While they replay the log, 3.5.26 and later delete members from the database that are not in the v2 store yet."
     fix     = "No preparation is needed. If quorate finds the problem, stay on 3.5, or create a new cluster from a backup (`quorate restore`), which rewrites the member list. To check manually, see whether the members_removed bucket of a snapshot contains the ID of a current member. An affected member logs \"Removing zombie member\" at its first start on 3.5, but unaffected members may log it too."
     sources = ["observed 3.3.27, 3.4.23, 3.5.33, 3.6.14", "code v3.5.33:server/etcdserver/api/membership/cluster.go", "issue #20967"]
   }

@@ -291,7 +291,7 @@ fn check_hazard(
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase => {
             let names = first_write::affected(&hazard.hazard, path, survey);
             if !names.is_empty() {
-                let seen = format!("nothing has ever been written through the v3 API ({})", names.join(", "));
+                let seen = format!("the v3 database may be behind the log ({})", names.join(", "));
                 let fix = fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned());
                 findings.rule(fact).source(source.as_deref()).refuse(Finding {
                     observed: seen,

@@ -18,20 +18,21 @@ pub fn needed(knowledge: &Knowledge, path: &Transition, survey: &Survey<'_>) -> 
     Some(FirstWrite { hazard: hazard.fact.name.clone(), members, within: TIMEOUT })
 }
 
-/// Returns the members that would fail on the new version because they have never had a v3 write.
+/// Returns the members that may fail on the new version because their database is behind their log.
 pub fn affected<'s>(hazard: &HazardKind, path: &Transition, survey: &'s Survey<'_>) -> Vec<&'s str> {
-    let has_snapshot = |member: &SurveyedMember<'_>| member.facts().map(|facts| facts.data_dir.newest_snap.is_some());
-    let unwritten = |etcd: &EtcdFacts| etcd.revision.is_some_and(|revision| revision.0 <= 1);
+    let is_old = |etcd: &EtcdFacts| etcd.server_version.minor() < path.to.minor();
+    // Only a member that joined later is started like this. No request tells whether a key was written since.
+    let joined = |facts: &MemberFacts| facts.option("initial-cluster-state").is_some_and(|it| it.value == "existing");
     let is_affected = |member: &&SurveyedMember<'_>| {
-        let Some(etcd) = member.etcd().filter(|etcd| unwritten(etcd)) else { return false };
+        let (Some(etcd), Some(facts)) = (member.etcd(), member.facts()) else { return false };
+        let unwritten = etcd.revision.is_some_and(|revision| revision.0 <= 1);
+        let has_snapshot = facts.data_dir.newest_snap.is_some();
         match hazard {
             // A `refused_by` version commits the database before it takes a snapshot, so its own snapshots are safe.
             HazardKind::SnapshotAheadOfDatabase { refused_by } => {
-                has_snapshot(member) == Some(true) && !refused_by.contains(&etcd.server_version)
+                unwritten && has_snapshot && !refused_by.contains(&etcd.server_version)
             }
-            HazardKind::LogReplayedIntoDatabase => {
-                has_snapshot(member) == Some(false) && etcd.server_version.minor() < path.to.minor()
-            }
+            HazardKind::LogReplayedIntoDatabase => is_old(etcd) && (joined(facts) || unwritten && !has_snapshot),
             _ => false,
         }
     };

@@ -153,8 +153,7 @@ fn prepare(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], steps: &mut 
 /// includes it.
 fn first_write(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let Some(needed) = first_write::needed(from.knowledge, from.path, from.survey) else { return };
-    let why =
-        format!("nothing has ever been written through the v3 API, and {} would fail on such a database", from.path.to);
+    let why = format!("the v3 database may be behind the log, and {} would fail on such a database", from.path.to);
     let write = Action::FirstWrite(needed);
     steps.push(Step::new(write, why).before(cluster_gates(from)).after(cluster_gates(from)));
 }

@@ -170,6 +170,10 @@ fn a_database_that_was_never_written_is_written_before_3_5() {
     assert_eq!(first_write_hazard(&with(1, None).plan().unwrap()).as_deref(), Some("members-taken-for-removed"));
     assert_eq!(first_write_hazard(&with(2, None).plan().unwrap()), None);
     assert_eq!(first_write_hazard(&with(1, Some(100_001)).plan().unwrap()), None);
+    for snap in [None, Some(100_001)] {
+        let grown = with(2, snap).option("m3", "initial-cluster-state", "existing");
+        assert_eq!(first_write_hazard(&grown.plan().unwrap()).as_deref(), Some("members-taken-for-removed"));
+    }
 }
 
 #[test]

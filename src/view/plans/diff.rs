@@ -340,7 +340,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         },
         Action::CompareData { moment: Moment::BeforeFirstStop } => "check data consistency".to_owned(),
         Action::CompareData { moment: Moment::AtTheEnd } => "check data consistency at the end".to_owned(),
-        Action::FirstWrite(_) => "write and delete one key to initialize the v3 database".to_owned(),
+        Action::FirstWrite(_) => "write and delete one key to bring the v3 database up to date".to_owned(),
         Action::DeleteV2Keys { keys, others, .. } => {
             let keys = count(usize::try_from(*keys).unwrap_or(usize::MAX), "v2 key", "v2 keys");
             format!("delete {}", listed(&[&[keys], others.as_slice()].concat()))

@@ -14,9 +14,16 @@ log "one member grows to three"
 use_members_spec grown 3.4.23
 declare_members m1
 run_expect 0 quorate apply -auto-approve
+"$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint m1)" put before growing
 declare_members "m1 m2 m3"
 run_expect 0 quorate apply -auto-approve
 assert_contains "$OUT" "initial-cluster"
+has_voters m1 m2 m3
+
+log "3.5 keeps the members that were added after the last write"
+sed -i 's/3.4.23/3.6.14/' "$SPEC/test.auto.hclvars"
+run_expect 0 quorate apply -auto-approve
+! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
 has_voters m1 m2 m3
 "$TESTS/cluster/stop" "$SPEC"
 

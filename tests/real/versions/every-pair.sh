@@ -115,7 +115,7 @@ marked_as_removed() {
   wait_for 30 "the cluster is at 3.5" cluster_version_is 3.5.0
   etcdctl3 put written too-late >/dev/null
   run_expect 1 quorate apply -auto-approve -var release=3.6.14
-  assert_contains "$OUT" "as removed, although they are still members"
+  assert_contains "$OUT" "marks current members as removed"
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
   at_version 3.5.33
   "$TESTS/cluster/stop" "$SPEC"
