@@ -54,7 +54,7 @@ is_recovered key new
 log "the refusal of a plan suggests it"
 lose_data m1 m2
 run_expect 1 quorate plan
-assert_contains "$OUT$ERR" "recover\`"
+assert_contains "$OUT$ERR" "-chdir=$SPEC recover"
 echo 'ETCD_FORCE_NEW_CLUSTER=true' >>"$SPEC/members/m3/env"
 run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" no-forced-cluster
