@@ -102,7 +102,13 @@ impl ActiveRun<'_> {
             return self.check_quorum_is_lost();
         }
         let is_membership_change = matches!(self.effect(), Some(Effect::Membership { .. }));
+        // Without learners, a recovery depends on its second member from the moment it is added. That includes the
+        // restart with its config file.
+        let is_start = matches!(self.effect(), Some(Effect::Membership { operation: MembershipOperation::Start, .. }));
         let (world, truth) = (&mut self.sim.world, &self.observed);
+        if self.plan.kind == Kind::Recover && is_start && truth.voters == 2 && !world.releases[0].learners {
+            return;
+        }
         if !is_membership_change || world.members[no].process.is_none() || !world.votes_in(&world.list(), no) {
             return;
         }
