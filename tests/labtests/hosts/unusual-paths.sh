@@ -68,10 +68,10 @@ run_expect 1 quorate apply -auto-approve -var release=3.2.32
 # etcd may panic on a snapshot request now.
 assert_contains "$OUT$ERR" "No snapshot was requested"
 for host in h1 h2 h3; do on_host "$host" mountpoint -q /srv/data || on_host "$host" mount -t tmpfs -o size=200M none /srv/data; done
-on_host "${source##* }" umount /srv/data
+on_host "${source##* }" umount --lazy /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "the member is running, but /var/lib/etcd no longer contains its data; the member was not stopped"
-for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount /srv/data"; done
+for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount --lazy /srv/data"; done
 lab_at_version 3.1.20
 
 log "a watchdog that restarts a stopped member"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The release artifacts match their checksums. The .deb installs on a clean host, upgrades a cluster from there, and its
 # timer's unit checks for drift. The default suite packages the debug build, and --full the static release build.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

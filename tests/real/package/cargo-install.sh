@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `cargo install` works from the packaged crate, which leaves out tests/, and from a git URL.
 # suite: full
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
