@@ -21,6 +21,8 @@ mod atomic_file;
 pub mod backup;
 pub mod cli;
 pub mod crypto;
+mod diagnosis;
+mod doctor;
 pub mod drift;
 pub mod etcd;
 pub mod execute;

@@ -6,6 +6,7 @@ use super::args::VariableInput;
 use super::context::{Context, Given};
 use super::failure::Failure;
 use super::specs;
+use crate::diagnosis::{Cause, Cure};
 use crate::drift::Finding;
 use crate::plan::model::Plan;
 use crate::session::Records;
@@ -102,6 +103,17 @@ pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f
     for finding in findings {
         finding.todo = again.complete_hint(&finding.todo);
     }
+}
+
+/// Adds this command's options to the commands that cures suggest.
+pub(super) fn in_cures<'c>(again: &Again, cures: impl IntoIterator<Item = &'c mut Cure>) {
+    for step in cures.into_iter().flat_map(|cure| &mut cure.steps) {
+        step.text = again.complete_hint(&step.text);
+    }
+}
+
+pub(super) fn in_causes(context: &Context, causes: &mut [Cause], sensitive: &[String]) {
+    in_cures(&command(context, &["plan"], sensitive), causes.iter_mut().flat_map(|cause| &mut cause.cures));
 }
 
 /// Adds this command's options to the commands that a failure suggests. If the spec cannot be read, any value might be

@@ -21,7 +21,8 @@ pub const MEANINGS: &[Meaning] = &[
     Meaning {
         codes: &[2],
         meaning: "`plan -detailed-exitcode`: there are changes. `drift`: drift was found. `status`: the cluster is \
-             unhealthy. `import`: the generated spec does not produce an empty plan. `rehearse`: the rehearsal failed.",
+             unhealthy. `doctor`: it is unhealthy, or has a warning. `import`: it is unhealthy, or the generated spec does \
+             not produce an empty plan. `rehearse`: the rehearsal failed.",
     },
     Meaning { codes: &[3], meaning: "`fmt -check`: a file is not formatted." },
     Meaning {

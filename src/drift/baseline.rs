@@ -81,6 +81,11 @@ fn peer_urls(member: &SurveyedMember<'_>) -> Vec<String> {
 }
 
 impl Baseline {
+    /// Returns each member with the peer URL that it had.
+    pub(crate) fn last_seen(&self) -> Vec<(MemberName, String)> {
+        self.members.iter().filter_map(|(name, it)| Some((name.clone(), it.peer_urls.first()?.clone()))).collect()
+    }
+
     /// Returns a baseline of the current observation. Members that cannot be observed keep their old entries.
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let survey = Survey::from_inventory(inventory);

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::diagnosis::Symptom;
 use crate::plan::rules;
 use crate::units::{Rule, RuleKind};
 
@@ -31,6 +32,8 @@ checks! {
     ClusterCreated: "cluster-created", Critical, Unwell;
     OneCluster: "one-cluster", Critical, Unwell;
     OneLeader: "one-leader", Critical, Unwell;
+    LeaderStable: "leader-stable", Warning, Unwell;
+    PeerLinks: "peer-links", Critical, Unwell;
     MemberListAgreed: "member-list-agreed", Critical, Unwell;
     MemberDeclared: "member-declared", Warning, Undeclared;
     MemberStarted: "member-started", Critical, Unwell;
@@ -133,7 +136,36 @@ impl Check {
     /// Returns whether a healthy cluster may fail this check briefly, such as during a leader election or while a
     /// member exits.
     pub const fn may_be_transient(self) -> bool {
-        matches!(self, Self::OneLeader | Self::MembersHealthy | Self::MemberAnswers)
+        matches!(self, Self::OneLeader | Self::MembersHealthy | Self::MemberAnswers | Self::PeerLinks)
+    }
+
+    /// Returns what a finding of this check shows, if a diagnosis may explain it.
+    pub(crate) fn symptom(self) -> Option<Symptom> {
+        Some(match self {
+            Self::HostReachable => Symptom::HostDown,
+            Self::MemberFound
+            | Self::MemberHasData
+            | Self::MemberRunning
+            | Self::MemberAnswers
+            | Self::MemberListed
+            | Self::LogThere => Symptom::Down,
+            Self::DiskData => Symptom::DiskSpace,
+            Self::OneLeader | Self::MembersHealthy => Symptom::NoQuorum,
+            Self::OneCluster => Symptom::OtherCluster,
+            Self::ClusterCreated => Symptom::NoCluster,
+            Self::MemberStarted => Symptom::Unstarted,
+            Self::NoLearner => Symptom::Learner,
+            Self::MemberDeclared => Symptom::Undeclared,
+            Self::CertificateValid => Symptom::Certificate,
+            Self::PeerLinks => Symptom::BrokenLink,
+            Self::LeaderStable => Symptom::Elections,
+            Self::NoAlarm => Symptom::Alarm,
+            Self::QuotaRoom => Symptom::Quota,
+            Self::DataEqual => Symptom::DataDiffers,
+            Self::ReplacementUnderWay => Symptom::DataSwap,
+            Self::OneVersion => Symptom::Versions,
+            _ => return None,
+        })
     }
 
     /// Returns the rule that `explain` shows for this check.
@@ -198,6 +230,10 @@ pub const RULES: &[Rule] = described! {
         "Free pages take less than half of a member's database file, or less than 128 MB.",
         "The file never shrinks by itself. Its free pages count toward the quota, and make backups larger.",
         "Run `quorate defrag`.";
+    "leader-stable",
+        "Not every voter has seen six leader changes since it started, at a rate of four in 15 minutes or more.",
+        "Requests fail or wait during each election.",
+        "Run `quorate doctor` to find the slow member or link.";
     "member-restartable",
         "The member passes every other check that `plan` makes before it restarts a member.",
         "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",

@@ -2,20 +2,24 @@
 
 use std::collections::BTreeSet;
 
+use crate::diagnosis::network;
 use crate::drift::judge::{FindingText, Judge, Judged, one};
 use crate::drift::{Check, Input, host};
-use crate::facts::inventory::{EtcdFacts, ListedMember, MemberView};
-use crate::plan::alarm_hint;
+use crate::facts::inventory::{EtcdFacts, Inventory, ListedMember, MemberView};
+use crate::knowledge::Feature;
 use crate::plan::checks::health;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::Toggle;
-use crate::units::{MemberId, Minor, Version};
+use crate::plan::{alarm_hint, links};
+use crate::spec::model::{DriftPolicy, Toggle};
+use crate::units::{Bytes, MemberId, MemberName, Minor, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     let mut record = |check, judged| judge.record(check, None, judged);
     record(Check::ClusterCreated, created(survey));
     record(Check::OneCluster, one_cluster(survey));
     record(Check::OneLeader, one_leader(survey));
+    record(Check::LeaderStable, leader_stable(input, survey));
+    record(Check::PeerLinks, peer_links(survey));
     record(Check::MemberListAgreed, member_list_agreed(survey));
     record(Check::MemberDeclared, member_declared(survey));
     record(Check::MemberStarted, member_started(survey));
@@ -24,9 +28,39 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     record(Check::NoAlarm, no_alarm(survey));
     record(Check::OneVersion, one_version(survey));
     record(Check::ClusterVersionFollows, cluster_version(survey));
-    if input.policy.compare_hashes == Toggle::On {
-        record(Check::DataEqual, data_equal(survey));
+    let can_hash = |etcd: &EtcdFacts| input.knowledge.features(&etcd.server_version).has(Feature::HashKv);
+    if compares_hashes(input.policy, input.inventory) {
+        if input.policy.compare_hashes == Toggle::On || survey.serving().any(|(_, etcd)| can_hash(etcd)) {
+            record(Check::DataEqual, data_equal(survey));
+        }
+    } else if input.policy.compare_small == Toggle::On {
+        let why = format!("the database has {MAX_CHEAP_HASH} or more; set compare_hashes = true in the `drift` block");
+        record(Check::DataEqual, Err(why));
     }
+}
+
+/// Hashing reads the whole database, which takes a member less than a second at this size.
+const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);
+
+/// Returns whether a check asks the members for the hashes of their data.
+pub(crate) fn compares_hashes(policy: &DriftPolicy, inventory: &Inventory) -> bool {
+    let mut sizes = inventory.members.iter().filter_map(|view| view.etcd.known()?.db_size);
+    policy.compare_hashes == Toggle::On
+        || (policy.compare_small == Toggle::On && sizes.all(|size| size < MAX_CHEAP_HASH))
+}
+
+fn leader_stable(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
+    require_serving_member(survey)?;
+    let cause = network::repeated_elections(survey, input.now);
+    one(cause.map(|cause| FindingText::new("the leader rarely changes", cause.evidence.join("; "))))
+}
+
+fn peer_links(survey: &Survey<'_>) -> Judged {
+    require_serving_member(survey)?;
+    let finding = |link: &[&MemberName; 2]| {
+        FindingText::new("all voters are connected", links::describe(link)).about(format!("{} {}", link[0], link[1]))
+    };
+    Ok(links::broken(survey).iter().map(finding).collect())
 }
 
 /// Returns whether every host was reached and no declared member has data. That is reported once, not as a missing
@@ -290,25 +324,12 @@ fn cluster_version(survey: &Survey<'_>) -> Judged {
 
 fn data_equal(survey: &Survey<'_>) -> Judged {
     require_serving_member(survey)?;
-    let hashes: Vec<_> = survey.serving_in_cluster().filter_map(|(view, etcd)| Some((view, etcd.hash_kv?))).collect();
-    let Some((_, first)) = hashes.first() else {
-        return Err("no member returned a hash of its data".to_owned());
-    };
-    let comparable = hashes.len() == survey.members.len()
-        && hashes
-            .iter()
-            .all(|(_, hash)| hash.revision == first.revision && hash.compact_revision == first.compact_revision);
-    if hashes.iter().all(|(_, hash)| hash.hash == first.hash) || !comparable {
-        return if comparable {
-            Ok(Vec::new())
-        } else {
-            Err("not all members returned a hash at the same revision".to_owned())
-        };
+    let groups = survey.by_hash().unwrap_or_default();
+    if groups.len() > 1 {
+        return one(Some(FindingText::new("all members have the same data", health::describe_hashes(&groups))));
     }
-    let found =
-        hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect::<Vec<_>>().join(", ");
-    one(Some(FindingText::new(
-        "all members have the same data",
-        format!("hashes at revision {} differ: {found}", first.revision),
-    )))
+    match groups.values().map(Vec::len).sum::<usize>() == survey.members.len() {
+        true => Ok(Vec::new()),
+        false => Err("not all members returned a hash at the same revision".to_owned()),
+    }
 }

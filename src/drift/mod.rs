@@ -14,7 +14,7 @@ mod compat;
 mod host;
 mod judge;
 pub(crate) mod latest;
-mod memory;
+pub(crate) mod memory;
 mod prelude;
 mod restart;
 mod runtimes;
@@ -29,8 +29,10 @@ use time::OffsetDateTime;
 
 pub use baseline::Baseline;
 pub use checks::{Check, RULES, Severity};
+pub(crate) use cluster::compares_hashes;
 pub use compat::*;
 
+use crate::diagnosis::{self, Cause};
 use crate::drift::prelude::*;
 use crate::facts::inventory::Inventory;
 use crate::knowledge::Knowledge;
@@ -123,6 +125,9 @@ pub struct Drift {
     /// Every check and its outcome: the cluster's checks first, then each member's in the order of the spec.
     pub checks: Vec<CheckResult>,
     pub findings: Vec<Finding>,
+    /// The root causes of the findings, in the order in which to cure them. Some findings may have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
     /// The expiry times of the members' certificates.
     pub certificates: Vec<CertificateEnd>,
     /// When the latest backup was taken, in RFC 3339 format. `None` if there is no backup or the time is unknown.
@@ -183,6 +188,18 @@ pub struct CertificateEnd {
     pub not_after: String,
 }
 
+impl Finding {
+    pub(crate) fn cause<'c>(&self, causes: &'c [Cause]) -> Option<&'c Cause> {
+        diagnosis::cause_of(causes, self.check.symptom()?, self.member.as_ref())
+    }
+}
+
+/// Keeps the causes that show in a finding. The others are ignored by the spec, or no matter of health.
+fn causes_of(findings: &[Finding], mut causes: Vec<Cause>) -> Vec<Cause> {
+    causes.retain(|cause| findings.iter().any(|finding| finding.cause(std::slice::from_ref(cause)).is_some()));
+    causes
+}
+
 impl Drift {
     pub fn is_none(&self) -> bool {
         self.findings.is_empty()
@@ -213,8 +230,17 @@ pub fn find(input: &Input<'_>) -> Drift {
         blockers.report(&survey, member, &mut judge);
     }
     let (checks, mut findings) = judge.finish();
-    restart::order_advice(&mut findings);
     memory::override_hints_during_replacement(input, &mut findings);
+    let last_seen = input.memory.as_left.as_ref().map(Baseline::last_seen).unwrap_or_default();
+    let Input { cluster, inventory, knowledge, now, .. } = *input;
+    let causes = diagnosis::diagnose(&diagnosis::Input { cluster, inventory, knowledge, last_seen: &last_seen, now });
+    let causes = causes_of(&findings, causes);
+    for finding in &mut findings {
+        if let Some(cause) = finding.cause(&causes) {
+            finding.todo = cause.hint();
+        }
+    }
+    restart::order_advice(&mut findings);
     // Critical findings come first. Otherwise the order of the checks is kept.
     findings.sort_by_key(|finding| finding.severity != Severity::Critical);
     let last_run = input.memory.last_run.as_ref().ok().and_then(Option::as_ref);
@@ -226,6 +252,7 @@ pub fn find(input: &Input<'_>) -> Drift {
         under_way: last_run.filter(|run| run.outcome == RunOutcome::UnderWay).map(|run| run.id.clone()),
         checks,
         findings,
+        causes,
         certificates: host::certificate_expiries(&survey),
         newest_backup: newest_backup.map(|backup| backup.taken_at.clone()),
     }

@@ -3,12 +3,14 @@
 use serde::Serialize;
 use time::OffsetDateTime;
 
+use crate::diagnosis::Cause;
 use crate::drift::checks::Nature;
-use crate::drift::{self, Check, Finding, Memory};
+use crate::drift::{self, Baseline, Check, Drift, Finding, Memory};
 use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::knowledge::Knowledge;
+use crate::plan::links;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::model::{Cluster, DriftPolicy};
+use crate::spec::model::{Cluster, DriftPolicy, Toggle};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
 
 /// The current status of a cluster.
@@ -36,6 +38,8 @@ pub struct Status {
     pub revision: Option<Revision>,
     pub members: Vec<MemberStatus>,
     pub wrong: Vec<Finding>,
+    /// The root causes of what is wrong, in the order in which to cure them. Some findings may have none.
+    pub causes: Vec<Cause>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -46,8 +50,8 @@ pub struct Quorum {
     pub needed: usize,
     /// The number of declared voters that respond.
     pub serving: usize,
-    /// How many of the serving voters can fail without losing quorum, assuming that all others are down. `None` if they
-    /// are not a quorum by themselves.
+    /// How many of the serving voters can fail without losing quorum, assuming that all others are down. Broken links
+    /// lower it. `None` if they are not a quorum by themselves.
     pub may_fail: Option<usize>,
     /// The number of voters that could not be queried because they are not declared, their host is unreachable, or they
     /// denied access.
@@ -130,13 +134,23 @@ impl Status {
 
 /// Builds the status from one observation.
 pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
+    with_baseline(cluster, inventory, knowledge, None, now)
+}
+
+/// The baseline tells where the members were before.
+pub(crate) fn with_baseline(
+    cluster: &Cluster,
+    inventory: &Inventory,
+    knowledge: &Knowledge,
+    as_left: Option<Baseline>,
+    now: OffsetDateTime,
+) -> Status {
     let survey = Survey::from_inventory(inventory);
-    let (policy, memory) = (
-        DriftPolicy::default(),
-        Memory { last_run: Ok(None), newest_backup: Ok(None), backup_hints: Vec::new(), as_left: None },
-    );
+    // This judges any hashes that the observation has.
+    let policy = DriftPolicy { compare_hashes: Toggle::On, ..DriftPolicy::default() };
+    let memory = Memory { last_run: Ok(None), newest_backup: Ok(None), backup_hints: Vec::new(), as_left };
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
-    let mut wrong = drift::find(&input).findings;
+    let Drift { findings: mut wrong, causes, .. } = drift::find(&input);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let affects_health = |check: Check| check.nature() == Nature::Unwell || check == Check::MemberDeclared;
     wrong.retain(|finding| affects_health(finding.check));
@@ -152,6 +166,7 @@ pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Know
         quorum: quorum(&survey),
         revision: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max(),
         members: survey.members.iter().map(|each| member(cluster, &survey, each, knowledge)).collect(),
+        causes: drift::causes_of(&wrong, causes),
         wrong,
     }
 }
@@ -167,11 +182,12 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
         return None;
     }
     let (voters, needed, serving) = (survey.voters(), survey.quorum(), survey.serving_voters().count());
+    let cut_off = links::at_fault(links::broken(survey)).len();
     Some(Quorum {
         voters,
         needed,
         serving,
-        may_fail: serving.checked_sub(needed),
+        may_fail: serving.checked_sub(needed).map(|spare| spare.saturating_sub(cut_off)),
         out_of_sight: survey.unobserved_voters(),
         held: survey.infer_quorum(),
     })

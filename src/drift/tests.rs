@@ -400,7 +400,7 @@ fn an_unhealthy_cluster_is_reported() {
     let full = healthy("3.5.33").facts("m2", |facts| facts.data_dir.free = Bytes(0));
     assert!(assert_findings(full, &[Check::DiskData]).found.contains("a member whose disk is full exits"));
     let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
-    assert_findings(inconsistent.clone().alarm("CORRUPT", 1), &[Check::NoAlarm]);
+    assert_findings(inconsistent.clone().alarm("CORRUPT", 1), &[Check::NoAlarm, Check::DataEqual]);
     scenario(inconsistent).policy(|policy| policy.compare_hashes = Toggle::On).assert_findings(&[Check::DataEqual]);
     let marked = healthy("3.5.33").facts("m1", |facts| facts.data_dir.replacing = Some("torn".to_owned()));
     assert_findings(marked, &[Check::ReplacementUnderWay]);
@@ -422,7 +422,7 @@ fn hints_forbid_manual_starts_during_a_data_replacement() {
             assert!(finding.found.contains("20260102T040000Z-bbbbbbbb"), "{finding:?}");
             assert!(finding.todo.contains("`quorate rollback`"), "{finding:?}");
         } else {
-            assert!(finding.todo.contains("do not start the member manually"), "{finding:?}");
+            assert!(finding.todo.contains("do not start any member by hand"), "{finding:?}");
         }
     }
 }

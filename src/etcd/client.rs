@@ -113,15 +113,6 @@ impl Client {
         }
     }
 
-    /// Returns the number of open watch streams, from `/metrics`. It is only used for estimates, so any failure yields
-    /// `None`.
-    pub(crate) async fn watch_streams(&self) -> Option<u64> {
-        let response = self.send_once(&HttpRequest::get("/metrics")).await.ok()?;
-        let metrics = String::from_utf8_lossy(&response.body);
-        let value = metrics.lines().find_map(|line| line.strip_prefix("etcd_debugging_mvcc_watch_stream_total "))?;
-        value.trim().parse().ok()
-    }
-
     /// Sends a request, and retries once with the user's password if the member requires one.
     pub(super) async fn send(&self, request: &HttpRequest<'_>) -> Result<HttpResponse, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;

@@ -12,6 +12,7 @@ use prost::Message as _;
 
 use super::bolt::{Bolt, BoltError, Bucket, field};
 use super::grpc::pb;
+use super::key_usage::{Counter, KeyUsage};
 use crate::units::{MemberId, Minor, RaftIndex, Revision};
 
 /// One key is sampled for about this many bytes of records, which is half a page.
@@ -40,13 +41,37 @@ impl SnapshotDb {
         path: &Path,
         read: impl FnOnce(&Self) -> Result<T, BoltError> + Send + 'static,
     ) -> Result<T, BoltError> {
-        let path = path.to_owned();
+        Self::read_file(File::open(path)?, read).await
+    }
+
+    pub(crate) async fn read_file<T: Send + 'static>(
+        file: File,
+        read: impl FnOnce(&Self) -> Result<T, BoltError> + Send + 'static,
+    ) -> Result<T, BoltError> {
         let task = tokio::task::spawn_blocking(move || {
-            let bolt = Bolt::open(File::open(path)?)?;
+            let bolt = Bolt::open(file)?;
             let keys = bolt.bucket("key")?.ok_or(BoltError::NotEtcd)?;
             read(&Self { bolt, keys })
         });
         task.await.map_err(std::io::Error::other)?
+    }
+
+    /// Measures all records in one pass.
+    pub(crate) fn key_usage(&self) -> Result<KeyUsage, BoltError> {
+        /// The first field of a key-value message. Decoding skips the value without copying it.
+        #[derive(prost::Message)]
+        struct KeyOnly {
+            #[prost(bytes, tag = "1")]
+            key: Vec<u8>,
+        }
+        let mut counter = Counter::default();
+        let malformed = self.bolt.scan_backwards(&self.keys, |revision, record| {
+            let Ok(KeyOnly { key }) = KeyOnly::decode(record) else { return ControlFlow::Break(()) };
+            // A deletion has a mark after the 17 bytes of its revision.
+            counter.add(&key, revision.len() + record.len(), revision.get(17) == Some(&b't'));
+            ControlFlow::Continue(())
+        })?;
+        if malformed.is_some() { Err(BoltError::Corrupt) } else { Ok(counter.finish()) }
     }
 
     pub(crate) fn revisions(&self) -> Result<SnapshotRevisions, BoltError> {

@@ -21,7 +21,9 @@ pub use launch::{LaunchFacts, PublishedPort};
 
 use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
+pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
 use crate::facts::settings::{KeptSettings, SettingsFile};
+use crate::knowledge::Crash;
 use crate::units::{
     Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version,
 };
@@ -215,6 +217,9 @@ pub struct HostFacts {
     /// How the member's process exited and what it last logged, for display, if it is not running. Not stored.
     #[serde(skip)]
     pub ended: Option<String>,
+    /// What kept the member from running, if its exit or its last log lines tell. Not stored.
+    #[serde(skip)]
+    pub crash: Option<Crash>,
     /// The record of the host lock, which identifies the run that is changing this member. Not stored.
     #[serde(skip)]
     pub held_by: Option<String>,
@@ -575,6 +580,9 @@ pub struct EtcdFacts {
     /// What to do about `denied`. Not stored.
     #[serde(skip)]
     pub denied_hints: Vec<String>,
+    /// Not stored.
+    #[serde(skip)]
+    pub metrics: Option<Arc<Metrics>>,
 }
 
 /// A member list that shares its entries between clones and can be modified like a `Vec`. Sharing matters because every

@@ -79,7 +79,7 @@ fn encoded(content: &[u8]) -> Vec<u8> {
 fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Option<Plan> {
     let stored = serde_json::to_string(&facts).expect("facts serialize");
     // Some fields are transient, and are not stored.
-    let mut kept = HostFacts { ended: None, held_by: None, ..facts.clone() };
+    let mut kept = HostFacts { ended: None, crash: None, held_by: None, ..facts.clone() };
     if let Some(member) = &mut kept.member {
         member.files.clear();
         member.restart = Default::default();
@@ -160,6 +160,7 @@ fn etcd(number: usize) -> EtcdFacts {
         auth_enabled: Some(false),
         denied: None,
         denied_hints: Vec::new(),
+        metrics: None,
     }
 }
 

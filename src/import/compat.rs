@@ -26,7 +26,7 @@ fn packed(Obstacles(reasons): Obstacles) -> ImportError {
 }
 
 pub fn follow(request: &ImportRequest, inventory: &Inventory) -> Result<Option<ImportRequest>, ImportError> {
-    next_request(request, inventory).map_err(packed)
+    next_request(request, inventory, request.targets.len()).map_err(packed)
 }
 
 pub fn spec_text(request: &ImportRequest, inventory: &Inventory, knowledge: &Knowledge) -> Result<String, ImportError> {

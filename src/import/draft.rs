@@ -2,12 +2,12 @@
 
 use std::str::FromStr;
 
+use super::listed::{self, MemberList};
 use super::runner::{check_endpoints_served, explain_no_member, name_by_processes, record_runners};
 use super::text::{client, connection, password, quoted};
-use super::{ImportRequest, Obstacles, Reach};
-use crate::facts::inventory::{Inventory, ListedMember};
+use super::{ImportRequest, Obstacles, Reach, is_importable};
+use crate::facts::inventory::{Inventory, ListedMember, MemberView};
 use crate::plan::host_of;
-use crate::plan::survey::Survey;
 use crate::units::MemberName;
 
 /// A host to observe.
@@ -192,7 +192,13 @@ pub(super) fn connection_override(target: &Target) -> String {
 
 /// Returns the request for the next observation: members under their real names, members that the user did not name,
 /// and the unit that runs them. Returns `None` if that is what was just observed.
-pub(crate) fn next_request(request: &ImportRequest, inventory: &Inventory) -> Result<Option<ImportRequest>, Obstacles> {
+///
+/// The first `given` targets are the user's. The others were discovered, and are dropped if the cluster no longer has them.
+pub(crate) fn next_request(
+    request: &ImportRequest,
+    inventory: &Inventory,
+    given: usize,
+) -> Result<Option<ImportRequest>, Obstacles> {
     check_endpoints_served(request, inventory)?;
     let mut next = request.clone();
     // A member can only be observed under its own unit or its own name.
@@ -201,31 +207,20 @@ pub(crate) fn next_request(request: &ImportRequest, inventory: &Inventory) -> Re
     if next != *request {
         return Ok(Some(next));
     }
-    let survey = Survey::from_inventory(inventory);
-    let Some((first, etcd)) = survey.serving().next() else {
-        let each = inventory.members.iter().enumerate();
-        let each = each.map(|(index, view)| explain_no_member(view, request.targets.get(index), request));
-        return Err(Obstacles(each.collect()));
-    };
-    if let Some((other, _)) = survey.serving().find(|(_, observed)| observed.cluster_id != etcd.cluster_id) {
-        let observed = format!("{} and {} run members of different clusters", first.host_label, other.host_label);
-        return Err(Obstacles(vec![observed.into()]));
+    check_some_member(request, inventory)?;
+    check_one_cluster(inventory, given)?;
+    for (view, target) in inventory.members.iter().zip(&mut next.targets).filter(|(_, it)| it.name.is_none()) {
+        let stopped = listed::facts(view).filter(|_| view.etcd.known().is_none());
+        target.name = stopped.and_then(|facts| listed::own_entry(facts).name.parse().ok());
     }
-    let member_name = |listed: &ListedMember| {
-        listed.name.parse::<MemberName>().map_err(|error| {
-            let why = if listed.name.is_empty() {
-                "without a name, so it has never started".to_owned()
-            } else {
-                format!("as {:?}, which is not a valid member name in a spec: {error}", listed.name)
-            };
-            Obstacles(vec![format!("{} lists member {} {why}", first.name, listed.id).into()])
-        })
-    };
-    // etcd lists members in ID order, which is arbitrary.
-    let mut members: Vec<&ListedMember> = etcd.members.iter().collect();
-    members.sort_by_key(|listed| &listed.name);
-    for listed in members {
-        let name = member_name(listed)?;
+    let list = MemberList::of(inventory);
+    // A member that never started has no name, and perhaps no host. The diagnosis reports it.
+    for listed in list.members.iter().filter(|listed| !listed.name.is_empty()) {
+        let name: MemberName = listed.name.parse().map_err(|error| {
+            Obstacles(vec![
+                format!("a member is named {:?}, which is not valid in a spec: {error}", listed.name).into(),
+            ])
+        })?;
         let index =
             inventory.members.iter().position(|view| view.etcd.known().is_some_and(|etcd| etcd.member_id == listed.id));
         let is_named = next.targets.iter().any(|target| target.name.as_ref() == Some(&name));
@@ -235,11 +230,41 @@ pub(crate) fn next_request(request: &ImportRequest, inventory: &Inventory) -> Re
             None if is_named => {}
             None => match unresponsive_host_index(&next, inventory, listed) {
                 Some(index) => next.targets[index].name = Some(name),
-                None => next.targets.push(discovered_target(request, inventory, listed, name)?),
+                None => next.targets.push(discovered_target(request, inventory, (&list, listed), name)?),
             },
         }
     }
+    let is_listed = |name: &MemberName| list.members.iter().any(|listed| listed.name == name.as_str());
+    let discovered = next.targets.split_off(given.min(next.targets.len()));
+    next.targets.extend(discovered.into_iter().filter(|it| !list.is_live || it.name.as_ref().is_some_and(is_listed)));
     Ok((next != *request).then_some(next))
+}
+
+/// Something must show how the members are run. A member that denies access would hide the real member list.
+fn check_some_member(request: &ImportRequest, inventory: &Inventory) -> Result<(), Obstacles> {
+    let views = || inventory.members.iter().enumerate().map(|(index, view)| (view, request.targets.get(index)));
+    let is_usable = |(view, target): (&MemberView, Option<&Target>)| {
+        view.etcd.known().is_some() || (listed::facts(view).is_some() && is_importable(view, target, request))
+    };
+    match views().any(is_usable) {
+        true => Ok(()),
+        false => Err(Obstacles(views().map(|(view, target)| explain_no_member(view, target, request)).collect())),
+    }
+}
+
+/// A host that an outdated `initial-cluster` names may serve another cluster by now, so the data of a member that the user
+/// names counts too.
+fn check_one_cluster(inventory: &Inventory, given: usize) -> Result<(), Obstacles> {
+    let views = &inventory.members;
+    let mut ids: Vec<_> = views.iter().filter_map(|view| Some((view, view.etcd.known()?.cluster_id))).collect();
+    if views.iter().take(given).all(|view| view.etcd.known().is_none()) {
+        ids.extend(views.iter().take(given).filter_map(|view| Some((view, listed::facts(view)?.data_dir.cluster_id?))));
+    }
+    let Some((first, id)) = ids.first() else { return Ok(()) };
+    ids.iter().find(|(_, other)| other != id).map_or(Ok(()), |(other, _)| {
+        let observed = format!("{} and {} run members of different clusters", first.host_label, other.host_label);
+        Err(Obstacles(vec![observed.into()]))
+    })
 }
 
 /// Returns the index of an unresponsive member's host, if the user named the host but not the member.
@@ -255,13 +280,12 @@ fn unresponsive_host_index(request: &ImportRequest, inventory: &Inventory, liste
 fn discovered_target(
     request: &ImportRequest,
     inventory: &Inventory,
-    listed: &ListedMember,
+    (list, listed): (&MemberList, &ListedMember),
     name: MemberName,
 ) -> Result<Target, Obstacles> {
     let address = listed.peer_urls.iter().find_map(|url| host_of(url)).filter(|host| !host.is_empty());
     let same_address = |index: &usize| {
-        let observed = inventory.members[*index].etcd.known();
-        let own = observed.and_then(|etcd| etcd.members.iter().find(|one| one.id == etcd.member_id));
+        let own = list.entry(&inventory.members[*index]);
         own.is_some_and(|own| own.peer_urls.iter().any(|url| host_of(url) == address))
     };
     let colocated = (0..inventory.members.len()).find(same_address).and_then(|index| request.targets.get(index));

@@ -3,13 +3,15 @@
 //! The inputs are the hosts that the user named and an [`Inventory`]. The outputs are a draft spec to observe with,
 //! what to observe next (another unit, or members that the user did not name), and the text of the spec. All functions
 //! are pure: the session observes, and the CLI writes the file. Nothing is guessed: a value that differs between
-//! members or could not be read is omitted, with a comment.
+//! members or could not be read is omitted, with a comment. The cluster may be broken, as long as one host shows how its
+//! member is run.
 
 mod access;
 pub(crate) mod ansible;
 mod compat;
 mod container;
 mod draft;
+mod listed;
 mod runner;
 mod settings;
 mod text;
@@ -19,8 +21,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use crate::facts::inventory::{Inventory, MemberView};
-use crate::plan::survey::Survey;
+use crate::facts::inventory::{CertificateFacts, Inventory, MemberView};
 use crate::units::{Advised, ClusterName, Version};
 
 pub(crate) use access::missing_permissions;
@@ -84,29 +85,42 @@ pub struct ImportRequest {
 #[derive(Debug)]
 pub(crate) struct Obstacles(pub Vec<Advised>);
 
-/// Returns the newest version that a member runs. If versions differ, as during an upgrade, also returns each member's
-/// version.
-fn version(request: &ImportRequest, inventory: &Inventory) -> Result<(Version, Option<String>), Obstacles> {
-    let survey = Survey::from_inventory(inventory);
-    let is_unresponsive = |(_, view): &(usize, &MemberView)| {
-        view.etcd.known().is_none_or(|etcd| etcd.denied.is_some())
-            || view.host.known().is_none_or(|host| host.member.is_none())
-    };
-    let unresponsive = inventory.members.iter().enumerate().filter(is_unresponsive);
-    let unresponsive: Vec<Advised> = unresponsive
-        .map(|(index, view)| {
-            let cause = runner::explain_no_member(view, request.targets.get(index), request);
-            Advised { seen: format!("{}: {cause}", view.name), ..cause }
-        })
-        .collect();
-    if !unresponsive.is_empty() {
-        return Err(Obstacles(unresponsive));
+/// Whether a spec can be written for the member. It may be down, or its host unreachable. It must not be hidden by missing
+/// permissions, or run in a way that quorate cannot adopt.
+fn is_importable(view: &MemberView, target: Option<&Target>, request: &ImportRequest) -> bool {
+    let is_named = target.is_some_and(|target| target.name.is_some());
+    let Some(host) = view.host.known() else { return is_named };
+    match &host.member {
+        Some(facts) => access::denial(view, request).is_none() || facts.certificates.iter().any(has_expired),
+        None => is_named && runner::candidates(host, target).is_empty() && access::denial(view, request).is_none(),
     }
-    let each = survey.serving().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version));
-    let each: Vec<String> = each.collect();
-    let versions: BTreeSet<&Version> = survey.serving().map(|(_, etcd)| &etcd.server_version).collect();
-    match versions.last() {
-        Some(&newest) => Ok((newest.clone(), (versions.len() > 1).then(|| each.join(", ")))),
-        None => Err(Obstacles(each.into_iter().map(Advised::from).collect())),
+}
+
+fn has_expired(certificate: &CertificateFacts) -> bool {
+    certificate.problem.is_none() && !certificate.valid_now
+}
+
+/// Returns the newest version that a member runs, or would if none does. If versions differ, as during an upgrade, also
+/// returns each member's version.
+fn version(request: &ImportRequest, inventory: &Inventory) -> Result<(Version, Option<String>), Obstacles> {
+    let running = inventory.members.iter().filter_map(|view| Some((&view.name, &view.etcd.known()?.server_version)));
+    let mut each: Vec<_> = running.collect();
+    if each.is_empty() {
+        let installed = |view| listed::facts(view)?.binary.version.as_ref();
+        each.extend(inventory.members.iter().filter_map(|view| Some((&view.name, installed(view)?))));
+    }
+    let versions: BTreeSet<&Version> = each.iter().map(|(_, version)| *version).collect();
+    let views = inventory.members.iter().enumerate().map(|(index, view)| (view, request.targets.get(index)));
+    let obstacles = views.filter(|(view, target)| versions.is_empty() || !is_importable(view, *target, request));
+    let obstacles = obstacles.map(|(view, target)| {
+        let cause = runner::explain_no_member(view, target, request);
+        Advised { seen: format!("{}: {cause}", view.name), ..cause }
+    });
+    match (versions.last(), obstacles.collect::<Vec<_>>()) {
+        (Some(&newest), obstacles) if obstacles.is_empty() => {
+            let each: Vec<String> = each.iter().map(|(name, version)| format!("{name} runs {version}")).collect();
+            Ok((newest.clone(), (versions.len() > 1).then(|| each.join(", "))))
+        }
+        (_, obstacles) => Err(Obstacles(obstacles)),
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::listed::facts;
 use super::text::quoted;
 use super::{ImportRequest, Obstacles, RunBy, Target, access};
 use crate::facts::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
@@ -119,6 +120,16 @@ pub(super) fn record_runners(request: &mut ImportRequest, inventory: &Inventory)
         }
         found.extend(others.into_iter().map(|other| (index, other)));
     }
+    for (index, (view, target)) in inventory.members.iter().zip(&request.targets).enumerate() {
+        let is_new = |other: &RunBy| match other {
+            RunBy::Unit(unit) => request.unit_of(target).is_some_and(|requested| requested != unit),
+            _ => matches!(request.run_by, RunBy::Unit(_)) && inventory.members.iter().all(|it| facts(it).is_none()),
+        };
+        let is_alike =
+            |other: &RunBy| found.iter().all(|(_, it)| std::mem::discriminant(it) == std::mem::discriminant(other));
+        let stopped = view.host.known().and_then(stopped_runner).filter(is_new).filter(is_alike);
+        found.extend(stopped.map(|other| (index, other)));
+    }
     let different: BTreeSet<RunBy> = found.iter().map(|(_, other)| other.clone()).collect();
     if different.len() > 1 && different.iter().any(|other| !matches!(other, RunBy::Unit(_))) {
         let observed = format!("several etcd processes are running; select one with {}", options(&different));
@@ -149,9 +160,20 @@ fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<Run
     let requested = RunBy::Unit(unit.to_owned());
     meant
         .into_iter()
-        .filter_map(|process| runner(process).or_else(|| static_pod(host, process)))
+        .filter_map(|process| runner(process).or_else(|| kubeadm_manifest(host).filter(|_| process.in_container)))
         .filter(|other| *other != requested)
         .collect()
+}
+
+/// Returns what would run etcd on a host where none is running, and where the requested unit does not exist.
+fn stopped_runner(host: &HostFacts) -> Option<RunBy> {
+    if host.member.is_some() || !host.processes.is_empty() {
+        return None;
+    }
+    let units = host.elsewhere.units.iter().filter_map(|path| path.rsplit('/').next());
+    let units: BTreeSet<&str> = units.filter(|unit| !unit.contains("@.")).collect();
+    kubeadm_manifest(host)
+        .or_else(|| units.first().filter(|_| units.len() == 1).map(|unit| RunBy::Unit((*unit).to_owned())))
 }
 
 /// Returns what runs a process, if quorate can adopt it.
@@ -160,11 +182,10 @@ fn runner(process: &EtcdProcess) -> Option<RunBy> {
     folder.or_else(|| dedicated_unit(process).map(|unit| RunBy::Unit(unit.to_owned())))
 }
 
-/// Returns the static pod that may run a process. If the host has several, kubeadm's is taken.
-fn static_pod(host: &HostFacts, process: &EtcdProcess) -> Option<RunBy> {
+/// Returns the host's static pod. If it has several, kubeadm's is taken.
+fn kubeadm_manifest(host: &HostFacts) -> Option<RunBy> {
     let manifests = &host.etcd_manifests;
-    let manifest = manifests.iter().find(|path| path.ends_with("/etcd.yaml")).or(manifests.first())?;
-    process.in_container.then(|| RunBy::StaticPod(manifest.clone()))
+    manifests.iter().find(|path| path.ends_with("/etcd.yaml")).or(manifests.first()).cloned().map(RunBy::StaticPod)
 }
 
 /// Returns the command-line options that select each of the runners.
@@ -227,21 +248,9 @@ pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, requ
     }
     let why = view.host.why().or(view.etcd.why()).unwrap_or("nothing was observed");
     let host = &view.host_label;
-    let is_down = |facts: &&HostFacts| {
-        facts.member.is_some() && !facts.processes.iter().any(|process| process.is_declared_member)
-    };
-    if let Some(facts) = view.host.known().filter(is_down)
-        && let RunBy::Unit(default_unit) = &request.run_by
-    {
-        let unit = target.and_then(|target| request.unit_of(target)).unwrap_or(default_unit);
-        let ended = facts.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
-        return Advised::new(
-            format!("{host}: {unit} is not running{ended}"),
-            format!(
-                "run `systemctl start {unit}` there, then import again. If a majority cannot start, write the spec by hand and \
-                 run `quorate recover`"
-            ),
-        );
+    if let Some(facts) = facts(view).filter(|facts| facts.binary.version.is_none() && view.etcd.known().is_none()) {
+        let message = format!("{host}: etcd does not respond, and {} does not report its version", facts.binary.path);
+        return Advised::new(message, "install etcd there again, or name another host");
     }
     match (view.host.known().filter(|host| host.member.is_none()), &request.run_by) {
         (Some(facts), RunBy::Unit(default_unit)) => match candidates(facts, target).first() {

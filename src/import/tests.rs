@@ -145,7 +145,7 @@ fn member_in_a_container_is_not_adopted() {
         let process = &mut host.processes[0];
         (process.unit, process.in_container, process.is_declared_member) = (None, true, false);
     });
-    let error = follow(&named(), &contained.inventory).unwrap_err().advised().pack();
+    let error = spec_text(&named(), &contained.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.12: process 700 runs /usr/bin/etcd in a container"), "{error}");
     assert!(error.contains("\n  do: have a systemd unit, a Compose file"), "{error}");
 }
@@ -216,8 +216,8 @@ fn unnamed_unreachable_host_is_not_an_extra_member() {
     let next = follow(&request(&["10.0.0.11", "10.0.0.12", "10.0.0.13"]), &unreachable.inventory).unwrap().unwrap();
     let names: Vec<&str> = next.targets.iter().map(|target| target.name.as_ref().unwrap().as_str()).collect();
     assert_eq!(names, ["m1", "m2", "m3"]);
-    let error = spec_text(&next, &unreachable.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
-    assert!(error.contains("m3: ") && error.contains("no route to host"), "{error}");
+    let text = spec_text(&next, &unreachable.inventory, &KNOWLEDGE).unwrap();
+    assert!(text.contains("# Not checked: its host is unreachable.\n  member \"m3\""), "{text}");
 }
 
 /// As on Kubernetes hosts, where a separate etcd for events runs next to the main one.
@@ -260,18 +260,39 @@ fn members_of_two_versions_are_in_the_middle_of_an_upgrade() {
 }
 
 #[test]
-fn unobservable_members_are_reported_and_prevent_a_spec() {
-    let mut situation = healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3");
+fn a_spec_needs_one_member_that_can_be_observed() {
+    let situation = healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3");
     let error = follow(&named(), &situation.inventory).unwrap_err();
     assert!(error.to_string().contains("no route to host"), "{error}");
-    situation = healthy("3.5.33").down("m3");
-    assert!(spec_text(&named(), &situation.inventory, &KNOWLEDGE).unwrap_err().advised().pack().contains("m3: "));
-    let never = healthy("3.5.33").also_listed(|fourth| fourth.name.clear());
-    assert!(follow(&named(), &never.inventory).unwrap_err().advised().pack().contains("never started"));
     let elsewhere = ImportRequest { reach: Reach::Local, targets: vec![Target::unnamed_here()], ..named() };
     let mut one = healthy("3.5.33");
     one.inventory.members.truncate(1);
     assert!(follow(&elsewhere, &one.inventory).unwrap_err().advised().pack().contains("on another host"));
+}
+
+#[test]
+fn stopped_and_unstarted_members_are_marked() {
+    let broken = healthy("3.5.33").also_listed(|fourth| fourth.name.clear()).down("m3");
+    assert_eq!(follow(&named(), &broken.inventory), Ok(None));
+    let text = text(&broken, &named());
+    assert_eq!(declared(&text).members.len(), 3);
+    assert!(text.contains("# Not checked: it does not respond") && text.contains("but never started"), "{text}");
+}
+
+#[test]
+fn a_stopped_member_leads_to_the_others_by_its_options() {
+    let list = "m1=http://10.0.0.11:2380,old=http://10.0.0.19:2380,m2=http://10.0.0.12:2380";
+    let mut situation = healthy("3.5.33").down("m1").option("m1", "name", "m1").option("m1", "initial-cluster", list);
+    let names = |request: &ImportRequest| request.targets.iter().map(|it| it.label(0)).collect::<Vec<_>>();
+    let alone = situation.inventory.only(|name| name.as_str() == "m1");
+    let second = super::next_request(&request(&["10.0.0.11"]), &alone, 1).unwrap().unwrap();
+    assert_eq!(names(&second), ["m1", "m2", "old"]);
+    // m2 has the real list.
+    situation = situation.unreachable("m3");
+    let third = super::next_request(&second, &situation.inventory, 1).unwrap().unwrap();
+    assert_eq!(names(&third), ["m1", "m2", "m3"]);
+    let recycled = situation.facts("m1", |facts| facts.data_dir.cluster_id = Some(ClusterId(5)));
+    assert!(super::next_request(&second, &recycled.inventory, 1).is_err());
 }
 
 #[test]
@@ -397,7 +418,7 @@ fn process_started_by_hand_is_reported_and_not_attributed_to_sshd() {
             host.processes[0].exe = "/usr/bin/etcd".to_owned();
             host.processes[0].unit = unit.map(str::to_owned);
         });
-        let error = follow(&named(), &by_hand.inventory).unwrap_err().advised().pack();
+        let error = spec_text(&named(), &by_hand.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
         assert!(error.contains("process 700 runs /usr/bin/etcd, but has no dedicated systemd unit"), "{error}");
     }
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use super::access::{is_data_dir_known, missing_permissions};
 use super::draft::connection_override;
-use super::runner::explain_no_member;
+use super::listed::{MemberList, facts};
 use super::settings::{ImportedSettings, select_settings};
 use super::{BecomeSudo, ImportRequest, Obstacles, PASSWORD, Reach, RunBy, Target, version};
-use crate::facts::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
+use crate::facts::inventory::{Inventory, MemberView};
 use crate::knowledge::Knowledge;
 use crate::plan::host_of;
 use crate::spec;
@@ -91,8 +91,21 @@ pub(crate) fn write_spec(
              \"/etc/…/client.key\"\n  # }\n\n",
         );
     }
+    let list = MemberList::of(inventory);
+    if !list.is_live {
+        out.push_str(
+            "  # Not checked: no member responded, so this list is from initial-cluster, and may be outdated.\n\n",
+        );
+    }
     for (view, target) in inventory.members.iter().zip(&request.targets) {
-        write_member(&mut out, request, view, target)?;
+        write_member(&mut out, request, &list, view, target);
+    }
+    for entry in list.members.iter().filter(|entry| entry.name.is_empty()) {
+        let urls = comment(&entry.peer_urls.join(", "));
+        out.push_str(&format!(
+            "  # Member {} at {urls} was added, but never started. See `quorate status`.\n\n",
+            entry.id
+        ));
     }
     write_settings(&mut out, &select_settings(inventory, &version, knowledge));
     let mut out = out.trim_end().to_owned();
@@ -107,10 +120,6 @@ pub(crate) fn write_spec(
             .into(),
         ])
     })
-}
-
-fn facts(view: &MemberView) -> Option<&MemberFacts> {
-    view.host.known()?.member.as_ref()
 }
 
 pub(super) fn connection(reach: &Reach) -> String {
@@ -160,35 +169,32 @@ fn with_store_dir(run_by: &RunBy, inventory: &Inventory) -> String {
     }
 }
 
-fn write_member(
-    out: &mut String,
-    request: &ImportRequest,
-    view: &MemberView,
-    target: &Target,
-) -> Result<(), Obstacles> {
-    let (Some(etcd), Some(facts)) = (view.etcd.known(), facts(view)) else {
-        return Err(Obstacles(vec![explain_no_member(view, Some(target), request)]));
-    };
-    let own = etcd.members.iter().find(|listed| listed.id == etcd.member_id);
+fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, view: &MemberView, target: &Target) {
+    let own = list.entry(view);
+    let (own, facts) = (own.as_ref(), facts(view));
     let peer_url = own.and_then(|listed| listed.peer_urls.first()).cloned().unwrap_or_default();
     // A client URL that several members advertise is a load balancer. Each member must be reached at its own address.
-    let is_shared = |url: &String| etcd.members.iter().filter(|listed| listed.client_urls.contains(url)).count() > 1;
+    let is_shared = |url: &String| list.members.iter().filter(|listed| listed.client_urls.contains(url)).count() > 1;
     let client_url = own.and_then(|listed| listed.client_urls.iter().find(|url| !is_shared(url)));
     let client_url = client_url.cloned().unwrap_or_default();
     let address = host_of(&peer_url).filter(|host| !host.is_empty()).unwrap_or(&target.destination).to_owned();
-    for line in member_comments(facts, etcd) {
+    for line in member_comments(view) {
         out.push_str(&format!("  # {}\n", comment(&line)));
     }
     out.push_str(&format!("  member {} {{\n    address = {}\n", quoted(view.name.as_str()), quoted(&address)));
     let host = if address.contains(':') { format!("[{address}]") } else { address.clone() };
+    // The URLs of an adopted member are optional. Without them, a lost one is moved by changing only its address.
+    let shares_host =
+        list.members.iter().flat_map(|it| it.peer_urls.first()).filter(|it| host_of(it) == Some(&address));
+    let needs_urls = facts.is_some() || request.run_by.members_dir().is_some() || shares_host.count() > 1;
     for (name, url, port) in [("client_url", &client_url, 2379), ("peer_url", &peer_url, 2380)] {
-        if !url.is_empty() && *url != format!("http://{host}:{port}") {
+        if needs_urls && !url.is_empty() && *url != format!("http://{host}:{port}") {
             out.push_str(&format!("    {name} = {}\n", quoted(url)));
         }
     }
-    let data_dir = &facts.data_dir.path;
-    let is_default = request.run_by.members_dir().is_some_and(|dir| *data_dir == format!("{dir}/{}/data", view.name));
-    if !is_default && is_data_dir_known(facts) {
+    let default_dir = request.run_by.members_dir().map(|dir| format!("{dir}/{}/data", view.name));
+    let data_dir = facts.filter(|facts| is_data_dir_known(facts)).map(|facts| &facts.data_dir.path);
+    if let Some(data_dir) = data_dir.filter(|dir| Some(*dir) != default_dir.as_ref()) {
         out.push_str(&format!("    data_dir = {}\n", quoted(data_dir)));
     }
     // If the units differ, every member sets its own, so that each block can be read alone.
@@ -200,7 +206,6 @@ fn write_member(
         out.push_str(&member_connection(target, &address));
     }
     out.push_str("  }\n\n");
-    Ok(())
 }
 
 /// Returns the member's `connection` block, with `host` if the SSH destination differs from its address.
@@ -217,10 +222,17 @@ fn member_connection(target: &Target, address: &str) -> String {
 }
 
 /// Returns the comment lines for a member: a summary, and one line for each certificate.
-fn member_comments(facts: &MemberFacts, etcd: &EtcdFacts) -> Vec<String> {
+fn member_comments(view: &MemberView) -> Vec<String> {
+    let Some(facts) = facts(view) else {
+        let why = if view.host.known().is_some() { "it was not found on its host" } else { "its host is unreachable" };
+        return vec![format!("Not checked: {why}.")];
+    };
+    let version = view.etcd.known().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
+    let unchecked =
+        view.etcd.why().map(|_| "Not checked: it does not respond, so this is from its configuration.".to_owned());
     let binary = if facts.binary.path.is_empty() { "etcd" } else { &facts.binary.path };
     let binary = facts.container.as_ref().map_or(binary, |container| &container.image);
-    let mut parts = vec![format!("{binary} {}", etcd.server_version)];
+    let mut parts = vec![version.map_or_else(|| binary.to_owned(), |version| format!("{binary} {version}"))];
     if let Some(file) = &facts.config_file {
         parts.push(format!("configured by {file}"));
     }
@@ -234,7 +246,7 @@ fn member_comments(facts: &MemberFacts, etcd: &EtcdFacts) -> Vec<String> {
     let certificates =
         facts.certificates.iter().filter(|one| !one.not_after.is_empty() && !facts.is_guessed(&one.option));
     let certificates = certificates.map(|one| format!("{} {} valid until {}", one.option, one.path, one.not_after));
-    std::iter::once(parts.join(", ")).chain(certificates).collect()
+    unchecked.into_iter().chain([parts.join(", ")]).chain(certificates).collect()
 }
 
 /// An option name is about 20 characters long.

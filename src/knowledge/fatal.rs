@@ -1,8 +1,38 @@
 //! Finds the line of a log that says why etcd exited.
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::LogLevel;
+use super::{Knowledge, LogLevel};
+
+/// What keeps a member from running.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Crash {
+    DatabaseDamaged,
+    WalDamaged,
+    DataDiffers,
+    DiskFull,
+    DiskFailing,
+    PortInUse,
+    AddressMissing,
+    PermissionDenied,
+    CertificateUnusable,
+    OptionsRejected,
+    BinaryTooOld,
+    OutOfMemory,
+    TooManyFiles,
+    /// A fatal error that no fact describes.
+    Other,
+}
+
+impl Knowledge {
+    /// Returns what the last lines of a process mean. The first fact that matches wins. The version is not compared,
+    /// because the binary on disk may not be the one that wrote them.
+    pub(crate) fn crash(&self, lines: &[String]) -> Option<Crash> {
+        self.logs.iter().find_map(|log| log.crash.filter(|_| lines.iter().any(|line| log.regex.is_match(line))))
+    }
+}
 
 /// etcd logs these as warnings or errors, and then exits.
 const LAST_WARNINGS: [&str; 3] = ["failed to verify flags", "failed to start etcd", "error verifying flags"];

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
+use super::fatal::Crash;
 use super::pattern::Pattern;
 use super::versions::Versions;
 use crate::units::Version;
@@ -22,6 +23,9 @@ pub struct LogPattern {
     /// The hazard, defect or rule that this line is a symptom of.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// What keeps a member from running, if it exits with this line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub crash: Option<Crash>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -35,6 +39,8 @@ pub enum LogClass {
     Trouble,
     /// A word that makes a line without a log level worth showing, unless the line is expected.
     Suspect,
+    /// Tells why a member has exited. It is only matched against the last lines of a process.
+    Fatal,
 }
 
 /// The phase in which a line is normal.
@@ -88,6 +94,7 @@ struct Body {
     moment: LogMoment,
     regex: String,
     cause: Option<String>,
+    crash: Option<Crash>,
 }
 
 fn any_time() -> LogMoment {
@@ -97,10 +104,13 @@ fn any_time() -> LogMoment {
 impl LogPattern {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
-        let Body { versions, class, moment, regex, cause } = reader.rest()?;
+        let Body { versions, class, moment, regex, cause, crash } = reader.rest()?;
+        if crash.is_some() != (class == LogClass::Fatal) {
+            return Err(reader.problem("`crash` and class = \"fatal\" must be set together"));
+        }
         let regex = Pattern::parse(&regex).map_err(|error| reader.problem(format!("`regex`: {error}")))?;
         reader.finish()?;
-        Ok(Self { fact, versions, class, moment, regex, cause })
+        Ok(Self { fact, versions, class, moment, regex, cause, crash })
     }
 }
 

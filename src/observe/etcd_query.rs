@@ -17,10 +17,8 @@ pub struct Depth {
     /// Health and alarms. These requests may append raft entries, so they are only sent if every version in the cluster
     /// can apply those entries.
     pub health: Toggle,
-    /// Key counts, and whether authentication is enabled.
+    /// Key counts, metrics, and whether authentication is enabled.
     pub contents: Toggle,
-    /// The number of watch streams. etcd has to gather all its metrics for that.
-    pub metrics: Toggle,
 }
 
 /// Options for [`quick`].
@@ -40,7 +38,7 @@ pub async fn quick(
     clients: &BTreeMap<MemberName, Client>,
     options: &QuickOptions<'_>,
 ) -> Vec<(MemberName, Observed<EtcdFacts>)> {
-    let depth = Depth { health: options.health, contents: Toggle::Off, metrics: Toggle::Off };
+    let depth = Depth { health: options.health, contents: Toggle::Off };
     let each = clients.iter().map(async |(name, client)| {
         let request = query_member(client, options.last_versions.get(name), depth, options.knowledge);
         let observed = match tokio::time::timeout(options.deadline, request).await {
@@ -159,14 +157,14 @@ async fn query_v3(
         let (health, alarms) = request.await.unzip();
         Ok((version, health, alarms.flatten()))
     };
-    let (version, status, list, keys, v2_keys, auth, watch_streams) = tokio::join!(
+    let (version, status, list, keys, v2_keys, auth, metrics) = tokio::join!(
         version_and_health,
         client.status(),
         client.member_list(),
         when(depth.contents, client.count_keys(Consistency::Serializable)),
         async { if features.has(Feature::V2Api) { when(depth.contents, client.v2_content()).await } else { None } },
         when(depth.contents, auth_state(client, features)),
-        when(depth.metrics, client.watch_streams()),
+        when(depth.contents, client.metrics()),
     );
     let ((version, mut health, mut alarms), status) = (version?, status?);
     // A learner serves few calls. Its refusal of the others says nothing about its health; what counts is whether it
@@ -186,7 +184,7 @@ async fn query_v3(
     {
         health = Some(Ok(Health::Healthy));
     }
-    let auth = auth.and_then(Result::ok);
+    let (auth, metrics) = (auth.and_then(Result::ok), metrics.and_then(Result::ok));
     let denied = match [denial(&keys), denial(&v2_keys), denial(&alarms)].into_iter().flatten().next() {
         None if matches!(auth, Some(AuthState::On | AuthState::Unknown)) => {
             denial(&Some(client.may_take_snapshots().await))
@@ -221,7 +219,8 @@ async fn query_v3(
         v2_size: v2_size(&v2_keys),
         v2_keys: problems.unless_unsupported("its v2 keys cannot be counted", v2_key_count(v2_keys)),
         hash_kv: None,
-        watch_streams: watch_streams.flatten(),
+        watch_streams: metrics.as_ref().and_then(|metrics| metrics.watch_streams),
+        metrics: metrics.map(Into::into),
         denied: denied.as_ref().map(|denied| denied.seen.clone()),
         denied_hints: denied.map(|denied| denied.advice).unwrap_or_default(),
         auth_enabled: auth.and_then(|state| match state {
@@ -341,6 +340,7 @@ async fn query_v2(
         v2_keys: problems.unless_denied("its v2 keys cannot be counted", v2_key_count(v2_keys)),
         hash_kv: None,
         watch_streams: None,
+        metrics: None,
         auth_enabled: None,
         denied: denied.as_ref().map(|denied| denied.seen.clone()),
         denied_hints: denied.map(|denied| denied.advice).unwrap_or_default(),
@@ -590,8 +590,7 @@ mod tests {
 
     async fn health_of(answers: Vec<(&'static str, String)>, contents: Toggle) -> (Health, usize) {
         let (client, requests) = mock_member(answers).await;
-        let health =
-            health_by_log(&client, Depth { health: Toggle::On, contents, metrics: Toggle::Off }).await.unwrap();
+        let health = health_by_log(&client, Depth { health: Toggle::On, contents }).await.unwrap();
         (health, requests.load(Ordering::Relaxed))
     }
 

@@ -12,9 +12,9 @@ use crate::facts::settings::parse_marker;
 use crate::observe::certificates;
 use crate::observe::member::{AUTHORITIES, CERTIFICATES, Declared, Resolved, declared_data_dir, resolve, version_of};
 use crate::observe::prelude::*;
-use crate::observe::probe_output::{DataDir, Point, ProcessExit};
+use crate::observe::probe_output::{DataDir, Point};
 use crate::observe::runtimes::{observer, text_file};
-use crate::observe::wal;
+use crate::observe::{exit, wal};
 use crate::units::{ClusterId, MemberId, Version, absolute, host_text};
 
 /// Builds the facts of one host.
@@ -74,31 +74,13 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         kept_settings: output.kept_settings.iter().filter_map(|(_, note)| parse_marker(note)).collect(),
         client_certificate: None,
         listening: output.listening.clone(),
-        ended: output.ended.as_ref().map(describe_exit),
+        ended: output.ended.as_ref().map(exit::describe),
+        crash: output.ended.as_ref().and_then(|end| exit::crash(end, declared.knowledge)),
         held_by: output.held_by.clone(),
         notes,
     };
     observer(declared.runtime).record_service(output, setup, &mut host);
     host
-}
-
-/// The signals that ask a process to stop: SIGHUP, SIGINT and SIGTERM.
-const STOP_SIGNALS: [u32; 3] = [1, 2, 15];
-const SIGKILL: u32 = 9;
-
-fn describe_exit(end: &ProcessExit) -> String {
-    let number = end.number;
-    let how = match end.how.as_str() {
-        "unknown" if end.said.is_empty() => "its exit status was not recorded".to_owned(),
-        "unknown" => "it exited".to_owned(),
-        "memory" => "the kernel killed it: out of memory".to_owned(),
-        "signal" if STOP_SIGNALS.contains(&number) => "it was asked to stop".to_owned(),
-        "signal" if number == SIGKILL => "it was killed (signal 9), by another process or the OOM killer".to_owned(),
-        "signal" => format!("it was terminated by signal {number}"),
-        _ if number == 0 => "it exited with status 0".to_owned(),
-        _ => format!("it exited with status {number}"),
-    };
-    if end.said.is_empty() { how } else { format!("{how}, after logging: {}", host_text::sanitize(&end.said)) }
 }
 
 fn etcd_process(

@@ -15,6 +15,7 @@ mod compat;
 mod container;
 pub(crate) mod data_check;
 mod etcd_query;
+mod exit;
 mod facts;
 mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]

@@ -50,7 +50,7 @@ pub struct ObserveOptions<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Plan,
-    /// Health and drift. These run often, so they read neither a running member's data files nor its metrics.
+    /// Health and drift. These run often, so they do not read a running member's data files.
     Check,
 }
 
@@ -61,6 +61,17 @@ pub struct Observation {
     pub clients: BTreeMap<MemberName, Client>,
     /// The cache for the next observation.
     pub seen_files: FileCache,
+}
+
+impl Observation {
+    /// Adds the members' hashes, if they were not requested at once.
+    pub(crate) async fn compare_hashes(&mut self, knowledge: &Knowledge) {
+        let members = self.inventory.members.iter_mut().filter_map(|view| match &mut view.etcd {
+            Observed::Known(facts) => Some((self.clients.get(&view.name)?, facts)),
+            Observed::Unknown { .. } => None,
+        });
+        etcd_query::compare_hashes(members.collect(), knowledge).await;
+    }
 }
 
 /// The result of observing one member.
@@ -168,7 +179,7 @@ pub(crate) async fn observe_member_for(
     let (client, etcd) = match &observed_host.endpoint {
         Ok(endpoint) => {
             let client = Client::new(endpoint.clone());
-            let etcd = observe_etcd(purpose, &client, &observed_host, member, options).await;
+            let etcd = observe_etcd(&client, &observed_host, member, options).await;
             tracing::debug!(member = %member.name, "queried etcd");
             (Some(client), etcd)
         }
@@ -381,7 +392,6 @@ fn dial_error(error: HostError) -> std::io::Error {
 }
 
 async fn observe_etcd(
-    purpose: Purpose,
     client: &Client,
     observed_host: &ObservedHost,
     member: &Member,
@@ -391,8 +401,7 @@ async fn observe_etcd(
     if observed_host.facts.member.is_some() && observed_host.setup.pid.is_none() {
         return Err(Unobserved::no_answer(format!("{} is not running on its host", member.name)));
     }
-    let metrics = if purpose == Purpose::Plan { Toggle::On } else { Toggle::Off };
-    let depth = Depth { health: Toggle::On, contents: Toggle::On, metrics };
+    let depth = Depth { health: Toggle::On, contents: Toggle::On };
     let mut facts =
         match etcd_query::query_member(client, observed_host.version.as_ref(), depth, options.knowledge).await {
             Ok(facts) => facts,

@@ -10,7 +10,7 @@ pub mod basis;
 pub(crate) mod certificates;
 pub(crate) mod checks;
 mod compat;
-mod create;
+pub(crate) mod create;
 pub(crate) mod data_swap;
 pub(crate) mod destroy;
 mod draft;
@@ -18,6 +18,7 @@ pub(crate) mod fleet;
 pub mod grounds;
 pub mod layout;
 pub mod leftovers;
+pub(crate) mod links;
 pub(crate) mod maintenance;
 pub(crate) mod membership;
 pub mod model;
@@ -183,6 +184,9 @@ fn plan_leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     // No release is needed if members only have to be started, or only the cluster version has to change.
     let changes_binaries = survey.members.iter().any(|member| upgrade::needs_change(member, &path));
     let pins = if changes_binaries { releases::pins(input, &survey, &mut findings) } else { BTreeMap::new() };
+    if survey.members.iter().filter_map(|it| it.facts()).any(|it| it.binary.version.as_ref() != Some(&path.to)) {
+        releases::warn_unverified(&pins, &mut findings);
+    }
     if changes_binaries {
         releases::check_test_restore_release(input, &survey, &path, &mut findings);
     }
@@ -248,6 +252,7 @@ fn run_preflight_checks(
     disk_space::check(input, survey, path, release_size, findings);
     options::check(input.cluster, path, &survey.members, input.knowledge, findings);
     quorum::check(input, survey, path, findings);
+    links::check(survey, path, findings);
     if !path.left.is_empty() {
         backup::check(input.cluster, survey, input.knowledge, findings);
         if let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) {

@@ -224,6 +224,12 @@ impl<'a> Survey<'a> {
         hints.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
     }
 
+    /// Like [`Self::failure_hints`], for some of the members.
+    pub(crate) fn failure_hints_of(&self, names: &[MemberName]) -> Vec<String> {
+        let hints = names.iter().filter_map(|name| self.member(name)).flat_map(|member| &member.view.failure.hints);
+        hints.cloned().collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
     /// Returns the number of voters that could not be queried: they are undeclared, their host is unreachable, or they
     /// denied access.
     pub fn unobserved_voters(&self) -> usize {
@@ -266,6 +272,18 @@ impl<'a> Survey<'a> {
     /// Returns the target of the enabled downgrade, if any member reports one.
     pub fn downgrade_to(&self) -> Option<Minor> {
         self.serving_in_cluster().find_map(|(_, etcd)| etcd.downgrade_to)
+    }
+
+    /// Groups the members by the hash of their data. Returns `None` unless the hashes cover the same revisions.
+    pub(crate) fn by_hash(&self) -> Option<BTreeMap<u32, Vec<&'a MemberName>>> {
+        let hashes = || self.serving_in_cluster().filter_map(|(view, etcd)| Some((&view.name, etcd.hash_kv?)));
+        let (_, first) = hashes().next()?;
+        let mut groups: BTreeMap<u32, Vec<_>> = BTreeMap::new();
+        for (name, hash) in hashes() {
+            let is_comparable = (hash.revision, hash.compact_revision) == (first.revision, first.compact_revision);
+            groups.entry(is_comparable.then_some(hash.hash)?).or_default().push(name);
+        }
+        Some(groups)
     }
 
     pub fn name_of(&self, id: MemberId) -> Option<&'a MemberName> {

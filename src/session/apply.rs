@@ -63,11 +63,14 @@ impl Session {
         frontend: &F,
     ) -> Result<Ending, F::Error> {
         let run = async |events: Events<'_>| {
-            let ran = match plan.kind {
+            let mut ran = match plan.kind {
                 Kind::Restore => self.execute_restore(plan, &live, stop, events).await,
                 _ => self.execute(plan, &live, stop, events).await,
             };
             frontend.report(Progress::RunEnded);
+            if let Ok(ran) = &mut ran {
+                self.diagnose_failure(plan, &live, &mut ran.ending).await;
+            }
             live.close().await;
             ran
         };

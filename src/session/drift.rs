@@ -5,9 +5,10 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
+use crate::diagnosis::Cause;
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
-use crate::facts::inventory::Inventory;
+use crate::facts::inventory::{HostFacts, Inventory};
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::Purpose;
 use crate::plan::declared_releases;
@@ -49,12 +50,41 @@ impl Session {
 
     /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
-        let inventory = self.observe_once(Purpose::Check, Toggle::Off).await?;
-        let mut status =
-            status::from_inventory(&self.cluster, &inventory, &self.modules.knowledge, OffsetDateTime::now_utc());
-        // A user who cannot read the state can still check the cluster.
-        status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(&inventory));
+        let mut inventory = self.observe_health().await?;
+        if self.needs_second_observation(&inventory) {
+            tokio::time::sleep(RECHECK_DELAY).await;
+            inventory = self.observe_health().await?;
+        }
+        let status = self.status_of(&inventory);
         if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
+    }
+
+    pub(super) fn status_of(&self, inventory: &Inventory) -> Status {
+        let (knowledge, now) = (&self.modules.knowledge, OffsetDateTime::now_utc());
+        let mut status = status::with_baseline(&self.cluster, inventory, knowledge, self.baseline(), now);
+        // A user who cannot read the state can still check the cluster.
+        status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));
+        status
+    }
+
+    /// A member that crashes in a loop has a process for a moment, and then nothing tells how the last one ended.
+    fn needs_second_observation(&self, inventory: &Inventory) -> bool {
+        let is_between_crashes = |host: &HostFacts| {
+            let has_process = host.processes.iter().any(|process| process.is_declared_member);
+            !has_process && host.crash.is_none() && host.service().is_some_and(|service| service.is_starting())
+        };
+        inventory.members.iter().filter_map(|view| view.host.known()).any(is_between_crashes)
+            || self.diagnose(inventory).iter().any(Cause::may_be_transient)
+    }
+
+    async fn observe_health(&self) -> Result<Inventory, SessionError> {
+        let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+        if drift::compares_hashes(&self.drift, &live.observation.inventory) {
+            live.observation.compare_hashes(&self.modules.knowledge).await;
+        }
+        let inventory = live.observation.inventory.clone();
+        live.close().await;
+        Ok(inventory)
     }
 
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
@@ -69,7 +99,7 @@ impl Session {
     }
 
     async fn drift_now(&self) -> Result<Drift, SessionError> {
-        let inventory = self.observe_once(Purpose::Check, self.drift.compare_hashes).await?;
+        let inventory = self.observe_health().await?;
         let releases = self.releases_in_cache(&inventory).await?;
         let (memory, unreadable) = self.load_memory();
         let mut drift = drift::find(&drift::Input {
@@ -100,7 +130,7 @@ impl Session {
         Ok(inventory)
     }
 
-    fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
+    pub(super) fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
         // Strip each member's hints, because the error gives one hint for all of them.
         let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
         SessionError::NothingSeen { cluster: self.cluster.name.clone(), why: why.collect() }

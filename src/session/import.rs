@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
+use crate::diagnosis::Cause;
 use crate::drift::Baseline;
 use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, next_request, write_spec};
 use crate::observe::Purpose;
 use crate::session::prelude::*;
 use crate::spec::Inputs;
 
-/// One observation for the units, one for the members' names and unlisted members, one for their units, one that finds
-/// nothing new, and one spare.
-const MAX_OBSERVATIONS: usize = 5;
+/// Each round of discovery takes one observation for the units and one for the names. A cluster that is down may need a
+/// round for its `initial-cluster`, and another for its real member list.
+const MAX_OBSERVATIONS: usize = 8;
 
 /// The maximum number of member directories to inspect.
 const MAX_MEMBER_DIRS: usize = 100;
@@ -26,6 +27,8 @@ pub struct Imported {
     pub members: Vec<String>,
     /// What a plan reports other than "no changes", and rights that the account lacks.
     pub problems: Vec<String>,
+    /// What is wrong with the cluster.
+    pub causes: Vec<Cause>,
     /// The initial drift baseline, to be saved in the spec's state.
     pub as_left: Option<Baseline>,
 }
@@ -40,47 +43,53 @@ pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported
         request.targets = members_in_dir(Path::new(dir))?;
     }
     let state = scratch.path().join("state").display().to_string();
+    let given = request.targets.len();
     for _ in 0..MAX_OBSERVATIONS {
         let session = open(scratch.path(), &draft(&request, &state), inputs)?;
         let inventory = session.observe_once(Purpose::Plan, Toggle::Off).await?;
-        if let Some(next) = next_request(&request, &inventory)? {
+        if let Some(next) = next_request(&request, &inventory, given)? {
             request = next;
             continue;
         }
         let text = write_spec(&request, &inventory, &session.modules.knowledge)?;
-        let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text).await?;
+        let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text, &inventory).await?;
         imported.problems.extend(missing_permissions(&inventory));
         return Ok(imported);
     }
     Err(ImportError(vec![format!("the member list is still changing after {MAX_OBSERVATIONS} observations")]).into())
 }
 
-/// Plans the generated spec, and collects any problems.
+/// Diagnoses the cluster if it is broken. Otherwise plans the generated spec, and collects any problems.
 async fn plan_generated_spec(
     (scratch, inputs): (&Path, &Inputs),
     state: &str,
     text: String,
+    inventory: &Inventory,
 ) -> Result<Imported, SessionError> {
     let text_with_state = format!("{text}\nquorate {{\n  state \"local\" {{ path = \"{state}\" }}\n}}\n");
     let session = open(scratch, &text_with_state, inputs)?;
-    let problems = match session.plan(&|_| ()).await {
-        Ok(planned) => {
-            let has_changes = !planned.plan.is_empty();
-            planned.live.close().await;
-            let what = "the plan has changes: if the members run different versions, it finishes their upgrade";
-            if has_changes { vec![what.to_owned()] } else { Vec::new() }
-        }
-        Err(SessionError::Refused(refusals)) => {
-            let each = refusals
-                .into_iter()
-                .map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix));
-            each.collect()
-        }
-        Err(error) => return Err(error),
+    let causes = if session.diagnose(inventory).is_empty() { Vec::new() } else { session.status().await?.causes };
+    let problems = match causes.is_empty() {
+        true => plan_problems(&session).await?,
+        false => causes.iter().map(|cause| cause.summary.clone()).collect(),
     };
     let members = session.cluster.members.iter().map(|member| member.name.to_string()).collect();
     let as_left = session.baseline();
-    Ok(Imported { text, version: session.cluster.version.clone(), members, problems, as_left })
+    Ok(Imported { text, version: session.cluster.version.clone(), members, problems, causes, as_left })
+}
+
+async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
+    match session.plan(&|_| ()).await {
+        Ok(planned) => {
+            let has_changes = !planned.plan.is_empty();
+            planned.live.close().await;
+            Ok(Vec::from_iter(has_changes.then(|| "the plan has changes".to_owned())))
+        }
+        Err(SessionError::Refused(refusals)) => {
+            Ok(refusals.into_iter().map(|it| format!("{}: {}. To fix it: {}", it.rule, it.seen, it.fix)).collect())
+        }
+        Err(error) => Err(error),
+    }
 }
 
 fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionError> {

@@ -13,6 +13,8 @@ mod clean;
 mod compat;
 mod connect;
 mod destroy;
+mod diagnosis;
+mod doctor;
 mod drift;
 mod error;
 pub(crate) mod fleet;

@@ -52,7 +52,8 @@ impl Session {
         }
         let is_partly_destroyed = self.begun_destruction().is_some();
         let request = Request { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref() };
-        let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await?;
+        let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
+        let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         if !plan.kind.changes_members() {
             self.drop_absent(&mut live);
         }
@@ -62,7 +63,8 @@ impl Session {
     /// Observes the cluster, and plans a rolling restart or a defragmentation.
     pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
-        let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await?;
+        let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
+        let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
 

@@ -139,6 +139,7 @@ fn etcd(world: &World, no: MemberNo, members: ListedMembers) -> EtcdFacts {
         auth_enabled: Some(false),
         denied: None,
         denied_hints: Vec::new(),
+        metrics: None,
     };
     refresh(world, no, &mut facts);
     facts
@@ -287,6 +288,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
         kept_settings: member.settings.kept.clone(),
         listening: BTreeSet::new(),
         ended: None,
+        crash: None,
         held_by: None,
         notes: Vec::new(),
     }

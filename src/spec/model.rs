@@ -752,9 +752,10 @@ pub struct DriftPolicy {
     pub certificates: Age,
     /// The maximum age of the newest backup. If unset, no backup is required.
     pub backup: Option<Age>,
-    /// Whether each check compares the data of all members by HashKV. Off by default, because it reads the whole
-    /// database.
+    /// Whether each check compares the data of all members by HashKV, which reads the whole database.
     pub compare_hashes: Toggle,
+    /// Whether it compares small databases anyway. On unless the spec sets `compare_hashes`.
+    pub compare_small: Toggle,
     /// The names of checks to skip because their findings are intended.
     pub ignore: BTreeSet<String>,
     /// The URL to notify of changes.
@@ -769,6 +770,7 @@ impl Default for DriftPolicy {
             certificates: Age::from_days(30),
             backup: None,
             compare_hashes: Toggle::Off,
+            compare_small: Toggle::On,
             ignore: BTreeSet::new(),
             webhook: None,
             alertmanager: None,

@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::session::Imported;
+use crate::view::health::causes::write_causes;
 use crate::view::prelude::*;
 use crate::view::terminal::words::listed;
 
@@ -16,6 +17,7 @@ pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
         version: &imported.version,
         members: &imported.members,
         problems: &imported.problems,
+        causes: &imported.causes,
     }
     .to_value()
 }
@@ -46,6 +48,11 @@ pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, 
     page.text(0, Tone::Strong, &what);
     if imported.problems.is_empty() {
         page.text(0, Tone::Good, &format!("`{plan}` reports no changes."));
+    } else if !imported.causes.is_empty() {
+        page.text(0, Tone::Warn, "The cluster is unhealthy. Comments in the file mark what could not be checked.");
+        let others = imported.problems.iter().skip(imported.causes.len());
+        others.for_each(|problem| page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, problem));
+        write_causes(&mut page, &imported.causes, false);
     } else {
         page.text(0, Tone::Warn, &format!("Check the following, then run `{plan}`:"));
         for problem in &imported.problems {

@@ -3,6 +3,8 @@
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::diagnosis::Cause;
+use crate::doctor::Report;
 use crate::drift::status::Status;
 use crate::drift::sweep::Shards;
 use crate::drift::{Drift, Finding};
@@ -46,6 +48,12 @@ pub(crate) enum Output<'a> {
         well: bool,
         status: &'a Status,
     },
+    /// Measurements of the cluster, and findings by severity: `doctor`.
+    Doctor {
+        /// Whether the cluster is healthy, and all findings are only advice.
+        well: bool,
+        doctor: &'a Report,
+    },
     /// Differences from the spec, and health problems: `drift`.
     Drift {
         /// The number of findings.
@@ -85,6 +93,8 @@ pub(crate) enum Output<'a> {
         members: &'a [String],
         /// What a plan reports other than "no changes", and permissions that the account lacks.
         problems: &'a [String],
+        /// What is wrong with the cluster, as `status` reports it.
+        causes: &'a [Cause],
     },
     /// The values of the spec's `output` blocks by name: `output` without a name.
     Outputs { outputs: std::collections::BTreeMap<&'a str, OutputEntry> },

@@ -14,6 +14,8 @@
 . "$TESTS/matrix/faults.sh"
 # shellcheck source=tests/matrix/repairs.sh
 . "$TESTS/matrix/repairs.sh"
+# shellcheck source=tests/matrix/advice.sh
+. "$TESTS/matrix/advice.sh"
 # shellcheck source=tests/matrix/clients.sh
 . "$TESTS/matrix/clients.sh"
 

@@ -5,13 +5,14 @@
 # The host that each member is on after the repair.
 declare -A HOST_OF=([h1]=h1 [h2]=h2 [h3]=h3)
 
+# import_spec STATUS HOST...
 import_spec() {
   local options=("-ssh-config=$LAB_DIR/ssh_config")
   SPEC=$WORK/spec
   mkdir "$SPEC"
   [[ $RUNTIME == pods ]] || options+=("-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz")
   [[ $AUTH != auth ]] || options+=(-etcd-user=root)
-  run_quorate 0 import "${options[@]}" "$(address_of h1)"
+  run_quorate "$1" import "${options[@]}" "${@:2}"
   grep -q '^  rollout {$' "$SPEC/cluster.hcl" || add_to_spec 'rollout {\n  }'
   # The timeouts only shorten a case that fails.
   sed -i 's/^  rollout {$/&\n    soak = "0s"\n    ready_timeout = "60s"\n    catch_up_timeout = "60s"/' "$SPEC/cluster.hcl"

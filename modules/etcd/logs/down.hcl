@@ -26,6 +26,14 @@ log "own-question-not-let-in" {
   what   = "quorate continuously reads a key from each member, as a guest if it has no credentials. It only needs to know that the member responds."
 }
 
+log "own-certificate-is-no-user" {
+  in     = "3.1+"
+  class  = "expected"
+  moment = "any-time"
+  regex  = "cannot find a user for permission check|invalid user name .* for permission checking"
+  what   = "With authentication, etcd takes the name in a client certificate for a user. quorate's availability reads use a member's."
+}
+
 log "own-comparison-took-long" {
   in     = "3.4+"
   class  = "expected"

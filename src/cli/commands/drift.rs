@@ -156,6 +156,7 @@ fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
 async fn check(context: &Context, session: &Session) -> Result<Drift, Failure> {
     let mut drift = session::drift(session).await?;
     again::in_findings(context, &mut drift.findings, &session.sensitive);
+    again::in_causes(context, &mut drift.causes, &session.sensitive);
     Ok(drift)
 }
 

@@ -13,7 +13,8 @@ use crate::session::{CommandRule, import};
 use crate::spec::{Inputs, Severity, cluster_names, default_state_dir};
 use crate::state::State;
 use crate::units::ClusterName;
-use crate::view::{import_json, import_text};
+use crate::view::health::causes::causes_text;
+use crate::view::{Again, import_json, import_text};
 
 /// Generate a spec from an existing cluster, without changing it.
 #[derive(Debug, Args)]
@@ -93,9 +94,10 @@ fn run(
         return Err(already_exists(&args.out));
     }
     let inputs = Inputs { env: environment.to_vec(), ..Inputs::default() };
-    let imported = runtime()?.block_on(import(&asked, &inputs)).map_err(failure_of)?;
+    let mut imported = runtime()?.block_on(import(&asked, &inputs)).map_err(failure_of)?;
     if to_stdout {
         screen.out.write(&imported.text);
+        screen.warn(|style| causes_text(&imported.causes, style));
         return Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found });
     }
     if cluster_names(parent_dir(&args.out)).iter().any(|name| name == asked.cluster.as_str()) {
@@ -111,9 +113,11 @@ fn run(
     if let Some(Ok(as_left)) = imported.as_left.as_ref().map(serde_json::to_vec) {
         State::at(&default_state_dir(parent_dir(&args.out))).save_baseline(&asked.cluster, &as_left);
     }
+    let plan = plan_command(args, chdir, &asked);
+    again::in_cures(&plan, imported.causes.iter_mut().flat_map(|cause| &mut cause.cures));
     screen.print(
         || import_json(&args.out, asked.cluster.as_str(), &imported),
-        |style| import_text(&args.out, asked.cluster.as_str(), &imported, &plan_command(args, chdir, &asked), style),
+        |style| import_text(&args.out, asked.cluster.as_str(), &imported, &plan.command(), style),
     );
     Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found })
 }
@@ -149,7 +153,7 @@ fn conflicts_with_spec(out: &Path, why: &str) -> Failure {
 }
 
 /// Returns the command that plans the imported cluster. It names the cluster if the directory has other spec files.
-fn plan_command(args: &ImportArgs, chdir: Option<&Path>, request: &ImportRequest) -> String {
+fn plan_command(args: &ImportArgs, chdir: Option<&Path>, request: &ImportRequest) -> Again {
     let spec_dir = parent_dir(&args.out);
     let is_spec_file = |entry: &std::fs::DirEntry| crate::units::has_extension(&entry.path(), "hcl");
     let files = std::fs::read_dir(spec_dir).map_or(0, |entries| entries.flatten().filter(is_spec_file).count());
@@ -157,7 +161,7 @@ fn plan_command(args: &ImportArgs, chdir: Option<&Path>, request: &ImportRequest
     let mut plan = again::program(Some(from_here.components().as_path()).filter(|dir| !dir.as_os_str().is_empty()));
     plan.words.push("plan".to_owned());
     plan.words.extend((files > 1).then(|| format!("-cluster={}", request.cluster)));
-    plan.command()
+    plan
 }
 
 /// Checks that the password is set in the variable that the generated spec will also read.

@@ -7,6 +7,7 @@ mod clean;
 mod completion;
 mod defrag;
 mod destroy;
+mod doctor;
 mod drift;
 mod explain;
 mod fmt;
@@ -37,6 +38,7 @@ subcommands! {
         Apply(apply::ApplyArgs),
         Rehearse(rehearse::RehearseArgs),
         Status(status::StatusArgs),
+        Doctor(doctor::DoctorArgs),
         Drift(drift::DriftArgs),
         Import(import::ImportArgs),
         Rollback(rollback::RollbackArgs),

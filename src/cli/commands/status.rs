@@ -73,6 +73,7 @@ fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure>
 async fn check(context: &Context, session: &Session) -> Result<Status, Failure> {
     let mut status = session::status(session).await?;
     again::in_findings(context, &mut status.wrong, &session.sensitive);
+    again::in_causes(context, &mut status.causes, &session.sensitive);
     Ok(status)
 }
 

@@ -54,6 +54,7 @@ fn facts(id: u64) -> EtcdFacts {
         auth_enabled: None,
         denied: None,
         denied_hints: Vec::new(),
+        metrics: None,
     }
 }
 

@@ -60,6 +60,16 @@ fn lines_from_planned_stops_and_old_options_are_expected() {
             "discovery-token-not-used",
         ),
         (
+            "3.5.33",
+            r#"{"level":"warn","caller":"rafthttp/http.go:394","msg":"rejected stream from remote peer because it was removed"}"#,
+            "removed-peer-calls",
+        ),
+        (
+            "3.4.23",
+            "2026-12-27 00:57:10.140265 W | etcdmain: found invalid file/dir member.quorate-replaced-20261227T005702Z-7ac41dc0 under data dir /var/lib/etcd (Ignore this if you are upgrading etcd)",
+            "data-moved-aside",
+        ),
+        (
             "3.2.32",
             "2026-12-24 01:03:02.551000 W | etcdserver/api/v3rpc: ignoring common name in gRPC-gateway proxy request writer",
             "gateway-common-name-ignored",

@@ -11,12 +11,26 @@ report_exit() {
     esac
 }
 
-# Picks the line of standard input that explains why etcd exited: a fatal error, or the first line of a panic.
+# Picks the lines of standard input that explain the last exit: a fatal error or the start of a panic, and the first
+# stack frame if that is in the database library. A later start discards them.
 report_exit_reason() { # FALLBACK; yes uses the last line if none matches
     awk -v otherwise="$1" '
-        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |no space left|^etcd: |flag provided/ { message = $0 }
+        function keep() {
+            sub(/,"stacktrace":".*"[}]$/, "}")
+            if (++kept <= 6) message = message substr($0, 1, 2000) "\n"
+        }
+        /"msg":"(Running: |starting an etcd server)"| etcd Version: / { message = ""; at = 0 }
+        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |^fatal error: |^\[signal |no space left|^etcd: |flag provided/ ||
+        /^invalid value |"msg":"failed to verify flags"|error verifying flags|cannot be downgraded/ {
+            if (!at || NR > at + 3) { message = ""; kept = 0 }
+            keep()
+            at = NR
+            in_trace = 1
+            next
+        }
+        at && in_trace && /^[a-z.]+[.][a-z]+\/.*[)]$/ { in_trace = 0; if (/bolt/) keep() }
         /[^ ]/ { last = $0 }
-        END { if (message == "" && otherwise == "yes") message = last; print substr(message, 1, 2000) }' | encode last-words
+        END { printf "%s", message == "" && otherwise == "yes" ? substr(last, 1, 2000) : message }' | encode last-words
 }
 
 report_process_exit() {
@@ -28,7 +42,7 @@ report_process_exit() {
     # The member was started manually since then, so nothing recorded how that process exited.
     if [ -n "$(find "$dir/$name/log" -newer "$dir/$name/exit" 2>/dev/null)" ]; then
         emit ended unknown
-        tail -c 16384 "$dir/$name/log" 2>/dev/null | tail -n 60 | report_exit_reason no
+        tail -c 262144 "$dir/$name/log" 2>/dev/null | report_exit_reason no
         return 0
     fi
     # The shell reports a signal as a status above 128.
@@ -36,7 +50,7 @@ report_process_exit() {
         emit ended signal "$((status - 128))"
     else
         emit ended status "$status"
-        [ "$status" = 0 ] || tail -c 65536 "$dir/$name/log" 2>/dev/null | report_exit_reason yes
+        [ "$status" = 0 ] || tail -c 262144 "$dir/$name/log" 2>/dev/null | report_exit_reason yes
     fi
 }
 
@@ -64,5 +78,5 @@ report_unit_exit() {
     command -v timeout >/dev/null 2>&1 || return 0
     # Invocation IDs came with systemd 232.
     if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi
-    timeout 2 journalctl -q --no-pager -o cat -n 300 "$@" 2>/dev/null | report_exit_reason yes
+    timeout 2 journalctl -q --no-pager -o cat -n 3000 "$@" 2>/dev/null | report_exit_reason yes
 }

@@ -1,11 +1,12 @@
 //! Checks that the cluster is healthy enough to change. Each result is a passed check or a refusal.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::inventory::{Alarm, FailureKind, RollbackPointFacts};
 use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{advice, member_list, quota};
 use crate::plan::create::conflicts;
+use crate::plan::links;
 use crate::plan::prelude::*;
 use crate::units::{ClusterId, MemberId};
 
@@ -412,7 +413,10 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
     }
     let all = survey.members.len();
     let down = survey.stopped().count();
-    if healthy_count == all {
+    let broken_links = links::broken(survey);
+    if !broken_links.is_empty() {
+        broken_links.iter().for_each(|link| findings.rule(PlanRule::PeerLinks).warn(links::describe(link)));
+    } else if healthy_count == all {
         findings.pass(PlanRule::MembersHealthy, format!("{healthy_count} of {healthy_count} members healthy"));
     } else if healthy_count + down == all {
         findings.later(
@@ -490,29 +494,25 @@ fn quota_room(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Finding
     }
 }
 
-fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
-    let hashes: Vec<_> = survey.serving().filter_map(|(view, etcd)| Some((view, etcd.hash_kv?))).collect();
-    let Some((_, first)) = hashes.first() else {
-        return;
+/// `HashKV is 169feed2 on m1 and m2; 3f3e7ebd on m3`.
+pub(crate) fn describe_hashes(groups: &BTreeMap<u32, Vec<&MemberName>>) -> String {
+    let group = |(hash, members): (&u32, &Vec<&MemberName>)| {
+        format!("{hash:08x} on {}", crate::spec::listed(members.iter().map(|name| name.as_str())))
     };
-    let comparable = hashes
-        .iter()
-        .all(|(_, hash)| hash.revision == first.revision && hash.compact_revision == first.compact_revision);
-    if !comparable {
-        return;
+    format!("HashKV is {}", groups.iter().map(group).collect::<Vec<_>>().join("; "))
+}
+
+fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
+    let Some(groups) = survey.by_hash() else { return };
+    if groups.len() > 1 {
+        findings.rule(PlanRule::DataEqual).refuse(Finding {
+            observed: format!("the members' data differs: {}", describe_hashes(&groups)),
+            expected: "all members must hold the same data",
+            hint: "run `quorate doctor`, which names the member to replace",
+        });
+    } else if let Some(Some(hash)) = survey.agreed(|etcd| etcd.hash_kv)
+        && survey.serving().count() == survey.members.len()
+    {
+        findings.pass(PlanRule::DataEqual, format!("HashKV at revision {} equal on all members", hash.revision));
     }
-    if hashes.iter().all(|(_, hash)| hash.hash == first.hash) {
-        if hashes.len() == survey.members.len() {
-            findings.pass(PlanRule::DataEqual, format!("HashKV at revision {} equal on all members", first.revision));
-        }
-        return;
-    }
-    let per_member: Vec<String> =
-        hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect();
-    findings.rule(PlanRule::DataEqual).refuse(Finding {
-        observed: format!("HashKV at revision {} differs: {}", first.revision, per_member.join(", ")),
-        expected: "all members must hold the same data",
-        hint: "before changing the version, find the inconsistent member and replace it with `quorate apply \
-               -replace=NAME`",
-    });
 }

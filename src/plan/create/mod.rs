@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{declared, disk_space, health};
 use crate::plan::model::CreateAction;
-use crate::plan::path::releases::pins;
+use crate::plan::path::releases::{pins, warn_unverified};
 use crate::plan::path::target;
 use crate::plan::prelude::*;
 use crate::plan::steps::start;
@@ -59,6 +59,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     }
     target::known_release(cluster, input.knowledge, &mut findings);
     let pins = pins(input, survey, &mut findings);
+    warn_unverified(&pins, &mut findings);
     let size = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
     disk_space::check_store(input, survey, size, &mut findings);
     check_new_members(input, survey, &mut findings);

@@ -91,6 +91,9 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) 
     let hosts = input.inventory.only(needs_release);
     let running = Input { cluster: &kept_cluster, inventory: &hosts, ..*input };
     let pins = releases::pins(&running, &Survey::from_inventory(&hosts), &mut findings);
+    if changes.joining().next().is_some() {
+        releases::warn_unverified(&pins, &mut findings);
+    }
     let joiners = joining::prepare(input, changes, (&pins, purpose), &mut findings);
     let db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();
     disk_space::check_joins(changes.joining().map(|change| &change.member), db_size.unwrap_or_default(), &mut findings);

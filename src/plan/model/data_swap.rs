@@ -70,7 +70,7 @@ impl Replacement {
 
     /// Returns the backup ID for use in a command line. `source` comes from a host, so anything that is not a valid ID
     /// is replaced by a placeholder.
-    fn backup(&self) -> &str {
+    pub(crate) fn backup(&self) -> &str {
         let is_id = |text: &str| {
             let plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
             plain && text.starts_with(|c: char| c.is_ascii_alphanumeric())

@@ -35,9 +35,6 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
         let pin = input.releases.iter().find(|pin| pin.version == input.cluster.version && pin.arch == arch);
         match pin {
             Some(pin) => {
-                if pin.checked == "first-use" {
-                    warn_first_use(pin, findings);
-                }
                 found.insert(arch.to_owned(), pin);
             }
             None => findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
@@ -147,20 +144,14 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
             });
             continue;
         };
-        if pin.checked == "first-use" {
-            warn_first_use(pin, &mut findings);
-        }
         plan.releases.push(pin.clone());
     }
-    plan.warnings.append(&mut findings.warnings);
     findings.stop_if_refused()
 }
 
-fn warn_first_use(pin: &ReleasePin, findings: &mut Findings) {
-    let digest = pin.archive_sha256.map_or_else(|| "…".to_owned(), |digest| digest.to_string());
-    findings.rule(PlanRule::ReleaseChecksum).warn(format!(
-        "the checksum of {} ({}) is unverified, so it is trusted on first use and pinned in this plan. Pin it in the \
-         spec: sha256 = {{ \"{}-{}\" = \"{digest}\" }}",
-        pin.version, pin.source, pin.version, pin.arch
-    ));
+/// Warns if the hosts are to get a release that no known checksum has verified.
+pub(in crate::plan) fn warn_unverified(pins: &BTreeMap<String, &ReleasePin>, findings: &mut Findings) {
+    if let Some(pin) = pins.values().find(|pin| pin.checked == "first-use") {
+        findings.rule(PlanRule::ReleaseChecksum).warn(format!("the checksum of etcd {} is unverified", pin.version));
+    }
 }

@@ -392,6 +392,11 @@ plan_rules! {
         "The new version silently ignores one of a member's options.",
         "The member starts, but the option no longer has any effect.",
         "Use the replacement named in the warning.";
+    PeerLinks: "peer-links",
+        "Every voter must be connected to every other.",
+        "Two followers that cannot reach each other go unnoticed while the leader reaches both. Without it, they \
+         cannot form a quorum.",
+        "Check the routes, firewalls and peer certificates between their hosts.";
     PointsNeeded: "points-needed",
         "Rollback points are used only if there is no other way to roll back.",
         "Using them would needlessly lose the writes made since they were taken.",
@@ -411,7 +416,7 @@ plan_rules! {
     ReleaseChecksum: "release-checksum",
         "A release should be verified against a known checksum.",
         "Otherwise its checksum is trusted on first use and pinned in the plan.",
-        "Set sha256 in the `release` block.";
+        "Set sha256 or sha256sums in the `release` block. `quorate plan -verbose` shows the digest.";
     ReleaseKnown: "release-known",
         "The declared version must be a known release that is not marked as bad.",
         "Some releases lose data or do not start.",

@@ -125,6 +125,7 @@ fn host(number: usize, running: &str) -> HostFacts {
         kept_settings: Vec::new(),
         listening: BTreeSet::new(),
         ended: None,
+        crash: None,
         held_by: None,
         notes: Vec::new(),
     }
@@ -198,6 +199,7 @@ fn etcd(number: usize, listed: &ListedMembers, running: &str) -> EtcdFacts {
         auth_enabled: Some(false),
         denied: None,
         denied_hints: Vec::new(),
+        metrics: None,
         server_version: running,
     }
 }

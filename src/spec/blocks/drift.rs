@@ -16,10 +16,12 @@ pub const SCHEMA: Schema = Schema {
 pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
     let section = Section::from_block(file, block, "drift block", cx).checked_against(&SCHEMA, cx);
     let default = DriftPolicy::default();
+    let compare_hashes = toggle(&section, "compare_hashes", cx);
     DriftPolicy {
         certificates: age(&section, "certificates", cx).unwrap_or(default.certificates),
         backup: age(&section, "backup", cx),
-        compare_hashes: toggle(&section, "compare_hashes", cx).unwrap_or(default.compare_hashes),
+        compare_hashes: compare_hashes.unwrap_or(default.compare_hashes),
+        compare_small: compare_hashes.unwrap_or(default.compare_small),
         ignore: ignored(&section, cx),
         webhook: url(&section, "webhook", cx),
         alertmanager: url(&section, "alertmanager", cx),

@@ -6,11 +6,13 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::diagnosis::Cause;
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
 use crate::drift::{Drift, Finding, Outcome, Severity};
 use crate::units::whole_second;
 use crate::view::fleet::{self, Row};
+use crate::view::health::causes::write_causes;
 use crate::view::prelude::*;
 use crate::view::terminal::words;
 
@@ -31,9 +33,16 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
     if let Some(run) = &drift.under_way {
         page.text(2, Tone::Warn, &format!("Run {run} is in progress, so some findings may be temporary."));
     }
-    for (place, finding) in drift.findings.iter().enumerate() {
+    write_causes(&mut page, &drift.causes, true);
+    let (symptoms, others): (Vec<_>, Vec<_>) = drift.findings.iter().partition(|it| it.cause(&drift.causes).is_some());
+    if !symptoms.is_empty() {
+        let each: Vec<String> = symptoms.into_iter().map(title).collect();
         page.blank();
-        write_finding(&mut page, place + 1, finding);
+        page.row(2, &[cell(Tone::Faint, "symptoms", LABEL)], Tone::Faint, &each.join(" · "));
+    }
+    for (place, finding) in others.into_iter().enumerate() {
+        page.blank();
+        write_finding(&mut page, place + 1, finding, &drift.causes);
     }
     if !drift.is_none() {
         page.blank();
@@ -115,14 +124,19 @@ pub(in crate::view) fn subject(finding: &Finding) -> String {
     words::subject_name(finding.member.as_ref(), host)
 }
 
-pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &Finding) {
+fn title(finding: &Finding) -> String {
+    format!("{}: {} ({})", subject(finding), finding.check.name(), finding.severity.word())
+}
+
+/// The fix is left out if one of the causes has it.
+pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &Finding, causes: &[Cause]) {
     let tone = match finding.severity {
         Severity::Critical => Tone::Bad,
         Severity::Warning => Tone::Warn,
     };
-    let title = format!("{}: {} ({})", subject(finding), finding.check.name(), finding.severity.word());
-    page.row(2, &[cell(tone, &number.to_string(), 4)], Tone::Strong, &title);
-    for (label, text) in [("declared", &finding.declared), ("found", &finding.found), ("fix", &finding.todo)] {
+    page.row(2, &[cell(tone, &number.to_string(), 4)], Tone::Strong, &title(finding));
+    let last = finding.cause(causes).map_or(("fix", &finding.todo), |cause| ("cause", &cause.summary));
+    for (label, text) in [("declared", &finding.declared), ("found", &finding.found), last] {
         page.hint(6, cell(Tone::Faint, label, LABEL), text);
     }
 }

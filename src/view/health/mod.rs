@@ -1,5 +1,8 @@
 //! Status and drift, for people and for monitoring systems.
 
+pub(crate) mod causes;
+pub(crate) mod doctor;
+pub(crate) mod doctor_page;
 pub(crate) mod drift;
 pub(crate) mod drift_page;
 pub(crate) mod metrics;

@@ -8,6 +8,7 @@ use crate::drift::status::{MemberStatus, Role, Status};
 use crate::plan::NO_SPACE;
 use crate::units::Bytes;
 use crate::units::whole_second;
+use crate::view::health::causes::write_causes;
 use crate::view::health::drift::write_finding;
 use crate::view::prelude::*;
 
@@ -17,7 +18,7 @@ pub fn status_json(status: &Status) -> Value {
     Output::Status { well: status.is_healthy(), status }.to_value()
 }
 
-/// Renders a table with a row for each member, followed by any problems.
+/// Renders the causes and their cures, a table with a row for each member, and any problems that they do not explain.
 pub fn status_text(status: &Status, style: Style) -> String {
     render(status, false, style)
 }
@@ -31,28 +32,32 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
     let mut page = Page::new(style);
     let (tone, state) = headline(status);
     page.text(0, tone, &format!("Cluster {} {state}", status.cluster));
+    write_causes(&mut page, &status.causes, verbose);
     page.blank();
     write_table(&mut page, status);
     page.blank();
     write_row(&mut page, "quorum", &quorum(status));
-    write_row(&mut page, "version", &versions(status));
-    write_row(&mut page, "revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
+    if verbose || status.causes.is_empty() {
+        write_row(&mut page, "version", &versions(status));
+        write_row(&mut page, "revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
+    }
     if verbose {
         write_row(&mut page, "checked", &whole_second(&status.looked_at));
     }
     for member in &status.members {
         if verbose {
             write_member(&mut page, member);
-        } else if let Some(reason) = &member.unwell {
+        } else if let Some(reason) = member.unwell.as_ref().filter(|_| status.causes.is_empty()) {
             page.row(2, &[cell(Tone::Bad, member.name.as_str(), LABEL)], Tone::Plain, reason);
         }
     }
-    if !status.wrong.is_empty() {
+    let findings: Vec<_> = status.wrong.iter().filter(|it| verbose || it.cause(&status.causes).is_none()).collect();
+    if !findings.is_empty() {
         page.blank();
-        page.text(0, Tone::Bad, "Problems");
-        for (index, finding) in status.wrong.iter().enumerate() {
+        page.text(0, Tone::Bad, if verbose || status.causes.is_empty() { "Problems" } else { "Other problems" });
+        for (index, finding) in findings.into_iter().enumerate() {
             page.blank();
-            write_finding(&mut page, index + 1, finding);
+            write_finding(&mut page, index + 1, finding, &status.causes);
         }
     }
     page.finish()
@@ -71,23 +76,25 @@ pub(in crate::view) fn members_up(status: &Status) -> String {
     format!("{up} of {} up{leader}", count(status.members.len(), "member", "members"))
 }
 
-fn headline(status: &Status) -> (Tone, String) {
+pub(super) fn headline(status: &Status) -> (Tone, String) {
     let members = members_up(status);
     if status.is_healthy() {
         return (Tone::Good, format!("is healthy: {members}."));
     }
     if status.wrong.iter().any(|finding| finding.check == Check::ClusterCreated) {
-        return (Tone::Bad, "has no data on any member: it was never created, or all its data is lost.".to_owned());
+        return (Tone::Bad, "has no data on any declared member.".to_owned());
     }
     let own = status.members.iter().filter(|member| member.role != Role::Stranger);
     let is_full = own.flat_map(|member| &member.alarms).any(|alarm| alarm == NO_SPACE);
+    let has_no_leader = status.leader.is_none() && status.members.iter().all(|member| member.role != Role::Leader);
     let (tone, state) = match status.quorum.and_then(|quorum| quorum.held) {
         Some(true) if is_full => (Tone::Bad, "is out of space and rejects writes"),
+        Some(true) if has_no_leader => (Tone::Bad, "has no leader and rejects writes"),
         Some(true) => (Tone::Warn, "is degraded"),
         Some(false) => (Tone::Bad, "has no quorum and rejects writes"),
         None => (Tone::Bad, "may have lost quorum"),
     };
-    (tone, format!("{state}: {members}, {}.", count(status.wrong.len(), "problem", "problems")))
+    (tone, format!("{state}: {members}."))
 }
 
 fn is_up(member: &MemberStatus) -> bool {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::inventory::ListedMember;
 use crate::facts::settings::{SettingsChange, SettingsKind};
 use crate::plan::model::{
     CheckOutcome, DefragAction, Foreseen, GoesOn, MemberAction, Moment, NoReturn, ReplacementPhase, Role, Rung, Step,
@@ -64,12 +65,20 @@ fn cluster_line(plan: &Plan) -> String {
     }
     let down = unresponsive(plan);
     let listed_members = if plan.kind.changes_members() { summary.members } else { plan.basis.members.len() };
-    let up = listed_members.saturating_sub(down.len());
+    let is_up = |entry: &&ListedMember| {
+        plan.basis.members.values().any(|member| member.server_version.is_some() && member.member_id == Some(entry.id))
+    };
+    // The member list may have entries that never started, or whose hosts the spec no longer names.
+    let up = match plan.kind.only_changes_members() {
+        true => plan.basis.member_list.iter().filter(is_up).count(),
+        false => listed_members.saturating_sub(down.len()),
+    };
     let checked = plan
         .checks
         .iter()
         .any(|check| check.rule == PlanRule::MembersHealthy.name() && check.outcome == CheckOutcome::Passed);
-    let state = if checked && down.is_empty() { "healthy" } else { "up" };
+    let state =
+        if checked && down.is_empty() && up == summary.members && !replaces_unchecked(plan) { "healthy" } else { "up" };
     let mut facts = vec![format!("{up} of {members} {state}")];
     if !down.is_empty() && up > 0 {
         facts.push(format!("no response from {}", listed(&down)));
@@ -78,6 +87,11 @@ fn cluster_line(plan: &Plan) -> String {
     facts.extend(plan.survivor().map(|_| "no quorum".to_owned()));
     facts.extend(summary.db_size.map(|size| size.to_string()));
     format!("Cluster {}: {}", plan.cluster, facts.join(", "))
+}
+
+/// The health check of a membership change covers only the members that stay.
+fn replaces_unchecked(plan: &Plan) -> bool {
+    plan.basis.members.keys().any(|name| plan.removes(name))
 }
 
 /// Clients may have to change before the plan is approved, so this comes first.

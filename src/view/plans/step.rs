@@ -424,10 +424,13 @@ fn release(pin: &ReleasePin) -> String {
     if let Some((image, digest)) = pin.image().zip(pin.archive_sha256) {
         return format!("{image}, {}, image sha256:{digest}; sha256 of {}", pin.arch, listed(binaries));
     }
-    let checked = match pin.checked.as_str() {
-        "pinned" => "(pinned in the spec)",
-        "sums" => "(matches SHA256SUMS)",
-        _ => "(unverified)",
+    let checked = match (pin.checked.as_str(), pin.archive_sha256) {
+        ("pinned", _) => "(pinned in the spec)".to_owned(),
+        ("sums", _) => "(matches SHA256SUMS)".to_owned(),
+        (_, Some(digest)) => {
+            format!("(unverified; pin it with sha256 = {{ \"{}-{}\" = \"{digest}\" }})", pin.version, pin.arch)
+        }
+        (_, None) => "(unverified)".to_owned(),
     };
     format!("{}, {}{archive} {checked}; sha256 of {}", pin.source, pin.arch, listed(binaries))
 }

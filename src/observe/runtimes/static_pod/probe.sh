@@ -29,7 +29,7 @@ report_pod_exit() {
     set -f
     [ -n "$file" ] || return 0
     emit ended unknown
-    tail -c 65536 "$file" 2>/dev/null | cut -d ' ' -f 4- | report_exit_reason no
+    tail -c 262144 "$file" 2>/dev/null | cut -d ' ' -f 4- | report_exit_reason no
 }
 
 # Reports the static pods that run etcd, so that `import` can recognize them.
@@ -43,6 +43,8 @@ report_etcd_manifests() {
         if grep -qsE 'image"?:.*etcd' "$file" || { [ ! -r "$file" ] && [ "${file##*/}" = etcd.yaml ]; }; then emit etcd-manifest "$file"; fi
     done
     set -f
+    locate_definition "${place%/}/etcd.yaml"
+    [ "$definition" != "$parked" ] || [ ! -f "$parked" ] || emit etcd-manifest "${place%/}/etcd.yaml"
 }
 
 # Reports the etcd in an image as the binary `image:IMAGE`. It is read from a temporary copy or, if the host no longer has the image,

@@ -118,6 +118,7 @@ impl<'a> Survivor<'a> {
             auth_enabled: etcd.and_then(|etcd| etcd.auth_enabled),
             denied: None,
             denied_hints: Vec::new(),
+            metrics: None,
         }
     }
 

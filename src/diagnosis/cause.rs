@@ -1,0 +1,157 @@
+//! The root causes that a diagnosis can name.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Cure, Symptom, names};
+use crate::units::{MemberName, one_line};
+
+/// Why a cluster is unhealthy, and what to do about it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Cause {
+    pub(crate) kind: CauseKind,
+    /// The declared members at fault. Empty if the cause lies with none of them.
+    pub(crate) members: Vec<MemberName>,
+    /// The cause in one sentence.
+    pub(crate) summary: String,
+    /// What was observed.
+    pub(crate) evidence: Vec<String>,
+    /// Alternatives, the safest first. One of them is enough.
+    pub(crate) cures: Vec<Cure>,
+    /// Other members fail their checks because of it.
+    pub(crate) affects_others: bool,
+}
+
+/// Defines the kinds, each with the symptoms that it explains, and its summary for one member and for several.
+macro_rules! kinds {
+    ($($kind:ident: $($symptom:ident)|+, $one:literal, $many:literal;)+) => {
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[cfg_attr(test, derive(schemars::JsonSchema))]
+        #[serde(rename_all = "kebab-case")]
+        pub(crate) enum CauseKind {
+            $($kind,)+
+        }
+
+        impl CauseKind {
+            pub(super) fn explains(self, symptom: Symptom) -> bool {
+                match self {
+                    $(Self::$kind => matches!(symptom, $(Symptom::$symptom)|+),)+
+                }
+            }
+
+            /// `NAMES` stands for the subject.
+            fn summaries(self) -> [&'static str; 2] {
+                match self {
+                    $(Self::$kind => [$one, $many],)+
+                }
+            }
+        }
+    };
+}
+
+// Members that are down are reported in this order: those that only have to be started come first.
+kinds! {
+    Stopped: Down, "NAMES is stopped", "NAMES are stopped";
+    Suspended: Down, "the process of NAMES is suspended", "the processes of NAMES are suspended";
+    DiskUnmounted: Down, "the data disk of NAMES is not mounted", "the data disks of NAMES are not mounted";
+    DiskFull: Down | DiskSpace, "the disk of NAMES is full", "the disks of NAMES are full";
+    DiskFailing: Down, "the disk of NAMES reports errors", "the disks of NAMES report errors";
+    OutOfMemory: Down, "NAMES ran out of memory", "NAMES ran out of memory";
+    TooManyFiles: Down, "NAMES ran out of file descriptors", "NAMES ran out of file descriptors";
+    PortInUse: Down, "another process has a port of NAMES", "other processes have ports of NAMES";
+    AddressChanged: Down, "NAMES listens on an address that its host does not have",
+        "NAMES listen on addresses that their hosts do not have";
+    PermissionDenied: Down, "NAMES is denied access to a file or port", "NAMES are denied access to files or ports";
+    CertificateUnusable: Down, "NAMES cannot load a certificate", "NAMES cannot load their certificates";
+    OptionsRejected: Down, "etcd rejects the options of NAMES", "etcd rejects the options of NAMES";
+    BinaryTooOld: Down, "the binary of NAMES is too old for its cluster",
+        "the binaries of NAMES are too old for their cluster";
+    Crashed: Down, "NAMES exits with a fatal error", "NAMES exit with fatal errors";
+    Unresponsive: Down, "NAMES is running, but does not respond", "NAMES are running, but do not respond";
+    HostUnreachable: Down | HostDown, "the host of NAMES is unreachable", "the hosts of NAMES are unreachable";
+    MemberMissing: Down, "the host of NAMES has no trace of it", "the hosts of NAMES have no trace of them";
+    DataMissing: Down, "NAMES has lost its data", "NAMES have lost their data";
+    DatabaseDamaged: Down, "NAMES crashes at every start, because its database file is damaged",
+        "NAMES crash at every start, because their database files are damaged";
+    WalDamaged: Down, "NAMES cannot start, because its WAL is damaged or missing",
+        "NAMES cannot start, because their WALs are damaged or missing";
+    ForeignData: Down | OtherCluster, "NAMES has the data of another cluster", "NAMES have the data of another cluster";
+    Removed: Down, "NAMES was removed from the cluster", "NAMES were removed from the cluster";
+    NotAdded: Down, "NAMES is declared, but not in the cluster", "NAMES are declared, but not in the cluster";
+    VoterNeverStarted: Down | Unstarted, "NAMES was added as a voter, but never started",
+        "NAMES were added as voters, but never started";
+    LearnerNeverStarted: Down | Unstarted | Learner, "NAMES was added as a learner, but never started",
+        "NAMES were added as learners, but never started";
+    LearnerNotPromoted: Learner, "NAMES is still a learner", "NAMES are still learners";
+    Undeclared: Undeclared, "NAMES is in the cluster, but not in the spec", "NAMES are in the cluster, but not in the spec";
+    NotRemoved: Undeclared | Learner, "NAMES is declared absent, but still in the cluster",
+        "NAMES are declared absent, but still in the cluster";
+    NoLeader: NoQuorum, "NAMES is running, but has no leader", "NAMES are running, but elect no leader";
+    CertificateExpired: Certificate | BrokenLink, "a certificate of NAMES has expired", "certificates of NAMES have expired";
+    LinkBroken: BrokenLink, "NAMES is cut off from several peers", "NAMES cannot reach each other";
+    RepeatedElections: Elections, "the leader keeps changing, because NAMES is slow", "the leader keeps changing";
+    DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data";
+    QuotaReached: Quota | Alarm, "the database of NAMES is at its quota", "the databases of NAMES are at their quota";
+    NotCreated: NoCluster, "no member has data, and none has been seen serving",
+        "no member has data, and none has been seen serving";
+    AllDataLost: NoCluster, "NAMES has lost its data", "all members have lost their data";
+    WrongHosts: NoCluster, "the spec names only an empty host, and not where the cluster was last seen",
+        "the spec names only empty hosts, and not those where the cluster was last seen";
+    UnfinishedRun: DataSwap, "a run that replaces data did not finish", "a run that replaces data did not finish";
+    UnfinishedUpgrade: Versions, "a change of version is not finished", "a change of version is not finished";
+}
+
+impl Cause {
+    pub(super) fn new(kind: CauseKind, members: Vec<MemberName>) -> Self {
+        let summary = kind.summaries()[usize::from(members.len() != 1)].replace("NAMES", &names(&members));
+        Self { kind, members, summary, evidence: Vec::new(), cures: Vec::new(), affects_others: false }
+    }
+
+    /// For an entry of the member list that is not a declared member.
+    pub(super) fn about(kind: CauseKind, subject: &str) -> Self {
+        Self { summary: kind.summaries()[0].replace("NAMES", subject), ..Self::new(kind, Vec::new()) }
+    }
+
+    pub(super) fn evidence(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
+        self.evidence.extend(evidence.into_iter().map(|text| one_line(&text)));
+        self
+    }
+
+    pub(super) fn cure(mut self, cure: Cure) -> Self {
+        self.cures.push(cure);
+        self
+    }
+
+    pub(super) fn affecting_others(self, affects_others: bool) -> Self {
+        Self { affects_others, ..self }
+    }
+
+    /// The cause and its cures as one hint.
+    pub(crate) fn hint(&self) -> String {
+        let cures: Vec<String> = self.cures.iter().map(Cure::hint).collect();
+        format!("{}. {}", self.summary, cures.join(" "))
+    }
+
+    /// Whether a second observation may differ, as during an election or between two crashes.
+    pub(crate) fn may_be_transient(&self) -> bool {
+        matches!(self.kind, CauseKind::Unresponsive | CauseKind::NoLeader | CauseKind::LinkBroken)
+    }
+
+    /// Whether a failed run cannot succeed when it is repeated, whatever is done on the hosts.
+    pub(crate) fn needs_other_command(&self) -> bool {
+        use CauseKind::{DataDiffers, DatabaseDamaged, WalDamaged};
+        matches!(self.kind, DatabaseDamaged | WalDamaged | DataDiffers)
+    }
+
+    /// Whether it is news after a failed run, which itself leaves members stopped, missing or at another version.
+    pub(crate) fn explains_failed_run(&self) -> bool {
+        use CauseKind::{
+            CertificateExpired, DiskFailing, DiskFull, HostUnreachable, LinkBroken, QuotaReached, Suspended,
+        };
+        self.needs_other_command()
+            || matches!(
+                self.kind,
+                HostUnreachable | DiskFull | DiskFailing | Suspended | LinkBroken | QuotaReached | CertificateExpired
+            )
+    }
+}

@@ -1,0 +1,124 @@
+//! Causes in the cluster's data: it is nowhere, differs between members, or fills the quota.
+
+use std::collections::BTreeMap;
+
+use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
+use crate::facts::inventory::Alarm;
+use crate::plan::checks::{health, quota};
+use crate::plan::create::conflicts;
+use crate::plan::host_of;
+use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::units::MemberName;
+
+pub(super) fn restore() -> Cure {
+    let steps = [Step::command(&["backup", "list"]), Step::command(&["restore", "BACKUP"])];
+    Cure::of(steps).risk("Writes after that backup are lost.")
+}
+
+/// Every host was reached, and none has data.
+pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let is_empty = |member: &SurveyedMember<'_>| match member.status {
+        MemberState::Absent { host } => conflicts(input.cluster, host).is_empty(),
+        MemberState::NeverStarted { facts } => facts.data_dir.unmounted.is_none(),
+        _ => false,
+    };
+    if !survey.members.iter().all(is_empty) {
+        return None;
+    }
+    let members = survey.members.iter().map(|member| member.view.name.clone()).collect();
+    let is_declared = |host: &str| {
+        let mut declared = input.cluster.members.iter();
+        declared.any(|it| it.address == host || host_of(&input.cluster.peer_url(it)) == Some(host))
+    };
+    let old_hosts = input.last_seen.iter().filter_map(|(name, url)| Some((name, host_of(url)?)));
+    let old_hosts: Vec<(&MemberName, &str)> = old_hosts.collect();
+    if old_hosts.is_empty() {
+        let create = Cure::of([Step::apply([])]).when("to create a new cluster");
+        return Some(Cause::new(CauseKind::NotCreated, members).cure(create).cure(restore().when("if it had data")));
+    }
+    if old_hosts.iter().any(|(_, host)| is_declared(host)) {
+        return Some(
+            Cause::new(CauseKind::AllDataLost, members).cure(restore().when("unless disks only have to be mounted")),
+        );
+    }
+    let declare = |(name, host): &(&MemberName, &str)| {
+        let is_declared = survey.member(name).is_some();
+        let edit = if is_declared { SpecEdit::SetAddress } else { SpecEdit::AddMember };
+        Step::edit(edit, Some(name), &[("address", *host)], format!("declare {name} at {host}"))
+    };
+    let back = Cure::of(old_hosts.iter().map(declare).chain([Step::command(&["status"])]));
+    let cause = Cause::new(CauseKind::WrongHosts, members)
+        .cure(back.when("the old members may still be serving: to move them a few at a time"))
+        .cure(restore().when("if the old hosts are gone"));
+    Some(cause)
+}
+
+/// The members' hashes differ, or etcd has raised a CORRUPT alarm.
+pub(super) fn inconsistency(survey: &Survey<'_>) -> Option<Cause> {
+    let alarms = survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.alarms).filter(|it| it.kind == Alarm::CORRUPT);
+    let mut accused: Vec<Option<&MemberName>> = alarms.map(|alarm| survey.name_of(alarm.member)).collect();
+    accused.sort();
+    accused.dedup();
+    let groups = survey.by_hash().unwrap_or_default();
+    if groups.len() < 2 && accused.is_empty() {
+        return None;
+    }
+    let mut evidence: Vec<String> = accused
+        .iter()
+        .map(|name| {
+            name.map_or_else(|| "etcd has raised a CORRUPT alarm".to_owned(), |it| format!("{it} has a CORRUPT alarm"))
+        })
+        .collect();
+    if groups.len() > 1 {
+        evidence.push(health::describe_hashes(&groups));
+    }
+    let majority = groups.values().find(|members| members.len() >= survey.quorum());
+    let others = || groups.values().filter(|members| Some(*members) != majority).flatten().copied();
+    let culprits: Vec<MemberName> = match groups.len() {
+        0 | 1 => accused.iter().flatten().copied().cloned().collect(),
+        _ => others().cloned().collect(),
+    };
+    let cause =
+        |members| Cause::new(CauseKind::DataDiffers, members).evidence(evidence).affecting_others(!accused.is_empty());
+    if culprits.is_empty() || (groups.len() > 1 && majority.is_none()) {
+        let members: Vec<MemberName> = survey.serving_in_cluster().map(|(view, _)| view.name.clone()).collect();
+        let text = "find the members that are wrong with `etcdctl endpoint hashkv --cluster` and their logs";
+        let replace =
+            Cure::of([Step::on_hosts(HostAction::ReadLog, &members, text), Step::command(&["apply", "-replace=NAME"])]);
+        return Some(cause(members).cure(replace).cure(restore().when("if no member can be trusted")));
+    }
+    // A leader with damaged data accuses its followers, and a replacement disarms only the alarm of its own member.
+    let mut steps = Vec::new();
+    if accused.iter().flatten().any(|name| !culprits.contains(name)) {
+        steps.push(Step::on_hosts(HostAction::Stop, &culprits, format!("stop {}", names(&culprits))));
+        steps.push(Step::on_hosts(HostAction::DisarmAlarm, [], "run `etcdctl alarm disarm`"));
+    }
+    steps.push(Step::apply(&culprits));
+    let mut cause = cause(culprits).cure(Cure::of(steps));
+    if let (Some(majority), [culprit], 2..) = (majority, cause.members.as_slice(), groups.len()) {
+        cause.summary = format!("{culprit} has different data from {}", names(majority.iter().copied()));
+    }
+    Some(cause)
+}
+
+pub(super) fn quota(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let alarms =
+        || survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.alarms).filter(|it| it.kind == Alarm::NO_SPACE);
+    let mut full = BTreeMap::new();
+    for member in &survey.members {
+        let Some(etcd) = member.etcd().filter(|etcd| !survey.is_in_other_cluster(etcd)) else { continue };
+        let Some((size, quota)) = etcd.db_size.zip(quota::running(member, input.knowledge)) else { continue };
+        if !quota::has_room(size, quota) || alarms().any(|alarm| alarm.member == etcd.member_id) {
+            full.insert(member.view.name.clone(), (size, quota));
+        }
+    }
+    let (size, quota) = full.values().max().copied()?;
+    let alarm = if alarms().next().is_some() { ", and etcd has raised a NOSPACE alarm" } else { "" };
+    let raised = (size.max(quota).0.saturating_mul(2)).to_string();
+    let raise = [Step::settings(input.cluster, &[("quota-backend-bytes", raised.as_str())]), Step::apply([])];
+    let cause = Cause::new(CauseKind::QuotaReached, full.into_keys().collect())
+        .evidence([format!("{size} of {quota} are used{alarm}")])
+        .cure(Cure::of([Step::command(&["defrag", "-compact"])]).risk("That discards the history of all keys."))
+        .cure(Cure::of(raise).when("if the live keys need the space"));
+    Some(cause)
+}

@@ -1,0 +1,102 @@
+//! Compares the cluster's member list with the spec.
+
+use super::cure::assignments;
+use super::{Cause, CauseKind, Cure, HostAction, SpecEdit, Step};
+use crate::facts::inventory::ListedMember;
+use crate::plan::host_of;
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::spec::model::{Cluster, Member};
+use crate::units::MemberName;
+
+/// Returns the list of the voter with the newest log, because one that was just removed may report an old one.
+pub(super) fn newest<'a>(survey: &Survey<'a>) -> Option<&'a [ListedMember]> {
+    survey.serving_voters().max_by_key(|(_, etcd)| etcd.raft_index).map(|(_, etcd)| etcd.members.as_slice())
+}
+
+/// Returns the entry of a declared member.
+pub(super) fn entry_of<'l>(
+    cluster: &Cluster,
+    member: &SurveyedMember<'_>,
+    list: &'l [ListedMember],
+) -> Option<&'l ListedMember> {
+    let declared = cluster.members.iter().find(|declared| declared.name == member.view.name)?;
+    member.entry_in(list).or_else(|| list.iter().find(|entry| declared.has_entry(cluster, entry)))
+}
+
+impl Member {
+    /// An entry that never started has no name, so only its URL tells whose it is.
+    fn has_entry(&self, cluster: &Cluster, entry: &ListedMember) -> bool {
+        let is_derived = self.peer_url.is_none() && !cluster.runtime.is_managed();
+        let is_own =
+            |url: &String| *url == cluster.peer_url(self) || (is_derived && host_of(url) == Some(&self.address));
+        entry.name == self.name.as_str() || (entry.name.is_empty() && entry.peer_urls.iter().any(is_own))
+    }
+}
+
+/// An entry that belongs to no member that is declared present.
+pub(super) struct Stray<'a> {
+    pub entry: &'a ListedMember,
+    /// Its name in the spec, or the one to give it there.
+    pub label: Option<MemberName>,
+    is_absent: bool,
+}
+
+pub(super) fn strays<'a>(cluster: &Cluster, survey: &Survey<'_>, list: &'a [ListedMember]) -> Vec<Stray<'a>> {
+    let declared: Vec<_> =
+        survey.members.iter().filter_map(|member| Some(entry_of(cluster, member, list)?.id)).collect();
+    let stray = |entry: &'a ListedMember| {
+        let absent = cluster.absent.iter().find(|absent| absent.has_entry(cluster, entry));
+        let own =
+            if entry.name.is_empty() { format!("unstarted-{:.6}", entry.id.to_string()) } else { entry.name.clone() };
+        Stray { entry, label: absent.map(|it| it.name.clone()).or(own.parse().ok()), is_absent: absent.is_some() }
+    };
+    list.iter().filter(|entry| !declared.contains(&entry.id)).map(stray).collect()
+}
+
+impl Stray<'_> {
+    pub fn has_started(&self) -> bool {
+        !self.entry.name.is_empty()
+    }
+
+    /// Returns the cause without its cures.
+    pub fn cause(&self) -> Cause {
+        let ListedMember { id, name, peer_urls, is_learner, .. } = self.entry;
+        let (kind, subject) = match (self.has_started(), is_learner) {
+            (true, _) if self.is_absent => (CauseKind::NotRemoved, name.clone()),
+            (true, _) => (CauseKind::Undeclared, name.clone()),
+            (false, true) => (CauseKind::LearnerNeverStarted, format!("member {id}")),
+            (false, false) => (CauseKind::VoterNeverStarted, format!("member {id}")),
+        };
+        Cause::about(kind, &subject).evidence([format!("the member list has {id} at {}", peer_urls.join(", "))])
+    }
+
+    /// Returns the edit that declares it, if it needs one and can have one.
+    pub fn declaration(&self, as_absent: bool) -> Option<Step> {
+        let (label, url) = (self.label.as_ref().filter(|_| !self.is_absent)?, self.entry.peer_urls.first()?);
+        let mut attributes = vec![("address", host_of(url)?), ("peer_url", url.as_str())];
+        attributes.extend(as_absent.then_some(("state", "absent")));
+        let text = format!("add a block member \"{label}\" with {}", assignments(&attributes));
+        Some(Step::edit(SpecEdit::AddMember, Some(label), &attributes, text))
+    }
+
+    /// `apply` is the command that removes it while the cluster has quorum.
+    pub fn cures(&self, apply: &Step) -> Vec<Cure> {
+        let removal = Cure::of(self.declaration(true).into_iter().chain([apply.clone()]));
+        match self.declaration(false).filter(|_| self.has_started()) {
+            Some(keep) => vec![Cure::of([keep]).when("to keep it"), removal.when("to remove it")],
+            None if self.is_absent => vec![removal],
+            None => vec![removal.when("unless it is about to start")],
+        }
+    }
+}
+
+pub(super) fn learners(survey: &Survey<'_>) -> Vec<Cause> {
+    let learners = survey.serving_in_cluster().filter(|(_, etcd)| etcd.is_learner);
+    let cause = |(view, etcd): (&crate::facts::inventory::MemberView, &crate::facts::inventory::EtcdFacts)| {
+        let text = format!("promote it with `etcdctl member promote {}`", etcd.member_id);
+        Cause::new(CauseKind::LearnerNotPromoted, vec![view.name.clone()])
+            .cure(Cure::of([Step::on_hosts(HostAction::Promote, [&view.name], text)]).when("if it has caught up"))
+            .cure(Cure::of([Step::apply([&view.name])]).when("to add it again"))
+    };
+    learners.map(cause).collect()
+}

@@ -1,0 +1,72 @@
+//! Turns an observation into root causes, each with its evidence and its cures. No I/O and no clock.
+//!
+//! `status`, `drift`, `import`, `doctor`, refused plans and failed runs all take their advice from here. The checks of
+//! `plan` and `drift` report symptoms, and [`cause_of`] finds the cause of each.
+
+mod ailment;
+mod cause;
+mod cure;
+mod data;
+mod member_list;
+pub(crate) mod network;
+mod outage;
+mod symptom;
+#[cfg(test)]
+pub(crate) mod tests;
+mod unfinished;
+
+use time::OffsetDateTime;
+
+use crate::facts::inventory::Inventory;
+use crate::knowledge::Knowledge;
+use crate::plan::survey::Survey;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+
+pub(crate) use cause::{Cause, CauseKind};
+pub(crate) use cure::{Cure, HostAction, SpecEdit, Step};
+pub(crate) use symptom::{Symptom, advise_refusals, cause_of};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Input<'a> {
+    pub cluster: &'a Cluster,
+    /// The members that are declared present.
+    pub inventory: &'a Inventory,
+    pub knowledge: &'a Knowledge,
+    /// Each member that has served, with the peer URL that it had when it was last accepted.
+    pub last_seen: &'a [(MemberName, String)],
+    pub now: OffsetDateTime,
+}
+
+/// Returns the causes in the order in which to cure them.
+pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
+    let survey = Survey::from_inventory(input.inventory);
+    // Members are meant to be down while their data is swapped, and must not be started.
+    if let Some(causes) = unfinished::data_swap(input) {
+        return causes;
+    }
+    if survey.any_serving() && survey.cluster_id().is_none() {
+        return Vec::new();
+    }
+    if let Some(cause) = data::nowhere(input, &survey) {
+        return vec![cause];
+    }
+    let mut causes = Vec::from_iter(network::expired_certificates(input, &survey));
+    if causes.is_empty() {
+        causes.extend(network::broken_links(&survey));
+    }
+    let is_cut_off = !causes.is_empty();
+    causes.extend(outage::causes(input, &survey, is_cut_off));
+    causes.extend(data::inconsistency(&survey));
+    causes.extend(data::quota(input, &survey));
+    // Any of the causes above brings elections with it.
+    if causes.is_empty() {
+        causes.extend(network::repeated_elections(&survey, input.now));
+    }
+    causes.extend(unfinished::upgrade(&survey));
+    causes
+}
+
+fn names<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> String {
+    crate::spec::listed(members.into_iter().map(MemberName::as_str))
+}

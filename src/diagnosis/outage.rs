@@ -1,0 +1,245 @@
+//! Members that do not serve. The cure of each depends on all of them, because that decides whether quorum can be had.
+
+use std::collections::BTreeMap;
+
+use super::ailment::{self, Ailment, Outlook};
+use super::member_list::{self, Stray};
+use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
+use crate::facts::inventory::ListedMember;
+use crate::plan::survey::Survey;
+use crate::units::MemberName;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Quorum {
+    Held,
+    /// Enough voters have their data, so no write has to be given up.
+    Revivable,
+    /// Too few of the voters that can be observed have their data.
+    Lost,
+}
+
+struct Outage<'a> {
+    survey: &'a Survey<'a>,
+    list: Option<&'a [ListedMember]>,
+    ailments: Vec<Ailment<'a>>,
+    strays: Vec<Stray<'a>>,
+    /// The voters that serve, or could.
+    survivors: Vec<&'a MemberName>,
+    quorum: Quorum,
+}
+
+/// `is_cut_off` says that another cause already keeps members from reaching each other.
+pub(super) fn causes<'a>(input: &Input<'_>, survey: &'a Survey<'a>, is_cut_off: bool) -> Vec<Cause> {
+    let outage = Outage::new(input, survey);
+    let mut by_kind: BTreeMap<CauseKind, Vec<&Ailment<'_>>> = BTreeMap::new();
+    for ailment in outage.ailments.iter().filter(|ailment| !outage.is_victim(ailment, is_cut_off)) {
+        by_kind.entry(ailment.kind).or_default().push(ailment);
+    }
+    let (first, last): (Vec<_>, Vec<_>) =
+        by_kind.values().partition(|group| group[0].kind < CauseKind::HostUnreachable);
+    let mut causes: Vec<Cause> = first.into_iter().map(|group| outage.of_members(group)).collect();
+    causes.extend(outage.strays.iter().map(|stray| outage.of_stray(stray)));
+    causes.extend(last.into_iter().map(|group| outage.of_members(group)));
+    if causes.is_empty() && !is_cut_off {
+        causes.extend(outage.without_leader());
+    }
+    causes.extend(member_list::learners(survey));
+    causes
+}
+
+impl<'a> Outage<'a> {
+    fn new(input: &Input<'_>, survey: &'a Survey<'a>) -> Self {
+        let list = member_list::newest(survey);
+        let (mut ailments, mut survivors) = (Vec::new(), Vec::new());
+        for member in &survey.members {
+            let entry = list.map(|list| member_list::entry_of(input.cluster, member, list));
+            let ailment = ailment::of(input, survey, member, entry);
+            let has_data =
+                ailment.as_ref().is_none_or(|it| matches!(it.outlook, Outlook::Running | Outlook::Startable));
+            if has_data && entry.is_none_or(|entry| entry.is_some_and(|entry| !entry.is_learner)) {
+                survivors.push(&member.view.name);
+            }
+            ailments.extend(ailment);
+        }
+        let quorum = match survey.infer_quorum() {
+            Some(true) => Quorum::Held,
+            _ if survivors.len() >= survey.quorum() => Quorum::Revivable,
+            _ => Quorum::Lost,
+        };
+        let strays = list.map(|list| member_list::strays(input.cluster, survey, list)).unwrap_or_default();
+        Self { survey, list, ailments, strays, survivors, quorum }
+    }
+
+    fn with(&self, outlook: Outlook) -> impl Iterator<Item = &'a MemberName> {
+        self.ailments.iter().filter(move |ailment| ailment.outlook == outlook).map(|ailment| ailment.member)
+    }
+
+    /// A member that starts without quorum does not respond until there is one. `recover` starts a stopped one.
+    fn is_victim(&self, ailment: &Ailment<'_>, is_cut_off: bool) -> bool {
+        match ailment.kind {
+            CauseKind::Unresponsive => self.quorum != Quorum::Held || is_cut_off,
+            CauseKind::Stopped => self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none(),
+            _ => false,
+        }
+    }
+
+    fn of_members(&self, group: &[&Ailment<'a>]) -> Cause {
+        let members: Vec<MemberName> = group.iter().map(|ailment| ailment.member.clone()).collect();
+        let (kind, outlook) = (group[0].kind, group[0].outlook);
+        let cures = match outlook {
+            Outlook::Unknown => self.for_hosts(&members),
+            _ if self.quorum == Quorum::Lost && (outlook == Outlook::Lost || outlook == Outlook::New) => {
+                vec![self.recovery()]
+            }
+            Outlook::Lost | Outlook::New => vec![self.replacement(kind, group)],
+            Outlook::Running | Outlook::Startable => self.for_start(kind, group, &members),
+        };
+        let evidence = group.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
+        Cause { cures, ..Cause::new(kind, members) }.evidence(evidence).affecting_others(self.quorum != Quorum::Held)
+    }
+
+    fn of_stray(&self, stray: &Stray<'_>) -> Cause {
+        let cures = match self.quorum {
+            Quorum::Lost if stray.has_started() => {
+                let declare = stray.declaration(false).map(|step| Cure::of([step]).when("if its host is up"));
+                declare.into_iter().chain([self.recovery()]).collect()
+            }
+            Quorum::Lost => vec![self.recovery()],
+            _ => stray.cures(&Step::apply(self.with(Outlook::Lost))),
+        };
+        Cause { cures, ..stray.cause() }.affecting_others(self.quorum != Quorum::Held && !stray.entry.is_learner)
+    }
+
+    fn for_start(&self, kind: CauseKind, group: &[&Ailment<'a>], members: &[MemberName]) -> Vec<Cure> {
+        let them = names(members);
+        // `apply` starts members only if it has no member to add or remove, and can observe all of them.
+        let can_apply = self.strays.is_empty() && self.ailments.iter().all(|it| it.outlook == Outlook::Startable);
+        let start = match kind {
+            CauseKind::Suspended => None,
+            CauseKind::Unresponsive => Some(Step::on_hosts(
+                HostAction::Restart,
+                members,
+                format!("restart {them}, unless the log shows progress"),
+            )),
+            _ if self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none() => None,
+            _ if can_apply => Some(Step::apply([])),
+            _ => Some(Step::on_hosts(HostAction::Start, members, format!("start {them} by hand"))),
+        };
+        let mut cures = vec![Cure::of(repairs(group).chain(start))];
+        let replace = || Step::apply(members.iter().chain(self.with(Outlook::Lost)));
+        match (kind, self.quorum) {
+            (CauseKind::Crashed | CauseKind::Unresponsive | CauseKind::DiskFailing, Quorum::Held) => {
+                cures.push(Cure::of([replace()]).when("if that does not help"));
+            }
+            (CauseKind::Crashed | CauseKind::DiskFailing, Quorum::Revivable) => {
+                cures.push(self.recovery().when("if too few members can be started"));
+            }
+            (CauseKind::AddressChanged, Quorum::Held) => {
+                let text = format!("put the new address in the spec and in the configuration of {them}");
+                let edit = Step::on_hosts(HostAction::FixOptions, members, text);
+                cures.push(Cure::of([edit, replace()]).when("to keep the new address"));
+            }
+            _ => {}
+        }
+        cures
+    }
+
+    fn replacement(&self, kind: CauseKind, group: &[&Ailment<'a>]) -> Cure {
+        let cure = Cure::of(repairs(group).chain([Step::apply(self.with(Outlook::Lost))]));
+        let are_others_up = self.ailments.iter().all(|it| matches!(it.outlook, Outlook::Lost | Outlook::New));
+        match kind {
+            _ if !are_others_up => cure.when("once the other members are up"),
+            CauseKind::MemberMissing | CauseKind::ForeignData => cure.when("if the address in the spec is right"),
+            CauseKind::Removed => cure.when("unless that was intended (then set state = \"absent\")"),
+            CauseKind::DataMissing => cure.when("unless its disk only has to be mounted"),
+            _ => cure,
+        }
+    }
+
+    fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {
+        let (them, hints) = (names(members), self.survey.failure_hints_of(members));
+        let how = if hints.is_empty() { String::new() } else { format!(" ({})", hints.join("; ")) };
+        let hosts = if members.len() == 1 { "host" } else { "hosts" };
+        let reach = Step::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"));
+        let entry = |name: &MemberName| self.list?.iter().find(|entry| entry.name == name.as_str());
+        let is_connected = |name: &MemberName| {
+            let mut metrics = self.survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.metrics.as_ref());
+            entry(name)
+                .is_some_and(|entry| metrics.any(|it| it.active_peers.values().any(|ids| ids.contains(&entry.id))))
+        };
+        if members.iter().all(is_connected) {
+            return vec![
+                Cure::of([reach]).when(format!("the other members are still connected to {them}: to observe all")),
+            ];
+        }
+        let reach = Cure::of([reach]).when("to lose nothing");
+        if self.quorum == Quorum::Lost {
+            return vec![reach, self.recovery()];
+        }
+        let new_address = |name: &MemberName| {
+            Step::edit(SpecEdit::SetAddress, Some(name), &[], format!("set the address of a new host for {name}"))
+        };
+        let replace = Step::apply(members.iter().chain(self.with(Outlook::Lost)));
+        let replace = Cure::of(members.iter().map(new_address).chain([replace]));
+        if self.list.is_none() || members.iter().any(|name| entry(name).is_some()) {
+            let later = if self.quorum == Quorum::Held { "" } else { " and the others are up" };
+            return vec![reach, replace.when(format!("if the {hosts} cannot come back{later}"))];
+        }
+        // After a recovery, the old hosts have the old cluster's data.
+        let absent = |name: &MemberName| {
+            let text = format!("set state = \"absent\" for {name}");
+            Step::edit(SpecEdit::SetState, Some(name), &[("state", "absent")], text)
+        };
+        vec![
+            replace.when(format!("to add {them} to the cluster")),
+            Cure::of(members.iter().map(absent)).when(format!("to do without {them}")),
+        ]
+    }
+
+    /// The cure for a lost quorum.
+    fn recovery(&self) -> Cure {
+        let undeclared =
+            self.strays.iter().filter(|stray| stray.has_started()).filter_map(|stray| stray.label.as_ref());
+        let lost: Vec<&MemberName> = self.with(Outlook::Unknown).chain(undeclared).collect();
+        let cure = if self.survivors.is_empty() {
+            super::data::restore()
+        } else {
+            let stops = self.ailments.iter().filter(|ailment| ailment.outlook == Outlook::Lost).collect::<Vec<_>>();
+            let revision = self.survey.serving_voters().filter_map(|(_, etcd)| etcd.revision).max();
+            let which =
+                revision.map_or_else(|| "The last writes".to_owned(), |it| format!("Writes after revision {it}"));
+            Cure::of(repairs(&stops).chain([Step::recover(lost.iter().copied())]))
+                .risk(format!("That rebuilds the cluster from the newest intact log. {which} may be lost."))
+        };
+        match lost.len() {
+            0 => cure,
+            1 => cure.when(format!("if {} is lost for good", names(lost))),
+            _ => cure.when(format!("if {} are lost for good", names(lost))),
+        }
+    }
+
+    /// All members run, and nothing else explains why they have no leader.
+    fn without_leader(&self) -> Option<Cause> {
+        let has_leader = self.survey.serving_voters().any(|(_, etcd)| etcd.leader.is_some());
+        if has_leader || (!self.survey.any_serving() && self.ailments.is_empty()) {
+            return None;
+        }
+        let members: Vec<MemberName> = self.survivors.iter().copied().cloned().collect();
+        let text = "check that the members reach each other at their peer URLs, and accept each other's certificates";
+        let network = Cure::of([Step::on_hosts(HostAction::RepairNetwork, &members, text)]);
+        let evidence = self.ailments.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
+        let mut cause = Cause::new(CauseKind::NoLeader, members).evidence(evidence).cure(network);
+        if self.list.is_none() {
+            cause =
+                cause.cure(self.recovery().when("if the cluster has other voters, and they are gone or never started"));
+        }
+        Some(cause.affecting_others(true))
+    }
+}
+
+fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = Step> {
+    let step = |ailment: &&Ailment<'_>| {
+        ailment.repair.as_ref().map(|(action, text)| Step::on_hosts(*action, [ailment.member], text))
+    };
+    group.iter().filter_map(step)
+}

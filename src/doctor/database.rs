@@ -1,0 +1,101 @@
+//! Findings about size: growth, history and free pages.
+
+use super::upkeep::auto_compaction;
+use super::{Check, Finding, Input, Measured, Severity};
+use crate::diagnosis::{Cure, HostAction, Step};
+use crate::facts::inventory::KeyUsage;
+use crate::units::{Bytes, Span};
+
+/// etcd's alerts warn of a database that will be full within this time, and of a file that is less than half in use.
+const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);
+const MIN_FREE: Bytes = Bytes::mebi(100);
+/// Less history is not worth a finding, whatever its share.
+const MIN_KEY_HISTORY: Bytes = Bytes::mebi(8);
+const MIN_HISTORY: Bytes = Bytes::mebi(100);
+
+pub(super) fn findings(input: &Input<'_>, members: &[Measured], keys: Option<&KeyUsage>) -> Vec<Finding> {
+    let history = keys.and_then(|keys| busy_key(input, keys).or_else(|| history(input, keys)));
+    let fragmentation = fragmentation(members).filter(|_| !input.policy.ignore.contains("fragmentation"));
+    [growth(input, members), history, fragmentation].into_iter().flatten().collect()
+}
+
+fn warning(check: Check, summary: String, measured: String, threshold: &str, cures: Vec<Cure>) -> Finding {
+    Finding {
+        check,
+        severity: Severity::Warning,
+        members: Vec::new(),
+        summary,
+        measured,
+        threshold: threshold.to_owned(),
+        cures,
+    }
+}
+
+fn compact_now() -> Cure {
+    Cure::of([Step::command(&["defrag", "-compact"])])
+        .when("to free the history now")
+        .risk("Old revisions can no longer be read.")
+}
+
+fn growth(input: &Input<'_>, members: &[Measured]) -> Option<Finding> {
+    let each = members.iter().filter_map(|member| Some((member.seconds_to_quota?, member.growth?, member.quota?)));
+    let (seconds, growth, quota) = each.min().filter(|(seconds, ..)| Span::from_secs(*seconds) < GROWTH_HORIZON)?;
+    let raised = quota.0.saturating_mul(2).to_string();
+    let raise = [Step::settings(input.cluster, &[("quota-backend-bytes", &raised)]), Step::apply([])];
+    Some(warning(
+        Check::Growth,
+        format!(
+            "the database will reach its quota in about {}, unless it is compacted",
+            Span::from_secs(seconds.next_multiple_of(60))
+        ),
+        format!("it grows by {growth} a second, toward {quota}"),
+        &format!("not full within {GROWTH_HORIZON}"),
+        vec![compact_now(), Cure::of(raise).when("if the live keys grow")],
+    ))
+}
+
+fn busy_key(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
+    let total = keys.total.size();
+    let key =
+        keys.most_history.as_ref().filter(|key| key.history >= MIN_KEY_HISTORY && key.history.0 >= total.0 / 4)?;
+    let client =
+        Step::on_hosts(HostAction::ReduceWrites, [], "have its client write it less often, or with a smaller value");
+    Some(warning(
+        Check::BusyKey,
+        format!("the history of one key fills the database: {}", key.name),
+        format!("{} revisions take {} of {total}", key.revisions, key.history),
+        "a quarter of the database (Quorate's limit)",
+        [Cure::of([client])].into_iter().chain(auto_compaction(input, Some(keys))).chain([compact_now()]).collect(),
+    ))
+}
+
+fn history(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
+    let total = &keys.total;
+    (total.history >= MIN_HISTORY && total.history > total.live).then(|| {
+        warning(
+            Check::History,
+            "most of the database is history".to_owned(),
+            format!("{} of history, {} live", total.history, total.live),
+            "no more history than live data (Quorate's limit)",
+            auto_compaction(input, Some(keys)).into_iter().chain([compact_now()]).collect(),
+        )
+    })
+}
+
+fn fragmentation(members: &[Measured]) -> Option<Finding> {
+    let each = members.iter().filter_map(|member| {
+        let (size, in_use) = member.db_size.zip(member.db_size_in_use)?;
+        let free = Bytes(size.0.saturating_sub(in_use.0));
+        (free >= MIN_FREE && free > in_use).then_some((free, size, &member.name))
+    });
+    let each: Vec<_> = each.collect();
+    let (free, size, name) = each.iter().max()?;
+    let finding = warning(
+        Check::Fragmentation,
+        "most of the database file is free pages".to_owned(),
+        format!("{free} of {size} are free on {name}"),
+        "at least half in use",
+        vec![Cure::of([Step::command(&["defrag"])])],
+    );
+    Some(Finding { members: each.iter().map(|(.., name)| (*name).clone()).collect(), ..finding })
+}

@@ -1,0 +1,143 @@
+//! Explains a slow or growing cluster from two observations and one snapshot. No I/O and no clock.
+
+mod database;
+mod latency;
+mod measure;
+#[cfg(test)]
+mod tests;
+mod upkeep;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Serialize;
+use time::OffsetDateTime;
+
+use crate::diagnosis::Cure;
+use crate::drift::NewestBackup;
+use crate::drift::status::Status;
+use crate::facts::inventory::{Inventory, KeyUsage};
+use crate::knowledge::Knowledge;
+use crate::plan::survey::Survey;
+use crate::spec::model::{Cluster, DriftPolicy};
+use crate::units::MemberName;
+
+pub(crate) use latency::{COMMIT, FSYNC, Limits, ROUND_TRIP};
+pub(crate) use measure::{ClockOffset, Latency, Link, Measured, format_latency};
+
+pub(crate) struct Input<'a> {
+    pub cluster: &'a Cluster,
+    pub policy: &'a DriftPolicy,
+    pub knowledge: &'a Knowledge,
+    /// The observations at the start and at the end of `window`.
+    pub before: &'a Inventory,
+    pub after: &'a Inventory,
+    pub window: Duration,
+    pub clocks: &'a BTreeMap<MemberName, ClockOffset>,
+    /// `Err` says why the backups cannot be listed.
+    pub newest_backup: Result<Option<NewestBackup>, String>,
+    pub now: OffsetDateTime,
+}
+
+#[derive(Debug, Clone, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorReport"))]
+pub(crate) struct Report {
+    /// The status at the end of the sample, for which hashes were compared.
+    pub status: Status,
+    pub sampled_ms: u64,
+    /// The most severe first.
+    pub findings: Vec<Finding>,
+    /// The members that responded.
+    pub members: Vec<Measured>,
+    pub links: Vec<Link>,
+    pub keys: Option<Keys>,
+    /// What could not be checked, and why.
+    pub unchecked: Vec<String>,
+}
+
+/// What fills the database.
+#[derive(Debug, Clone, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Keys {
+    /// The member or the backup that was read.
+    pub source: String,
+    #[serde(flatten)]
+    pub usage: KeyUsage,
+}
+
+#[derive(Debug, Clone, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorFinding"))]
+pub(crate) struct Finding {
+    pub check: Check,
+    pub severity: Severity,
+    /// The members at fault. Empty for the whole cluster.
+    pub members: Vec<MemberName>,
+    pub summary: String,
+    pub measured: String,
+    pub threshold: String,
+    pub cures: Vec<Cure>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorCheck"))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Check {
+    WalFsync,
+    BackendCommit,
+    RoundTrip,
+    Timeouts,
+    Elections,
+    SlowApplies,
+    Clocks,
+    Growth,
+    BusyKey,
+    History,
+    Fragmentation,
+    AutoCompaction,
+    KnownDefect,
+    BackupRecent,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorSeverity"))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Severity {
+    Critical,
+    Warning,
+    /// The cluster is not affected yet. It does not change the exit code.
+    Advice,
+}
+
+impl Report {
+    pub fn is_healthy(&self) -> bool {
+        self.status.is_healthy() && self.findings.iter().all(|finding| finding.severity == Severity::Advice)
+    }
+}
+
+/// `keys` may say why no snapshot was read.
+pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, String>) -> Report {
+    let survey = Survey::from_inventory(input.after);
+    let (members, links) = measure::all(input, &survey);
+    let mut unchecked = Vec::new();
+    let keys = keys.inspect_err(|why| unchecked.push(format!("what fills the database: {why}"))).ok();
+    for member in members.iter().filter(|member| member.wal_fsync.is_none()) {
+        unchecked.push(format!("the disk of {}: its metrics have no samples", member.name));
+    }
+    if survey.by_hash().is_none_or(|groups| groups.values().map(Vec::len).sum::<usize>() < members.len()) {
+        unchecked.push("whether the members' data is equal: not all returned a hash at the same revision".to_owned());
+    }
+    if let Err(why) = &input.newest_backup {
+        unchecked.push(format!("the backups: {why}"));
+    }
+    let usage = keys.as_ref().map(|keys| &keys.usage);
+    let mut findings = latency::findings(input, &survey, &members, &links);
+    findings.extend(database::findings(input, &members, usage));
+    findings.extend(upkeep::findings(input, &survey, usage));
+    findings.sort_by_key(|finding| finding.severity);
+    let sampled_ms = u64::try_from(input.window.as_millis()).unwrap_or(u64::MAX);
+    Report { status, sampled_ms, findings, members, links, keys, unchecked }
+}
+
+fn names(members: &[MemberName]) -> String {
+    crate::spec::listed(members.iter().map(MemberName::as_str))
+}

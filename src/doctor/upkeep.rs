@@ -1,0 +1,79 @@
+//! Findings about what will hurt later: no compaction, a release with a defect, and no recent backup.
+
+use std::collections::BTreeSet;
+
+use super::{Check, Finding, Input, Severity};
+use crate::diagnosis::{Cure, SpecEdit, Step};
+use crate::drift::memory::{age, format_duration};
+use crate::facts::inventory::KeyUsage;
+use crate::knowledge::{Defect, Weight};
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::units::{Age, Version};
+
+const RETENTION: &str = "auto-compaction-retention";
+const DEFAULT_BACKUP_AGE: Age = Age::from_days(1);
+
+pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, keys: Option<&KeyUsage>) -> Vec<Finding> {
+    let versions: BTreeSet<&Version> = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).collect();
+    let defects =
+        versions.into_iter().flat_map(|it| input.knowledge.defects(it).map(move |found| defect(input, it, found)));
+    let compaction = auto_compaction(input, keys).map(|cure| Finding {
+        check: Check::AutoCompaction,
+        severity: Severity::Advice,
+        members: Vec::new(),
+        summary: "the history is never compacted, unless a client does it".to_owned(),
+        measured: format!("{RETENTION} is not set"),
+        threshold: "set, or the database grows until it reaches its quota".to_owned(),
+        cures: vec![cure],
+    });
+    defects.chain(compaction).chain(backup(input)).collect()
+}
+
+/// Returns the cure that turns compaction on, unless it is on, or Kubernetes does it.
+pub(super) fn auto_compaction(input: &Input<'_>, keys: Option<&KeyUsage>) -> Option<Cure> {
+    let is_off = |member: &SurveyedMember<'_>| {
+        let Some((facts, etcd)) = member.facts().zip(member.etcd()) else { return false };
+        let is_zero = facts.option(RETENTION).is_none_or(|it| !it.value.contains(|c: char| ('1'..='9').contains(&c)));
+        is_zero && !facts.is_guessed(RETENTION) && input.knowledge.has_flag(RETENTION, &etcd.server_version)
+    };
+    let is_needed =
+        Survey::from_inventory(input.after).members.iter().any(is_off) && !keys.is_some_and(|it| it.is_kubernetes);
+    // A bare number means hours in every version.
+    let steps = [Step::settings(input.cluster, &[(RETENTION, "1")]), Step::apply([])];
+    is_needed.then(|| Cure::of(steps).when("to keep one hour of history"))
+}
+
+fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
+    let fixed = input.knowledge.latest(version.minor()).unwrap_or(&defect.use_instead).to_string();
+    let edit = Step::edit(SpecEdit::SetVersion, None, &[("version", &fixed)], format!("set version = \"{fixed}\""));
+    Finding {
+        check: Check::KnownDefect,
+        severity: if defect.weight == Weight::Refuse { Severity::Warning } else { Severity::Advice },
+        members: Vec::new(),
+        summary: format!("etcd {version} has a known defect ({})", defect.fact.name),
+        measured: defect.fact.what.clone(),
+        threshold: format!("{} or later", defect.use_instead),
+        cures: vec![Cure::of([edit, Step::apply([])])],
+    }
+}
+
+/// It is only advice, unless the spec requires backups: another tool may take them.
+fn backup(input: &Input<'_>) -> Option<Finding> {
+    let max_age = input.policy.backup.unwrap_or(DEFAULT_BACKUP_AGE);
+    let measured = match input.newest_backup.as_ref().ok().filter(|_| !input.policy.ignore.contains("backup-recent"))? {
+        None => "Quorate has none of this cluster".to_owned(),
+        Some(backup) => {
+            let age = age(&backup.taken_at, input.now).filter(|age| *age > max_age.duration())?;
+            format!("the newest, {}, is {} old", backup.id, format_duration(age))
+        }
+    };
+    Some(Finding {
+        check: Check::BackupRecent,
+        severity: if input.policy.backup.is_some() { Severity::Warning } else { Severity::Advice },
+        members: Vec::new(),
+        summary: "there is no recent backup".to_owned(),
+        measured,
+        threshold: format!("at most {max_age} old"),
+        cures: vec![Cure::of([Step::command(&["backup"])])],
+    })
+}

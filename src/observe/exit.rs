@@ -1,0 +1,41 @@
+//! Why a member's process ended, from its exit status and the log lines that the probe picked.
+
+use crate::knowledge::{Crash, Knowledge, fatal_message};
+use crate::observe::probe_output::ProcessExit;
+use crate::units::host_text::sanitize;
+
+/// The signals that ask a process to stop: SIGHUP, SIGINT and SIGTERM.
+const STOP_SIGNALS: [u32; 3] = [1, 2, 15];
+const SIGKILL: u32 = 9;
+
+fn lines(end: &ProcessExit) -> Vec<String> {
+    String::from_utf8_lossy(&end.said).lines().map(str::to_owned).collect()
+}
+
+pub(super) fn describe(end: &ProcessExit) -> String {
+    let number = end.number;
+    let how = match end.how.as_str() {
+        "unknown" if end.said.is_empty() => "its exit status was not recorded".to_owned(),
+        "unknown" => "it exited".to_owned(),
+        "memory" => "the kernel killed it: out of memory".to_owned(),
+        "signal" if STOP_SIGNALS.contains(&number) => "it was asked to stop".to_owned(),
+        "signal" if number == SIGKILL => "it was killed (signal 9), by another process or the OOM killer".to_owned(),
+        "signal" => format!("it was terminated by signal {number}"),
+        _ if number == 0 => "it exited with status 0".to_owned(),
+        _ => format!("it exited with status {number}"),
+    };
+    let lines = lines(end);
+    match fatal_message(&lines).or(lines.first().cloned()) {
+        Some(message) => format!("{how}, after logging: {}", sanitize(message.as_bytes())),
+        None => how,
+    }
+}
+
+/// Returns `None` if the process was stopped or killed, and so may simply be started again.
+pub(super) fn crash(end: &ProcessExit, knowledge: &Knowledge) -> Option<Crash> {
+    if end.how == "memory" {
+        return Some(Crash::OutOfMemory);
+    }
+    let lines = lines(end);
+    knowledge.crash(&lines).or(fatal_message(&lines).map(|_| Crash::Other))
+}

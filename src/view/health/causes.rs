@@ -1,0 +1,40 @@
+//! Root causes with their evidence and cures.
+
+use crate::diagnosis::{Cause, Cure};
+use crate::view::prelude::*;
+
+/// Without `-verbose`, a cause shows this many pieces of evidence, and this many characters of each.
+const MAX_EVIDENCE: usize = 3;
+const MAX_EVIDENCE_LENGTH: usize = 170;
+
+pub(crate) fn causes_text(causes: &[Cause], style: Style) -> String {
+    let mut page = Page::new(style);
+    write_causes(&mut page, causes, false);
+    page.finish()
+}
+
+/// Causes that follow each other and have the same cures show them once.
+pub(in crate::view) fn write_causes(page: &mut Page, causes: &[Cause], verbose: bool) {
+    for group in causes.chunk_by(|one, next| one.cures == next.cures) {
+        page.paragraph_break();
+        for cause in group {
+            page.hanging(0, Tone::Bad, "Cause:", &format!("{}.", cause.summary));
+            for evidence in cause.evidence.iter().take(if verbose { usize::MAX } else { MAX_EVIDENCE }) {
+                let end = evidence.char_indices().nth(MAX_EVIDENCE_LENGTH).filter(|_| !verbose);
+                page.text(
+                    2,
+                    Tone::Faint,
+                    &end.map_or_else(|| evidence.clone(), |(end, _)| format!("{}…", &evidence[..end])),
+                );
+            }
+        }
+        page.blank();
+        write_cures(page, &group[0].cures);
+    }
+}
+
+pub(in crate::view) fn write_cures(page: &mut Page, cures: &[Cure]) {
+    for (index, cure) in cures.iter().enumerate() {
+        page.hint(2, cell(Tone::Strong, if index == 0 { "Fix:" } else { "Or:" }, 5), &cure.hint());
+    }
+}

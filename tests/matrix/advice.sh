@@ -1,0 +1,56 @@
+# shellcheck shell=bash
+# The repairs of the fault matrix, by a newcomer who has no spec and does only what `status -json` suggests. It may use
+# the fault's name to choose hosts for `import`, and never to choose a cure. Source it after tests/matrix/repairs.sh.
+
+# Including `import`, and not counting `status`.
+MAX_COMMANDS=3
+MAX_STATUS_LINES=25
+
+# Half of the cases name one host, and let `import` find the others. That is a broken one, if it can show its options.
+hosts_to_import() {
+  if [[ $LOAD == writer || $FAULT == unstarted-voter-majority ]]; then
+    for host in "${MEMBERS[@]}"; do echo "$host=$(address_of "$host")"; done
+  elif [[ ${#GONE[@]} == 0 ]]; then
+    address_of h1
+  else
+    address_of "$INTACT"
+  fi
+}
+
+follow_advice() {
+  local commands=1 round steps step hosts
+  mapfile -t hosts < <(hosts_to_import)
+  import_spec 2 "${hosts[@]}"
+  assert_contains "$(<"$WORK/output")" "Cause: "
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" status
+  assert_at_most "$(wc -l <"$WORK/OUT")" "$MAX_STATUS_LINES" "lines of status: $OUT"
+  for ((round = 0; round < 6; round++)); do
+    if quorate status -json >"$WORK/status"; then return; fi
+    assert_matches_schema "$WORK/status"
+    json "$WORK/status" '.status.causes[] | "cause: \(.kind): \(.summary)"'
+    # The hosts that are gone stay gone.
+    mapfile -t steps < <(jq -c '[.status.causes[0].cures[]? | select(all(.steps[]; .action != "make-reachable"))][0].steps[]?' "$WORK/status")
+    [[ ${#steps[@]} -gt 0 ]] || fail "status suggests nothing: $(json "$WORK/status" '[.status.wrong[].found] | join("; ")')"
+    for step in "${steps[@]}"; do
+      [[ $(jq -r .type <<<"$step") != command ]] || ((++commands <= MAX_COMMANDS)) || fail "too many commands: $step"
+      take_step "$step"
+    done
+  done
+  fail "the cluster is still unhealthy after $round rounds"
+}
+
+take_step() {
+  local words member
+  member=$(jq -r .member <<<"$1")
+  case $(jq -r '.edit // .action // .type' <<<"$1") in
+    command)
+      mapfile -t words < <(jq -r '.args[]' <<<"$1")
+      run_quorate 0 "${words[@]}" -auto-approve
+      ;;
+    add-member) add_to_spec "$(jq -r '"member \"\(.member)\" {\\n\([.attributes | to_entries[] | "\(.key) = \"\(.value)\"\\n"] | add)}"' <<<"$1")" ;;
+    set-address) move_member "$member" "$(spare_for "$member")" ;;
+    free-disk-space) clear_disk_full "$(jq -r '.members[0]' <<<"$1")" ;;
+    *) fail "this fault should not need: $1" ;;
+  esac
+}
+spare_for() { echo "${SPARES[${1#h} - 1]}"; }
