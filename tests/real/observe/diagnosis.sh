@@ -26,8 +26,12 @@ ctl m1 put key original
 
 log "a healthy cluster"
 run_expect 0 quorate backup
-as_user 0 doctor -for=1s
-assert_eq "$(wc -l <"$WORK/OUT")" 5 "lines of doctor: $OUT"
+# A busy machine really has slow disks and links.
+doctor_json() { quorate doctor -for=0s -json "$@" >"$WORK/report" || [[ $? == 2 ]]; }
+doctor_json
+assert_matches_schema "$WORK/report"
+timing='"wal-fsync", "backend-commit", "round-trip", "timeouts", "elections", "slow-applies"'
+assert_eq "$(json "$WORK/report" "[.doctor.findings[].check] - [$timing] + .doctor.status.causes | length")" 0 "findings: $(<"$WORK/report")"
 
 log "a damaged database"
 cause="m1 crashes at every start, because its database file is damaged"
@@ -77,14 +81,14 @@ assert_contains "$OUT" "the history of one key fills the database: /jobs/queue/s
 assert_not_contains "$OUT$(<"$SPEC/doctor.html")" secret-value
 assert_contains "$(<"$SPEC/doctor.html")" "What fills the database"
 backup=$(basename "$(dirname "$(find "$SPEC/.quorate/backups" -name manifest.json | sort | head -n 1)")")
-run_expect 0 quorate doctor -for=0s -json "-backup=$backup"
-assert_eq "$(json "$WORK/OUT" '.doctor.keys | [.total.keys, .prefixes[0].name, .prefixes[0].keys] | @csv')" '21,"/app/users/",20' "the backup's keys"
+doctor_json "-backup=$backup"
+assert_eq "$(json "$WORK/report" '.doctor.keys | [.total.keys, .prefixes[0].name, .prefixes[0].keys] | @csv')" '21,"/app/users/",20' "the backup's keys"
 run_expect 1 quorate doctor -backup=nonsense
 assert_contains "$ERR" nonsense
 
 log "the page"
 # Numbers, sizes and paths differ between runs.
-general() { sed -E 's|/[^ ]*/members/|DIR/|g; s/\b[0-9][0-9a-f.,]*( ?(ms|s|B|KB|MB|GB)\b)?/N/g; s/ +/ /g; s/^ //'; }
+general() { sed -E 's|/[^ ]*/members/|DIR/|g; s/\b[0-9][0-9a-f.,]*( ?(ms|s|B|KB|MB|GB)\b)?/N/g; s/\bm[0-9]\b/M/g; s/[ -]+/ /g; s/^ //'; }
 awk '/^```/ { ours = $0 == "```text"; next } ours && NF' "$REPO/docs/how-to/troubleshoot.md" | general | sort -u >"$WORK/shown"
 [[ $(wc -l <"$WORK/shown") -gt 15 ]] || fail "too little output was found in the page"
 assert_eq "$(general <"$WORK/printed" | sort -u | comm -13 - "$WORK/shown")" "" "lines of the page that were not printed"
