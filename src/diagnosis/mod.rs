@@ -5,6 +5,7 @@
 
 mod ailment;
 mod cause;
+pub(crate) mod crash_loop;
 mod cure;
 mod data;
 mod member_list;

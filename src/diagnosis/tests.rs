@@ -270,3 +270,14 @@ fn fatal_lines_name_their_crash() {
     }
     assert_eq!(KNOWLEDGE.crash(&["panic: runtime error: invalid memory address".to_owned()]), None);
 }
+
+#[test]
+fn a_crash_is_remembered_while_the_next_process_starts() {
+    let starting = |pid| cluster().silent("m1").host("m1", |host| host.processes[0].pid = pid);
+    let mut later = starting(701);
+    assert!(!super::crash_loop::settle(&starting(700).inventory, &mut later.inventory));
+    assert!(super::crash_loop::settle(&starting(701).inventory, &mut later.inventory));
+    assert_eq!(status(&later).causes[0].kind, Kind::Unresponsive);
+    assert!(super::crash_loop::settle(&cluster().crashing("m1", Crash::WalDamaged).inventory, &mut later.inventory));
+    assert_eq!(status(&later).causes[0].kind, Kind::WalDamaged);
+}

@@ -5,10 +5,10 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
-use crate::diagnosis::Cause;
+use crate::diagnosis::{Cause, crash_loop};
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
-use crate::facts::inventory::{HostFacts, Inventory};
+use crate::facts::inventory::Inventory;
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::Purpose;
 use crate::plan::declared_releases;
@@ -23,6 +23,9 @@ use crate::units::Span;
 
 /// Long enough for an election, or a member's shutdown, to finish.
 const RECHECK_DELAY: Duration = Duration::from_secs(2);
+
+/// Unlike any usual delay between restarts, so that an observation meets another phase of the loop.
+const CRASH_LOOP_DELAY: Duration = Duration::from_millis(700);
 
 /// How long `status` waits for etcd to respond.
 const STATUS_TIMEOUT: Span = Span::from_secs(2);
@@ -51,9 +54,9 @@ impl Session {
     /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
         let mut inventory = self.observe_health().await?;
-        if self.needs_second_observation(&inventory) {
-            tokio::time::sleep(RECHECK_DELAY).await;
-            inventory = self.observe_health().await?;
+        let is_transient = self.diagnose(&inventory).iter().any(Cause::may_be_transient);
+        if is_transient || !crash_loop::unsettled(&inventory).is_empty() {
+            inventory = self.observe_until_settled(inventory).await?;
         }
         let status = self.status_of(&inventory);
         if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
@@ -67,14 +70,18 @@ impl Session {
         status
     }
 
-    /// A member that crashes in a loop has a process for a moment, and then nothing tells how the last one ended.
-    fn needs_second_observation(&self, inventory: &Inventory) -> bool {
-        let is_between_crashes = |host: &HostFacts| {
-            let has_process = host.processes.iter().any(|process| process.is_declared_member);
-            !has_process && host.crash.is_none() && host.service().is_some_and(|service| service.is_starting())
-        };
-        inventory.members.iter().filter_map(|view| view.host.known()).any(is_between_crashes)
-            || self.diagnose(inventory).iter().any(Cause::may_be_transient)
+    /// Observes again, and a few more times while a member may be between two crashes.
+    async fn observe_until_settled(&self, mut earlier: Inventory) -> Result<Inventory, SessionError> {
+        for delay in [RECHECK_DELAY, CRASH_LOOP_DELAY, CRASH_LOOP_DELAY] {
+            tokio::time::sleep(delay).await;
+            let mut later = self.observe_health().await?;
+            let is_settled = crash_loop::settle(&earlier, &mut later);
+            earlier = later;
+            if is_settled {
+                break;
+            }
+        }
+        Ok(earlier)
     }
 
     async fn observe_health(&self) -> Result<Inventory, SessionError> {
@@ -90,30 +97,29 @@ impl Session {
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
     /// finding that may be transient is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
-        let drift = self.drift_now().await?;
+        let inventory = self.observe_health().await?;
+        let drift = self.drift_of(&inventory).await?;
         if !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
             return Ok(drift);
         }
-        tokio::time::sleep(RECHECK_DELAY).await;
-        self.drift_now().await
+        self.drift_of(&self.observe_until_settled(inventory).await?).await
     }
 
-    async fn drift_now(&self) -> Result<Drift, SessionError> {
-        let inventory = self.observe_health().await?;
-        let releases = self.releases_in_cache(&inventory).await?;
+    async fn drift_of(&self, inventory: &Inventory) -> Result<Drift, SessionError> {
+        let releases = self.releases_in_cache(inventory).await?;
         let (memory, unreadable) = self.load_memory();
         let mut drift = drift::find(&drift::Input {
             cluster: &self.cluster,
             policy: &self.drift,
-            inventory: &inventory,
+            inventory,
             knowledge: &self.modules.knowledge,
             releases: &releases,
             memory: &memory,
             now: OffsetDateTime::now_utc(),
         });
-        drift.under_way = drift.under_way.or_else(|| run_on_hosts(&inventory));
+        drift.under_way = drift.under_way.or_else(|| run_on_hosts(inventory));
         if drift.no_host_reached() {
-            return Err(self.nothing_observed_error(&inventory));
+            return Err(self.nothing_observed_error(inventory));
         }
         match unreadable {
             // Without the baseline and the runs, "no drift" is not known. Findings are still reported, so that an
