@@ -4,6 +4,7 @@ use super::{CauseKind, HostAction, Input};
 use crate::facts::inventory::{HostFacts, ListedMember, MemberFacts, UNKNOWN_FILE_SYSTEM};
 use crate::knowledge::Crash;
 use crate::plan::DISK_HEADROOM;
+use crate::plan::checks::hosts::other_data_dir;
 use crate::plan::create::conflicts;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
@@ -49,6 +50,10 @@ pub(super) fn of<'a>(
         MemberState::Serving { .. } => return None,
         MemberState::Silent { kind, .. } if !kind.is_unresponsive() => return None,
         MemberState::Absent { host } if host.unprivileged || !conflicts(input.cluster, host).is_empty() => return None,
+        MemberState::NeverStarted { facts } if let Some(wanted) = other_data_dir(input.cluster, member) => {
+            let evidence = format!("it uses {}, which has no data, and the spec has {wanted}", facts.data_dir.path);
+            (CauseKind::WrongDataDir, Some(evidence))
+        }
         MemberState::Absent { .. } | MemberState::NeverStarted { .. } => without_data(member, entry),
         MemberState::Silent { facts, .. } | MemberState::Stopped { facts } => {
             let foreign = facts.data_dir.cluster_id.filter(|own| survey.cluster_id().is_some_and(|id| id != *own));
@@ -155,6 +160,10 @@ fn repair(kind: CauseKind, member: &SurveyedMember<'_>) -> Option<(HostAction, S
         CauseKind::PermissionDenied => (HostAction::FixPermissions, format!("give the account of {name} that access")),
         CauseKind::CertificateUnusable => (HostAction::FixCertificates, format!("correct that file for {name}")),
         CauseKind::OptionsRejected => (HostAction::FixOptions, format!("correct that option of {name}")),
+        CauseKind::WrongDataDir => (
+            HostAction::FixOptions,
+            format!("correct the data-dir of {name} (or data_dir in the spec, if that is outdated)"),
+        ),
         CauseKind::Crashed => (HostAction::ReadLog, format!("fix what the log of {name} reports")),
         CauseKind::ForeignData if member.has_process() => (HostAction::Stop, format!("stop {name}")),
         _ => return None,

@@ -54,6 +54,8 @@ kinds! {
     Stopped: Down, "NAMES is stopped", "NAMES are stopped";
     Suspended: Down, "the process of NAMES is suspended", "the processes of NAMES are suspended";
     DiskUnmounted: Down, "the data disk of NAMES is not mounted", "the data disks of NAMES are not mounted";
+    WrongDataDir: Down, "NAMES does not use its declared data directory",
+        "NAMES do not use their declared data directories";
     DiskFull: Down | DiskSpace, "the disk of NAMES is full", "the disks of NAMES are full";
     DiskFailing: Down, "the disk of NAMES reports errors", "the disks of NAMES report errors";
     OutOfMemory: Down, "NAMES ran out of memory", "NAMES ran out of memory";
@@ -66,7 +68,7 @@ kinds! {
     OptionsRejected: Down, "etcd rejects the options of NAMES", "etcd rejects the options of NAMES";
     BinaryTooOld: Down, "the binary of NAMES is too old for its cluster",
         "the binaries of NAMES are too old for their cluster";
-    Crashed: Down, "NAMES exits with a fatal error", "NAMES exit with fatal errors";
+    Crashed: Down, "NAMES exits with an error", "NAMES exit with errors";
     Unresponsive: Down, "NAMES is running, but does not respond", "NAMES are running, but do not respond";
     HostUnreachable: Down | HostDown, "the host of NAMES is unreachable", "the hosts of NAMES are unreachable";
     MemberMissing: Down, "the host of NAMES has no trace of it", "the hosts of NAMES have no trace of them";

@@ -2,10 +2,15 @@
 //! several observations to tell it from one that hangs, or waits for quorum.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use crate::facts::inventory::Inventory;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::knowledge::Crash;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
+
+/// Unlike any usual delay between restarts, so that an observation meets another phase of the loop.
+pub(crate) const DELAY: Duration = Duration::from_millis(700);
 
 /// Returns the members that may be between two crashes, each with its process if it has one.
 pub(crate) fn unsettled(inventory: &Inventory) -> BTreeMap<MemberName, Option<u32>> {
@@ -13,7 +18,9 @@ pub(crate) fn unsettled(inventory: &Inventory) -> BTreeMap<MemberName, Option<u3
         let host = member.host()?;
         let is_unsettled = match member.status {
             MemberState::Silent { kind, .. } => kind.is_unresponsive(),
-            MemberState::Stopped { .. } => host.crash.is_none() && host.service()?.is_starting(),
+            MemberState::Stopped { .. } => {
+                matches!(host.crash, None | Some(Crash::Other)) && host.service()?.is_starting()
+            }
             _ => false,
         };
         let process = host.processes.iter().find(|process| process.is_declared_member);
@@ -26,10 +33,15 @@ pub(crate) fn unsettled(inventory: &Inventory) -> BTreeMap<MemberName, Option<u3
 /// either crashed or kept its process.
 pub(crate) fn settle(earlier: &Inventory, later: &mut Inventory) -> bool {
     let (before, mut left) = (unsettled(earlier), unsettled(later));
+    let crash = |view: &MemberView| view.host.known()?.crash;
     for view in &mut later.members {
-        let crashed = earlier.member(&view.name).filter(|it| it.host.known().is_some_and(|host| host.crash.is_some()));
-        if let Some(crashed) = crashed.filter(|_| left.remove(&view.name).is_some()) {
-            *view = crashed.clone();
+        let Some(old) = earlier.member(&view.name).filter(|_| left.contains_key(&view.name)) else { continue };
+        // The journal may not have had the reason yet, so an unknown one must be seen twice.
+        if crash(old).is_some_and(|known| known != Crash::Other || crash(view).is_some()) {
+            left.remove(&view.name);
+        }
+        if crash(old).is_some_and(|known| known != Crash::Other || crash(view).is_none()) {
+            *view = old.clone();
         }
     }
     left.iter().all(|(name, pid)| pid.is_some() && before.get(name) == Some(pid))

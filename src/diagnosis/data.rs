@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
 use crate::facts::inventory::Alarm;
+use crate::plan::checks::hosts::other_data_dir;
 use crate::plan::checks::{health, quota};
 use crate::plan::create::conflicts;
 use crate::plan::host_of;
@@ -19,7 +20,9 @@ pub(super) fn restore() -> Cure {
 pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let is_empty = |member: &SurveyedMember<'_>| match member.status {
         MemberState::Absent { host } => conflicts(input.cluster, host).is_empty(),
-        MemberState::NeverStarted { facts } => facts.data_dir.unmounted.is_none(),
+        MemberState::NeverStarted { facts } => {
+            facts.data_dir.unmounted.is_none() && other_data_dir(input.cluster, member).is_none()
+        }
         _ => false,
     };
     if !survey.members.iter().all(is_empty) {

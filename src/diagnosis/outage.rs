@@ -89,7 +89,8 @@ impl<'a> Outage<'a> {
         let cures = match outlook {
             Outlook::Unknown => self.for_hosts(&members),
             _ if self.quorum == Quorum::Lost && (outlook == Outlook::Lost || outlook == Outlook::New) => {
-                vec![self.recovery()]
+                let unless = (kind == CauseKind::DataMissing).then_some("unless disks only have to be mounted");
+                vec![self.recovery_unless(unless)]
             }
             Outlook::Lost | Outlook::New => vec![self.replacement(kind, group)],
             Outlook::Running | Outlook::Startable => self.for_start(kind, group, &members),
@@ -104,7 +105,7 @@ impl<'a> Outage<'a> {
                 let declare = stray.declaration(false).map(|step| Cure::of([step]).when("if its host is up"));
                 declare.into_iter().chain([self.recovery()]).collect()
             }
-            Quorum::Lost => vec![self.recovery()],
+            Quorum::Lost => vec![self.recovery_unless(Some("unless that member can still be started"))],
             _ => stray.cures(&Step::apply(self.with(Outlook::Lost))),
         };
         Cause { cures, ..stray.cause() }.affecting_others(self.quorum != Quorum::Held && !stray.entry.is_learner)
@@ -157,7 +158,8 @@ impl<'a> Outage<'a> {
     }
 
     fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {
-        let (them, hints) = (names(members), self.survey.failure_hints_of(members));
+        // Hosts that fail together have much the same hints.
+        let (them, hints) = (names(members), self.survey.failure_hints_of(&members[..1]));
         let how = if hints.is_empty() { String::new() } else { format!(" ({})", hints.join("; ")) };
         let hosts = if members.len() == 1 { "host" } else { "hosts" };
         let reach = Step::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"));
@@ -194,6 +196,12 @@ impl<'a> Outage<'a> {
             replace.when(format!("to add {them} to the cluster")),
             Cure::of(members.iter().map(absent)).when(format!("to do without {them}")),
         ]
+    }
+
+    fn recovery_unless(&self, unless: Option<&str>) -> Cure {
+        let cure = self.recovery();
+        let conditions: Vec<&str> = cure.when.as_deref().into_iter().chain(unless).collect();
+        if conditions.is_empty() { cure } else { cure.clone().when(conditions.join(", and ")) }
     }
 
     /// The cure for a lost quorum.

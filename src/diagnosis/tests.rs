@@ -281,3 +281,15 @@ fn a_crash_is_remembered_while_the_next_process_starts() {
     assert!(super::crash_loop::settle(&cluster().crashing("m1", Crash::WalDamaged).inventory, &mut later.inventory));
     assert_eq!(status(&later).causes[0].kind, Kind::WalDamaged);
 }
+
+#[test]
+fn a_mistyped_data_dir_is_not_lost_data() {
+    let emptied = cluster().emptied("m2").emptied("m3").without_leader();
+    let lost = assert_causes(&emptied, &[(Kind::DataMissing, "recover")]);
+    assert!(lost.causes[0].hint().contains("Unless disks only have to be mounted"), "{lost:?}");
+    let declare = |member: &mut crate::spec::model::Member| member.data_dir = Some("/data/etcd".to_owned());
+    let mistyped = emptied.declared(|cluster| cluster.members[1..].iter_mut().for_each(declare));
+    assert_causes(&mistyped, &[(Kind::WrongDataDir, "FixOptions, FixOptions, apply")]);
+    let refusals = mistyped.recovery(&Default::default()).unwrap_err();
+    assert!(refusals.iter().all(|refusal| refusal.rule == "data-dir-as-declared"), "{refusals:?}");
+}

@@ -37,5 +37,7 @@ pub(super) fn crash(end: &ProcessExit, knowledge: &Knowledge) -> Option<Crash> {
         return Some(Crash::OutOfMemory);
     }
     let lines = lines(end);
-    knowledge.crash(&lines).or(fatal_message(&lines).map(|_| Crash::Other))
+    // Shells and container engines report a signal as 128 plus its number. systemd's own codes begin at 200.
+    let has_failed = end.how == "status" && matches!(end.number, 1..128 | 200..);
+    knowledge.crash(&lines).or((has_failed || fatal_message(&lines).is_some()).then_some(Crash::Other))
 }

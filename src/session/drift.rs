@@ -24,9 +24,6 @@ use crate::units::Span;
 /// Long enough for an election, or a member's shutdown, to finish.
 const RECHECK_DELAY: Duration = Duration::from_secs(2);
 
-/// Unlike any usual delay between restarts, so that an observation meets another phase of the loop.
-const CRASH_LOOP_DELAY: Duration = Duration::from_millis(700);
-
 /// How long `status` waits for etcd to respond.
 const STATUS_TIMEOUT: Span = Span::from_secs(2);
 
@@ -72,7 +69,7 @@ impl Session {
 
     /// Observes again, and a few more times while a member may be between two crashes.
     async fn observe_until_settled(&self, mut earlier: Inventory) -> Result<Inventory, SessionError> {
-        for delay in [RECHECK_DELAY, CRASH_LOOP_DELAY, CRASH_LOOP_DELAY] {
+        for delay in [RECHECK_DELAY, crash_loop::DELAY, crash_loop::DELAY] {
             tokio::time::sleep(delay).await;
             let mut later = self.observe_health().await?;
             let is_settled = crash_loop::settle(&earlier, &mut later);

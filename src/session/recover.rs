@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
+use crate::diagnosis::crash_loop;
 use crate::execute::ExecuteError;
 use crate::execute::world::{facts_of, site};
 use crate::host::Host;
@@ -19,6 +20,8 @@ use crate::session::plan::Planned;
 use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
 
+const CRASH_LOOP_RETRIES: usize = 3;
+
 impl Session {
     /// Observes the cluster and the logs of its members, proves a survivor, fetches its release, and plans.
     pub(crate) async fn plan_recovery(
@@ -29,6 +32,19 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
         let mut live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
+        // Members that crash in a loop would count as running, and so as a quorum that may be serving.
+        for _ in 0..CRASH_LOOP_RETRIES {
+            let unsettled = crash_loop::unsettled(&live.observation.inventory);
+            if unsettled.is_empty() {
+                break;
+            }
+            live.close().await;
+            tokio::time::sleep(crash_loop::DELAY).await;
+            live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
+            if crash_loop::unsettled(&live.observation.inventory) == unsettled {
+                break;
+            }
+        }
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));

@@ -320,13 +320,32 @@ fn check_declared_options(
             hint: format!("{fix}{instead}"),
         });
     }
-    if let (Some(wanted), actual) = (declared_data_dir(cluster, member), &facts.data_dir.path)
-        && wanted != actual
-    {
+    if let Some(wanted) = other_data_dir(cluster, member) {
         findings.rule(PlanRule::DataDirAsDeclared).member(member.view).refuse(Finding {
-            observed: format!("{} keeps its data in {actual}", member.view.name),
+            observed: format!("{} keeps its data in {}", member.view.name, facts.data_dir.path),
             expected: format!("the spec sets data_dir = \"{wanted}\""),
             hint: "correct data_dir in the spec, or remove it",
+        });
+    }
+}
+
+/// Returns the member's `data_dir` in the spec, if the member is configured with another.
+pub(crate) fn other_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
+    declared_data_dir(cluster, member)
+        .filter(|wanted| member.facts().is_some_and(|facts| facts.data_dir.path != *wanted))
+}
+
+/// A member whose `data-dir` was mistyped looks as if it had lost its data.
+pub(crate) fn check_data_not_elsewhere(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+    for member in &survey.members {
+        let (MemberState::NeverStarted { facts }, Some(wanted)) = (member.status, other_data_dir(cluster, member))
+        else {
+            continue;
+        };
+        findings.rule(PlanRule::DataDirAsDeclared).member(member.view).refuse(Finding {
+            observed: format!("{} is configured with {}, which has no data", member.view.name, facts.data_dir.path),
+            expected: format!("the spec sets data_dir = \"{wanted}\", where its data may still be"),
+            hint: "correct the member's data-dir and start it. If the new directory is right, correct data_dir in the spec",
         });
     }
 }

@@ -42,7 +42,7 @@ fn proof(outcome: Outcome) -> (crate::units::MemberName, Proof) {
 
 impl Situation {
     /// Plans, and passes each proof that the request has no verdict for.
-    fn recovery(&self, request: &Request) -> Result<Plan, Vec<Refusal>> {
+    pub(crate) fn recovery(&self, request: &Request) -> Result<Plan, Vec<Refusal>> {
         let mut request = request.clone();
         loop {
             match self.decide(&request) {

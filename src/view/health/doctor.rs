@@ -86,7 +86,7 @@ pub(super) fn summary(report: &Report) -> Vec<(&'static str, String)> {
     ];
     let keys = report.keys.as_ref().map(|keys| {
         let total = &keys.usage.total;
-        format!("{} on {}: {} live, {} of history", grouped(total.keys), keys.source, total.live, total.history)
+        format!("{} in {}: {} live, {} of history", grouped(total.keys), keys.source, total.live, total.history)
     });
     let database = members().max_by_key(|member| member.db_size).and_then(database);
     let lines = [("disks", disks), ("network", network), ("database", vec![database]), ("keys", vec![keys])];

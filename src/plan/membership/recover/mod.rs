@@ -59,6 +59,8 @@ pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) 
     }
     data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
+    crate::plan::checks::hosts::check_data_not_elsewhere(input.cluster, &survey, &mut findings);
+    findings.stop_if_refused()?;
     let recovered = request.forced.as_ref().and_then(|name| survey.member(name)).and_then(|member| {
         let (facts, etcd) = (member.facts()?, member.etcd().filter(|etcd| checks::has_quorum(etcd))?);
         (!is_forced(facts)).then_some(etcd)
