@@ -245,6 +245,12 @@ feature "members-by-database" {
   sources = ["guide v3.6/upgrades/upgrade_3_6.md", "code v3.5.33:server/etcdserver/api/membership/cluster.go", "observed 3.5.33, 3.6.14"]
 }
 
+feature "watch-fragments" {
+  in      = "3.4+"
+  what    = "A watch can ask for large responses in parts. The change log and the restore of keys need this version."
+  sources = ["code v3.4.23:etcdserver/api/v3rpc/watch.go"]
+}
+
 feature "snapshot-restore-in-etcdctl" {
   in      = "3.0..3.5"
   what    = "etcdctl has snapshot restore and snapshot status. From 3.6, only etcdutl has them."

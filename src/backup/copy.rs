@@ -33,6 +33,14 @@ pub(super) struct Job {
     is_cancelled: AtomicBool,
 }
 
+impl Job {
+    /// Counts bytes as done. Fails if the result is no longer awaited.
+    pub fn advance(&self, bytes: u64) -> io::Result<()> {
+        self.done.fetch_add(bytes, Ordering::Relaxed);
+        if self.is_cancelled.load(Ordering::Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
+    }
+}
+
 /// Runs a copy on its own thread, and reports the bytes done. Dropping the future ends the copy at its next chunk.
 pub(super) async fn in_background<T: Send + 'static>(
     progress: &(dyn Fn(Bytes) + Send + Sync),

@@ -88,7 +88,7 @@ pub(super) fn check_id(id: &str) -> Result<(), BackupError> {
     Err(BackupError::Id { id: id.chars().take(MAX_ID_LEN).flat_map(char::escape_debug).collect() })
 }
 
-fn create_private(path: &Path) -> Result<(), BackupError> {
+pub(super) fn create_private(path: &Path) -> Result<(), BackupError> {
     std::fs::DirBuilder::new()
         .recursive(true)
         .mode(PRIVATE_DIR)

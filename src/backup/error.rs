@@ -65,6 +65,8 @@ pub enum BackupError {
     NoIdentity { path: PathBuf, recipients: String },
     #[error("{path} is not encrypted to any of the given identities")]
     WrongIdentity { path: PathBuf },
+    #[error(transparent)]
+    Log(#[from] super::log::LogError),
 }
 
 impl Hinted for BackupError {
@@ -73,6 +75,7 @@ impl Hinted for BackupError {
             Self::Etcd(error) => return error.hints(),
             Self::Host(error) => return error.hints(),
             Self::Store(error) => return error.hints(),
+            Self::Log(error) => return error.hints(),
             Self::Identity { .. } => "use a file that age-keygen wrote, without a passphrase",
             Self::NoIdentity { .. } => {
                 "pass the private key with -identity=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY"
@@ -82,7 +85,10 @@ impl Hinted for BackupError {
             Self::Damaged { .. } => {
                 "use another backup (see `quorate backup list`), and find out what changed this one"
             }
-            Self::NotASnapshot { .. } => "use a file that `etcdctl snapshot save` wrote, uncompressed and unchanged",
+            Self::NotASnapshot { .. } => {
+                "use a file that `etcdctl snapshot save` wrote, or the member/snap/db of a stopped member, uncompressed and \
+                 unchanged"
+            }
             Self::NoHostTool { .. } => "stage the release first",
             Self::TooOld { member, .. } => {
                 return vec![format!("check that {member} follows the leader, then try again")];

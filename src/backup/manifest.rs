@@ -115,7 +115,7 @@ pub struct V3Content {
     pub size: Bytes,
     /// The digest of the database, which is stored at the end of the snapshot file.
     pub sha256: Sha256,
-    /// The revision of the restored copy. Without a test restore, the minimum revision that the snapshot includes.
+    /// The revision of the snapshot. For an older backup without a test restore, the least that it can be.
     pub revision: Revision,
     /// The digest of the restored copy's keys, if all keys were read.
     pub keys: Option<KeyDigest>,
@@ -320,7 +320,7 @@ pub fn list(dir: &Path) -> Result<Listing, BackupError> {
         let entry = entry.map_err(|error| BackupError::file(dir, &error))?;
         let path = entry.path();
         let hidden = entry.file_name().to_string_lossy().starts_with('.');
-        if hidden || !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+        if hidden || entry.file_name() == super::log::FOLDER || !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             continue;
         }
         let id = entry.file_name().to_string_lossy().into_owned();

@@ -26,15 +26,18 @@ mod examine;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 mod identities;
+pub(crate) mod log;
 mod manifest;
 mod network;
 mod open;
 mod pack;
 pub mod packed_set;
 mod prelude;
+mod rebuilt;
 mod relay;
 mod removed;
 mod repository;
+pub(crate) mod retention;
 mod snapshot_file;
 mod take;
 mod test_restore;

@@ -14,6 +14,17 @@ pub struct Opened {
     pub v2_archive: Option<BackupFile>,
     /// Holds the files, if the backup is in a bucket or encrypted.
     pub(crate) plain: Option<PlainCopy>,
+    pub(crate) origin: Origin,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Stored,
+    SnapshotFile,
+    /// A member's `member/snap/db`, which was made into a snapshot.
+    Database,
+    /// The change log was replayed on this backup.
+    Replay(Box<StoredBackup>),
 }
 
 /// One file of a backup, with the digest of its entire content.
@@ -27,12 +38,25 @@ pub struct BackupFile {
 impl Opened {
     /// Whether this is a plain snapshot file. Its manifest was derived from the file, and names no cluster or member.
     pub(crate) fn is_snapshot_file(&self) -> bool {
-        self.snapshot.as_ref().is_some_and(|snapshot| snapshot.path == self.kept.path)
+        matches!(self.origin, Origin::SnapshotFile | Origin::Database)
+    }
+
+    pub(crate) fn is_database(&self) -> bool {
+        self.origin == Origin::Database
+    }
+
+    /// Returns the stored backup that it cannot be opened again without. A file belongs to the user, and is never pruned.
+    pub(crate) fn stored(&self) -> Option<&StoredBackup> {
+        match &self.origin {
+            Origin::Stored => Some(&self.kept),
+            Origin::Replay(base) => Some(base),
+            Origin::SnapshotFile | Origin::Database => None,
+        }
     }
 
     /// Returns a path that [`open_path`] opens without a network or an identity, for as long as `self` exists.
     pub(crate) async fn as_local_backup(&self) -> Result<&Path, BackupError> {
-        let Some(plain) = &self.plain else { return Ok(&self.kept.path) };
+        let Some(plain) = self.plain.as_ref().filter(|_| !self.is_snapshot_file()) else { return Ok(&self.kept.path) };
         Manifest { encryption: None, ..self.kept.manifest.clone() }.write(&plain.dir).await?;
         Ok(&plain.dir)
     }
@@ -42,18 +66,18 @@ impl Opened {
 pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     let path = Path::new(which);
     if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
-        return open_path(path).await;
+        return open_path(path, &std::env::temp_dir()).await;
     }
     open_stored(choose(manifest::list(dir)?, dir, which)?).await
 }
 
-/// Opens a backup directory or a snapshot file.
-pub(crate) async fn open_path(path: &Path) -> Result<Opened, BackupError> {
+/// Opens a backup directory, a snapshot file or a member's database.
+pub(crate) async fn open_path(path: &Path, scratch: &Path) -> Result<Opened, BackupError> {
     let path = std::path::absolute(path).map_err(|error| BackupError::file(path, &error))?;
     let metadata =
         path.metadata().map_err(|error| BackupError::NoPath { path: path.clone(), reason: error.to_string() })?;
     if metadata.is_file() {
-        return snapshot_file::open(&path).await;
+        return snapshot_file::open(&path, scratch).await;
     }
     if !metadata.is_dir() {
         return Err(BackupError::not_a_snapshot(path, &"it is not a regular file"));
@@ -81,7 +105,7 @@ pub(super) async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupErro
         let reason = "its manifest lists nothing to restore".to_owned();
         return Err(BackupError::Damaged { path: kept.path, reason });
     }
-    Ok(Opened { kept, snapshot, v2_archive, plain: None })
+    Ok(Opened { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored })
 }
 
 pub(super) fn choose(listing: Listing, dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {

@@ -11,7 +11,7 @@ use super::copy::{self, Folder, Source, in_background};
 use super::directory::{self, PartDir};
 use super::identities::Identities;
 use super::manifest::{self, Listing, Manifest, StoredBackup, decide_pruning};
-use super::open::{self, BackupFile, Opened};
+use super::open::{self, BackupFile, Opened, Origin};
 use super::v3_compare::LiveMember;
 use super::{BackupError, Progress, Request, Taken, bucket, take, unfinished};
 use crate::s3::Bucket;
@@ -32,6 +32,12 @@ pub(crate) struct Repository {
 pub(crate) struct PlainCopy {
     pub dir: PathBuf,
     _scratch: Arc<PartDir>,
+}
+
+impl PlainCopy {
+    pub(super) fn in_scratch(scratch: Arc<PartDir>) -> Self {
+        Self { dir: scratch.path().to_owned(), _scratch: scratch }
+    }
 }
 
 impl Repository {
@@ -175,8 +181,8 @@ impl Repository {
         let (folder, identities) = (self.folder(&backup), identities.clone());
         in_background(progress, move |job| {
             let dir = scratch.path().to_owned();
-            let plain = Some(PlainCopy { dir: dir.clone(), _scratch: scratch });
-            let mut opened = Opened { kept: backup, snapshot: None, v2_archive: None, plain };
+            let plain = Some(PlainCopy::in_scratch(scratch));
+            let mut opened = Opened { kept: backup, snapshot: None, v2_archive: None, plain, origin: Origin::Stored };
             for part in &opened.kept.manifest.parts() {
                 let mut sink = Folder::Dir(dir.clone()).create(part.name)?;
                 let path = sink.path();

@@ -22,15 +22,17 @@ const WRITE_BUFFER_SIZE: usize = 1024 * 1024;
 /// A snapshot on disk.
 pub(super) struct Saved {
     facts: SnapshotFacts,
-    /// The snapshot includes at least this revision.
+    /// The snapshot must include this revision.
     min_revision: Revision,
+    /// The revision that its database ends at.
+    revision: Revision,
     /// Every raft snapshot up to this index was on the member's disk, with its db, before this snapshot was taken.
     pub applied: RaftIndex,
 }
 
 impl Saved {
     pub(super) fn content(&self) -> V3Content {
-        V3Content { size: self.facts.size, sha256: self.facts.sha256, revision: self.min_revision, keys: None }
+        V3Content { size: self.facts.size, sha256: self.facts.sha256, revision: self.revision, keys: None }
     }
 }
 
@@ -77,7 +79,9 @@ pub(super) async fn save(
             part.not_older_than.map(|wanted| format!(" (minimum {wanted})")).unwrap_or_default()
         ),
     });
-    Ok(Saved { facts, min_revision, applied })
+    let revision =
+        SnapshotDb::read(&path, |db| Ok(db.revisions()?.current)).await.unwrap_or_default().max(min_revision);
+    Ok(Saved { facts, min_revision, revision, applied })
 }
 
 /// Restores the snapshot, starts it, and compares it with `follower` or with the member that it was taken from.

@@ -97,6 +97,11 @@ pub fn given(context: &Context, sensitive: &[String]) -> Given {
     Given { words: [saved.words.clone(), options.concat()].concat(), untold: [saved.untold.clone(), untold].concat() }
 }
 
+/// A pipe cannot be read again, and anything but a file could be a key that was passed by mistake.
+pub(super) fn identity_options(files: &[std::path::PathBuf]) -> Vec<String> {
+    files.iter().filter(|path| path.is_file()).map(|path| format!("-identity={}", path.display())).collect()
+}
+
 /// Adds this command's options to the commands that findings suggest.
 pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f mut Finding>, sensitive: &[String]) {
     let again = command(context, &["plan"], sensitive);

@@ -46,6 +46,7 @@ checks! {
     ReplacementUnderWay: "replacement-under-way", Critical, Unwell;
     RunFinished: "run-finished", Warning, Undeclared;
     BackupRecent: "backup-recent", Warning, Undeclared;
+    LogCurrent: "log-current", Warning, Undeclared;
     // Checks of each member.
     HostReachable: "host-reachable", Critical, Unwell;
     MemberFound: "member-found", Critical, Unwell;
@@ -234,6 +235,10 @@ pub const RULES: &[Rule] = described! {
         "Not every voter has seen six leader changes since it started, at a rate of four in 15 minutes or more.",
         "Requests fail or wait during each election.",
         "Run `quorate doctor` to find the slow member or link.";
+    "log-current",
+        "A cluster that has a change log has had it written within 30 seconds, or three times `log_interval`.",
+        "Writes after its end cannot be restored, and etcd may compact them before the follower is back.",
+        "Check the service that runs `quorate backup -follow`, and read its log.";
     "member-restartable",
         "The member passes every other check that `plan` makes before it restarts a member.",
         "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",

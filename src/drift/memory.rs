@@ -19,6 +19,19 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     if let Some(max_age) = input.policy.backup {
         judge.record(Check::BackupRecent, None, newest_backup(input, max_age));
     }
+    if let Some(until) = &input.memory.log_until {
+        judge.record(Check::LogCurrent, None, until.clone().and_then(|until| log_current(input, until)));
+    }
+}
+
+fn log_current(input: &Input<'_>, until: OffsetDateTime) -> Judged {
+    let (lag, timeout) =
+        (Duration::try_from(input.now - until).unwrap_or_default(), input.cluster.backup.retention.log_timeout());
+    one((lag > timeout).then(|| {
+        let end = until.replace_nanosecond(0).unwrap_or(until).format(&Rfc3339).unwrap_or_default();
+        let declared = format!("a change log no more than {} behind", Span::from(timeout));
+        FindingText::new(declared, format!("it ends at {end}, {} ago", format_duration(lag)))
+    }))
 }
 
 fn replacement(input: &Input<'_>) -> Judged {

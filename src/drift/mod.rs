@@ -64,6 +64,8 @@ pub struct Memory {
     pub newest_backup: Result<Option<NewestBackup>, String>,
     /// What to do if the backups cannot be read.
     pub backup_hints: Vec<String>,
+    /// The time up to which the change log has every write, if there is a log, or why it cannot be read.
+    pub log_until: Option<Result<OffsetDateTime, String>>,
     /// The baseline of the members' startup options, if an earlier check recorded one.
     pub as_left: Option<Baseline>,
 }

@@ -29,8 +29,13 @@ pub(crate) struct DriftScenario {
 
 pub(crate) fn scenario(situation: Situation) -> DriftScenario {
     let as_left = Baseline::default().renewed(&situation.inventory, &KNOWLEDGE);
-    let memory =
-        Memory { last_run: Ok(None), newest_backup: Ok(None), backup_hints: Vec::new(), as_left: Some(as_left) };
+    let memory = Memory {
+        last_run: Ok(None),
+        newest_backup: Ok(None),
+        backup_hints: Vec::new(),
+        log_until: None,
+        as_left: Some(as_left),
+    };
     DriftScenario { situation, policy: DriftPolicy::default(), memory }
 }
 

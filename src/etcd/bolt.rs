@@ -7,15 +7,15 @@ use std::fs::File;
 use std::ops::ControlFlow;
 use std::os::unix::fs::FileExt as _;
 
-const MAGIC: u32 = 0xED0C_DAED;
-const FORMAT: u32 = 2;
+pub(super) const MAGIC: u32 = 0xED0C_DAED;
+pub(super) const FORMAT: u32 = 2;
 /// A page starts with its ID (8 bytes), flags (2), number of elements (2) and number of overflow pages (4).
-const PAGE_HEADER: usize = 16;
-const ELEMENT: usize = 16;
+pub(super) const PAGE_HEADER: usize = 16;
+pub(super) const ELEMENT: usize = 16;
 /// A bucket's value starts with its root page (8 bytes) and sequence (8). With root page 0, its only page follows inline.
 const BUCKET_HEADER: usize = 16;
-const BRANCH_PAGE: u16 = 1;
-const LEAF_PAGE: u16 = 2;
+pub(super) const BRANCH_PAGE: u16 = 1;
+pub(super) const LEAF_PAGE: u16 = 2;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BoltError {
@@ -35,6 +35,7 @@ pub(super) struct Bolt {
     pages: u64,
     root: u64,
     used_pages: u64,
+    is_intact: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -43,11 +44,17 @@ struct Meta {
     root: u64,
     used_pages: u64,
     transaction: u64,
+    is_intact: bool,
+}
+
+/// The FNV-1a hash that ends a meta page.
+pub(super) fn meta_checksum(meta: &[u8]) -> u64 {
+    meta.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
 impl Meta {
     fn read(file: &File, at: u64) -> Result<Self, BoltError> {
-        let mut page = [0; PAGE_HEADER + 56];
+        let mut page = [0; PAGE_HEADER + 64];
         file.read_exact_at(&mut page, at)?;
         let word = |index: usize| field(&page, PAGE_HEADER + 4 * index).map(u32::from_ne_bytes);
         let long = |index: usize| field(&page, PAGE_HEADER + 8 * index).map(u64::from_ne_bytes);
@@ -55,7 +62,8 @@ impl Meta {
         if word(0)? != MAGIC || word(1)? != FORMAT || page_size < 512 {
             return Err(BoltError::UnknownFormat);
         }
-        Ok(Self { page_size, root: long(2)?, used_pages: long(5)?, transaction: long(6)? })
+        let is_intact = meta_checksum(&page[PAGE_HEADER..PAGE_HEADER + 56]) == long(7)?;
+        Ok(Self { page_size, root: long(2)?, used_pages: long(5)?, transaction: long(6)?, is_intact })
     }
 }
 
@@ -66,34 +74,39 @@ impl Bolt {
     /// Opens the newer of the two transactions that the meta pages describe.
     pub(super) fn open(file: File) -> Result<Self, BoltError> {
         let first = Meta::read(&file, 0)?;
-        let second = Meta::read(&file, first.page_size).ok().filter(|second| second.transaction > first.transaction);
-        let Meta { root, used_pages, .. } = second.unwrap_or(first);
-        Ok(Self { pages: file.metadata()?.len() / first.page_size, file, page_size: first.page_size, root, used_pages })
+        let rank = |meta: &Meta| (meta.is_intact, meta.transaction);
+        let second = Meta::read(&file, first.page_size).ok().filter(|second| rank(second) > rank(&first));
+        let (Meta { root, used_pages, is_intact, .. }, page_size) = (second.unwrap_or(first), first.page_size);
+        Ok(Self { pages: file.metadata()?.len() / page_size, file, page_size, root, used_pages, is_intact })
+    }
+
+    /// Returns the top-level buckets in ascending order of their names. Fails if the file is truncated.
+    pub(super) fn buckets(&self) -> Result<Vec<(Vec<u8>, Bucket)>, BoltError> {
+        if self.pages < self.used_pages || !self.is_intact {
+            return Err(BoltError::Corrupt);
+        }
+        let mut buckets = Vec::new();
+        self.for_each(&Bucket(self.page(self.root)?), |name, value| {
+            buckets.push((name.to_vec(), self.root_of(value)?));
+            Ok(())
+        })?;
+        Ok(buckets)
     }
 
     /// Reads every page of every top-level bucket.
     pub(super) fn check(&self) -> Result<(), BoltError> {
-        if self.pages < self.used_pages {
-            return Err(BoltError::Corrupt);
-        }
-        let mut names = Vec::new();
-        self.scan_backwards(&Bucket(self.page(self.root)?), |name, _| {
-            names.push(String::from_utf8_lossy(name).into_owned());
-            ControlFlow::<()>::Continue(())
-        })?;
-        for name in names {
-            let bucket = self.bucket(&name)?.ok_or(BoltError::Corrupt)?;
-            self.scan_backwards(&bucket, |_, _| ControlFlow::<()>::Continue(()))?;
-        }
-        Ok(())
+        self.buckets()?.iter().try_for_each(|(_, bucket)| self.for_each(bucket, |_, _| Ok(())))
     }
 
     pub(super) fn bucket(&self, name: &str) -> Result<Option<Bucket>, BoltError> {
-        let Some(value) = self.get(&Bucket(self.page(self.root)?), name)? else { return Ok(None) };
-        Ok(Some(Bucket(match u64::from_ne_bytes(field(&value, 0)?) {
+        self.get(&Bucket(self.page(self.root)?), name)?.map(|value| self.root_of(&value)).transpose()
+    }
+
+    fn root_of(&self, value: &[u8]) -> Result<Bucket, BoltError> {
+        Ok(Bucket(match u64::from_ne_bytes(field(value, 0)?) {
             0 => value.get(BUCKET_HEADER..).ok_or(BoltError::Corrupt)?.to_vec(),
             root => self.page(root)?,
-        })))
+        }))
     }
 
     /// Looks a key up by scanning, which suits small buckets only.
@@ -108,20 +121,45 @@ impl Bolt {
     pub(super) fn scan_backwards<T>(
         &self,
         bucket: &Bucket,
+        visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
+    ) -> Result<Option<T>, BoltError> {
+        self.scan(bucket, |index, count| count - 1 - index, visit)
+    }
+
+    /// Visits keys and values from the first to the last. Keys that are out of order are corruption.
+    pub(super) fn for_each(
+        &self,
+        bucket: &Bucket,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), BoltError>,
+    ) -> Result<(), BoltError> {
+        let mut previous = Vec::new();
+        let in_order = |key: &[u8], value: &[u8]| {
+            let visited = if key > previous.as_slice() { visit(key, value) } else { Err(BoltError::Corrupt) };
+            key.clone_into(&mut previous);
+            visited.map_or_else(ControlFlow::Break, ControlFlow::Continue)
+        };
+        self.scan(bucket, |index, _| index, in_order)?.map_or(Ok(()), Err)
+    }
+
+    /// `order` returns which of a page's elements to visit at each turn, given their number.
+    fn scan<T>(
+        &self,
+        bucket: &Bucket,
+        order: fn(usize, usize) -> usize,
         mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
     ) -> Result<Option<T>, BoltError> {
         let (mut page, mut pending, mut pages_read) = (bucket.0.clone(), Vec::new(), 0);
         loop {
             let count = usize::from(u16::from_ne_bytes(field(&page, 10)?));
-            let elements = (0..count).map(|index| PAGE_HEADER + index * ELEMENT);
+            let elements = (0..count).map(|turn| PAGE_HEADER + order(turn, count) * ELEMENT);
             match u16::from_ne_bytes(field(&page, 8)?) {
                 BRANCH_PAGE => {
-                    for element in elements {
+                    for element in elements.rev() {
                         pending.push(u64::from_ne_bytes(field(&page, element + 8)?));
                     }
                 }
                 LEAF_PAGE => {
-                    for element in elements.rev() {
+                    for element in elements {
                         let (key, value) = leaf_element(&page, element)?;
                         if let ControlFlow::Break(found) = visit(key, value) {
                             return Ok(Some(found));

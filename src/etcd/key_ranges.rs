@@ -50,7 +50,11 @@ pub(super) struct RangeCursor<'a> {
 
 impl<'a> RangeCursor<'a> {
     pub(super) fn new(splits: &'a [Vec<u8>]) -> Self {
-        let range = Some(up_to_next_split(FIRST_KEY.to_vec(), splits));
+        Self::starting_at(FIRST_KEY.to_vec(), splits)
+    }
+
+    pub(super) fn starting_at(start: Vec<u8>, splits: &'a [Vec<u8>]) -> Self {
+        let range = Some(up_to_next_split(start, splits));
         Self { splits, range, last_key: None, forks: BTreeSet::new(), stride: 0 }
     }
 

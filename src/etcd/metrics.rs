@@ -23,6 +23,8 @@ pub struct Metrics {
     pub(crate) late_heartbeats: u64,
     pub(crate) slow_applies: u64,
     pub(crate) watch_streams: Option<u64>,
+    /// Rises with each change to users and roles.
+    pub(crate) auth_revision: Option<u64>,
 }
 
 impl Metrics {
@@ -59,6 +61,7 @@ impl Metrics {
             "etcd_server_heartbeat_send_failures_total" => self.late_heartbeats = value,
             "etcd_server_slow_apply_total" => self.slow_applies = value,
             "etcd_debugging_mvcc_watch_stream_total" => self.watch_streams = Some(value),
+            "etcd_debugging_auth_revision" => self.auth_revision = Some(value),
             "process_start_time_seconds" => self.started_at = Some(value),
             _ => {}
         }

@@ -8,6 +8,7 @@
 
 mod admin;
 mod bolt;
+mod bolt_writer;
 mod client;
 mod compare;
 mod compat;
@@ -18,9 +19,11 @@ mod error;
 pub(crate) mod fuzzing;
 mod grpc;
 mod handshake;
+mod history;
 mod http;
 mod key_ranges;
 mod key_usage;
+mod keys;
 mod login;
 mod maintenance;
 mod members;
@@ -37,6 +40,7 @@ mod v2_members;
 mod v2tree;
 mod v3;
 mod verify;
+mod watch;
 
 #[cfg(test)]
 pub(crate) mod testing;
@@ -53,14 +57,20 @@ pub use client::Client;
 pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
 pub(crate) use error::quote_untrusted;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
+pub(crate) use grpc::pb::KeyValue as Record;
 pub(crate) use handshake::{Handshake, handshake};
+pub(crate) use history::History;
+#[cfg(test)]
+pub(crate) use history::empty_database;
 pub(crate) use key_usage::{KeyUsage, Usage};
+pub(crate) use keys::{ConditionalPut, PutOutcome};
 pub use login::Login;
 pub(crate) use members::MemberRequest;
 pub(crate) use metrics::Metrics;
 pub(crate) use snapshot_db::SnapshotDb;
 pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Node, V2Tree};
+pub(crate) use watch::{Change, Transaction, Watch, Watched};
 
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 

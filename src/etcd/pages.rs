@@ -47,6 +47,10 @@ impl<'a> Pages<'a> {
         Self { client, cursor: RangeCursor::new(splits), limit: FIRST_PAGE_KEYS }
     }
 
+    pub(super) fn starting_at(client: &'a Client, start: Vec<u8>, splits: &'a [Vec<u8>]) -> Self {
+        Self { client, cursor: RangeCursor::starting_at(start, splits), limit: FIRST_PAGE_KEYS }
+    }
+
     /// Returns the next page at `revision`, or at the member's newest revision. A page may be empty. An error does not
     /// move the position.
     pub(super) async fn next(&mut self, revision: Option<Revision>) -> Result<Option<Page>, EtcdError> {

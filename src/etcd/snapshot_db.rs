@@ -2,7 +2,7 @@
 //!
 //! Bucket and key names are those of etcd's `server/storage/schema`, unchanged since 3.0.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
@@ -20,6 +20,22 @@ const BYTES_PER_SPLIT: u64 = 512 * 1024;
 /// A small record counts as this many bytes, so that at least one in 1,024 is sampled.
 const MIN_RECORD_WEIGHT: u64 = 512;
 
+/// In the `meta` bucket.
+pub(super) const COMPACTION_KEYS: [&str; 2] = ["finishedCompactRev", "scheduledCompactRev"];
+
+/// Returns the key of a record: its revision and its index in the transaction, and a mark for a deletion.
+pub(super) fn position(revision: Revision, index: u64, is_deletion: bool) -> Vec<u8> {
+    [&revision.0.to_be_bytes()[..], b"_", &index.to_be_bytes(), if is_deletion { b"t" } else { b"" }].concat()
+}
+
+pub(super) fn revision_of(position: &[u8]) -> Result<Revision, BoltError> {
+    field(position, 0).map(|bytes| Revision(u64::from_be_bytes(bytes)))
+}
+
+pub(super) fn is_deletion(position: &[u8]) -> bool {
+    position.get(17) == Some(&b't')
+}
+
 /// The revisions that a snapshot ends at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SnapshotRevisions {
@@ -31,8 +47,8 @@ pub(crate) struct SnapshotRevisions {
 }
 
 pub(crate) struct SnapshotDb {
-    bolt: Bolt,
-    keys: Bucket,
+    pub(super) bolt: Bolt,
+    pub(super) keys: Bucket,
 }
 
 impl SnapshotDb {
@@ -48,12 +64,28 @@ impl SnapshotDb {
         file: File,
         read: impl FnOnce(&Self) -> Result<T, BoltError> + Send + 'static,
     ) -> Result<T, BoltError> {
-        let task = tokio::task::spawn_blocking(move || {
-            let bolt = Bolt::open(file)?;
-            let keys = bolt.bucket("key")?.ok_or(BoltError::NotEtcd)?;
-            read(&Self { bolt, keys })
-        });
+        let task = tokio::task::spawn_blocking(move || read(&Self::open(file)?));
         task.await.map_err(std::io::Error::other)?
+    }
+
+    pub(super) fn open(file: File) -> Result<Self, BoltError> {
+        let bolt = Bolt::open(file)?;
+        Ok(Self { keys: bolt.bucket("key")?.ok_or(BoltError::NotEtcd)?, bolt })
+    }
+
+    /// Returns the current keys that `is_wanted` selects, in ascending order.
+    pub(crate) fn current_keys(&self, is_wanted: impl Fn(&[u8]) -> bool) -> Result<Vec<pb::KeyValue>, BoltError> {
+        let mut keys = BTreeMap::new();
+        self.bolt.for_each(&self.keys, |position, record| {
+            let record = pb::KeyValue::decode(record).map_err(|_| BoltError::Corrupt)?;
+            if is_deletion(position) {
+                keys.remove(&record.key);
+            } else if is_wanted(&record.key) {
+                keys.insert(record.key.clone(), record);
+            }
+            Ok(())
+        })?;
+        Ok(keys.into_values().collect())
     }
 
     /// Measures all records in one pass.
@@ -67,26 +99,25 @@ impl SnapshotDb {
         let mut counter = Counter::default();
         let malformed = self.bolt.scan_backwards(&self.keys, |revision, record| {
             let Ok(KeyOnly { key }) = KeyOnly::decode(record) else { return ControlFlow::Break(()) };
-            // A deletion has a mark after the 17 bytes of its revision.
-            counter.add(&key, revision.len() + record.len(), revision.get(17) == Some(&b't'));
+            counter.add(&key, revision.len() + record.len(), is_deletion(revision));
             ControlFlow::Continue(())
         })?;
         if malformed.is_some() { Err(BoltError::Corrupt) } else { Ok(counter.finish()) }
     }
 
     pub(crate) fn revisions(&self) -> Result<SnapshotRevisions, BoltError> {
-        // Records are keyed by revision, which starts with the main revision in big-endian order.
-        let main = |bytes: &[u8]| field(bytes, 0).map(|bytes| Revision(u64::from_be_bytes(bytes)));
-        let last = self.bolt.scan_backwards(&self.keys, |key, _| ControlFlow::Break(main(key)))?;
+        let last = self.bolt.scan_backwards(&self.keys, |key, _| ControlFlow::Break(revision_of(key)))?;
         let last_record = last.transpose()?.unwrap_or(Revision(0));
         // An empty store is at revision 1.
-        let mut current = last_record.max(Revision(1));
-        for name in ["finishedCompactRev", "scheduledCompactRev"] {
-            if let Some(compacted) = self.value("meta", name)? {
-                current = current.max(main(&compacted)?);
-            }
-        }
-        Ok(SnapshotRevisions { current, last_record })
+        Ok(SnapshotRevisions { current: last_record.max(Revision(1)).max(self.compacted()?), last_record })
+    }
+
+    /// Returns the revision of the last compaction, even if that has not finished, or 0.
+    pub(super) fn compacted(&self) -> Result<Revision, BoltError> {
+        COMPACTION_KEYS.iter().try_fold(Revision(0), |newest, name| match self.value("meta", name)? {
+            Some(position) => Ok(newest.max(revision_of(&position)?)),
+            None => Ok(newest),
+        })
     }
 
     /// Returns a sample of the keys, in ascending order, that splits the key space into ranges of at most a page or

@@ -34,6 +34,8 @@ pub(crate) struct Environment<'a> {
     pub backups: &'a dyn Backups,
     /// `None` unless the run has a CA.
     pub certificates: Option<&'a dyn Certificates>,
+    /// `None` unless the run restores keys.
+    pub key_writes: Option<&'a super::restore_keys::KeyWrites>,
 }
 
 /// One member's interfaces, and what was known about it when the plan was made.

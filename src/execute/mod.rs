@@ -35,6 +35,7 @@ mod prelude;
 mod raft_snapshots;
 mod repair;
 mod restore;
+pub(crate) mod restore_keys;
 mod rollback;
 mod settings;
 mod take_backup;

@@ -32,6 +32,7 @@ pub struct World {
     pub restore: Option<RestoreWorld>,
     /// The CAs, if the run may issue certificates.
     pub(crate) authority: Option<crate::pki::Authorities>,
+    pub(crate) key_writes: Option<std::sync::Arc<super::restore_keys::KeyWrites>>,
 }
 
 /// A backup that was opened for a restore.

@@ -220,3 +220,10 @@ pub(super) fn gzip(content: &[u8]) -> Vec<u8> {
 pub(super) fn digest(bytes: &[u8]) -> [u8; 32] {
     Sha256::of(bytes).0
 }
+
+/// A segment of a change log: 0 its bytes, 1 the payload of a block with a valid checksum.
+pub fn segment(bytes: &[u8]) {
+    if let Some((kind, rest)) = choose(bytes, 2) {
+        crate::backup::log::testing::read_segment(rest, kind == 1);
+    }
+}

@@ -22,7 +22,7 @@ mod tests;
 pub(crate) use common::{assert_displayable, assert_no_control_chars, choose, parts, scratch};
 
 pub use etcd::{connections, etcd_answers, snapshot};
-pub use files::{archives, journal, plan_file, records};
+pub use files::{archives, journal, plan_file, records, segment};
 pub use hosts::{member_texts, probe, scripts};
 pub use inventories::inventories;
 pub use spec::{layout, spec};
@@ -38,7 +38,7 @@ fn run(target: &str, bytes: &[u8]) {
 pub type Target = fn(&[u8]);
 
 /// All targets, by the name of their corpus.
-pub const TARGETS: [(&str, Target); 13] = [
+pub const TARGETS: [(&str, Target); 14] = [
     ("archives", archives),
     ("connections", connections),
     ("etcd_answers", etcd_answers),
@@ -50,6 +50,7 @@ pub const TARGETS: [(&str, Target); 13] = [
     ("probe", probe),
     ("records", records),
     ("scripts", scripts),
+    ("segment", segment),
     ("snapshot", snapshot),
     ("spec", spec),
 ];

@@ -119,7 +119,10 @@ fn all() -> Vec<Seed> {
     let grpc = crate::etcd::fuzzing::seeds().into_iter().enumerate();
     let grpc = grpc.map(|(number, bytes)| ("connections", format!("grpc-{number}"), bytes));
     let host = ("probe", "systemd".to_owned(), [b"0", super::hosts::host(1).as_slice()].concat());
-    [plans(), journals(), records(), archives(), snapshots(), grpc.collect(), vec![host]].concat()
+    let segment =
+        |(kind, bytes): (u8, Vec<u8>)| ("segment", format!("kind-{}", char::from(kind)), [vec![kind], bytes].concat());
+    let segments = (b'0'..).zip(crate::backup::log::testing::seeds()).map(segment).collect();
+    [segments, plans(), journals(), records(), archives(), snapshots(), grpc.collect(), vec![host]].concat()
 }
 
 #[test]

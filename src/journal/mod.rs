@@ -176,6 +176,7 @@ pub enum Effect {
     RepairBinary,
     FirstWrite,
     DeleteV2Keys,
+    RestoreKeys,
     TakeRaftSnapshots,
     /// Runs `downgrade validate` and `downgrade enable`.
     EnableDowngrade,
@@ -276,7 +277,7 @@ pub fn stop_signal(lines: &[Line]) -> Option<&str> {
 impl Effect {
     /// Returns whether the effect can be abandoned midway. Such an effect needs no cleanup, and may take minutes.
     pub fn can_be_abandoned(&self) -> bool {
-        matches!(self, Self::TakeRaftSnapshots)
+        matches!(self, Self::TakeRaftSnapshots | Self::RestoreKeys)
     }
 }
 
@@ -349,6 +350,11 @@ pub enum Detail {
     /// The number of v2 API keys that were deleted. None remain.
     V2KeysDeleted {
         keys: u64,
+    },
+    /// The keys that were written, and those that had been created, or had lost their lease, since the plan.
+    KeysRestored {
+        written: usize,
+        skipped: usize,
     },
     /// The index of each member's latest raft snapshot.
     RaftSnapshots {

@@ -96,6 +96,8 @@ features! {
     BumpRevision = "bump-revision",
     /// The v3 database is the source of truth for membership.
     MembersByDatabase = "members-by-database",
+    /// A watch can ask for large responses in parts.
+    WatchFragments = "watch-fragments",
     SnapshotRestoreInEtcdctl = "snapshot-restore-in-etcdctl",
     GatewayV3Alpha = "gateway-v3alpha",
     GatewayV3Beta = "gateway-v3beta",

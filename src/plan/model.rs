@@ -4,6 +4,7 @@ mod action;
 mod certificates;
 mod data_swap;
 mod gate;
+mod keys;
 mod kind;
 mod maintenance;
 mod member;
@@ -29,6 +30,7 @@ pub use data_swap::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
 };
 pub use gate::Gate;
+pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
 pub use kind::Kind;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
@@ -262,9 +264,17 @@ impl Plan {
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)
+            .chain(self.restored_keys().into_iter().flat_map(KeyRestore::arguments))
             .chain(self.replace_options())
             .chain(self.recover_options())
             .collect()
+    }
+
+    pub(crate) fn restored_keys(&self) -> Option<&KeyRestore> {
+        self.steps().find_map(|step| match &step.action {
+            Action::RestoreKeys(restore) => Some(restore.as_ref()),
+            _ => None,
+        })
     }
 
     /// Returns the `quorate` arguments that carry out this plan.

@@ -117,6 +117,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         },
         shared_state: None,
         backup: BackupPolicy {
+            retention: Default::default(),
             dir: "/srv/prod/.quorate/backups".into(),
             s3: None,
             encrypt_to: Vec::new(),

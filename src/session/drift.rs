@@ -5,6 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
+use crate::backup::log::ChangeLog;
 use crate::diagnosis::{Cause, crash_loop};
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
@@ -20,6 +21,7 @@ use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
 use crate::units::Span;
+use crate::units::Timestamp;
 
 /// Long enough for an election, or a member's shutdown, to finish.
 const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -160,7 +162,11 @@ impl Session {
         };
         let backup_hints = newest_backup.as_ref().err().map(|error| error.advice.clone()).unwrap_or_default();
         let newest_backup = newest_backup.map_err(|error| error.seen);
-        (Memory { last_run, newest_backup, backup_hints, as_left }, error)
+        // A log needs a backup, so a sweep asks the store about no other cluster.
+        let log = newest_backup.as_ref().is_ok_and(Option::is_some).then(|| ChangeLog::of(&self.cluster).catalog());
+        let log_until = log
+            .and_then(|log| log.map(|it| it.until().map(Timestamp::to_utc)).map_err(|it| it.to_string()).transpose());
+        (Memory { last_run, newest_backup, backup_hints, log_until, as_left }, error)
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
+use crate::backup::log::ChangeLog;
 use crate::backup::{BackupError, Repository};
 use crate::session::prelude::*;
 use crate::session::{Records, this_process};
@@ -78,6 +79,7 @@ async fn copy_backups(cluster: &Cluster, dirs: &BTreeSet<PathBuf>, migrated: &mu
                 Err(error) => return Err(error),
             }
         }
+        ChangeLog::of(cluster).copy_from(cluster, dir)?;
     }
     Ok(())
 }

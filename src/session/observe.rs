@@ -40,6 +40,7 @@ pub struct Live {
     pub(super) releases: Vec<Release>,
     /// The backup to restore, if any.
     pub(super) restore: Option<RestoreWorld>,
+    pub(super) key_writes: Option<std::sync::Arc<crate::execute::restore_keys::KeyWrites>>,
     pub(super) locks: HostLocks,
     pub(super) scope: Scope,
 }
@@ -110,7 +111,7 @@ impl Session {
         self.ignore_destroyed_data(&mut observation.inventory);
         self.remember_new_members(&observation.inventory);
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
-        Ok(Live { hosts, observation, gathered, releases: Vec::new(), restore: None, locks, scope })
+        Ok(Live { hosts, observation, gathered, releases: Vec::new(), restore: None, key_writes: None, locks, scope })
     }
 
     /// Observes the members of `cluster` that have a connection in `hosts`.

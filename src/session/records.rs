@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::backup::{self, BackupError, Manifest, Pruning, Repository, StoredBackup};
+use crate::backup::log::ChangeLog;
+use crate::backup::{self, BackupError, Manifest, Pruning, Repository, StoredBackup, retention};
 use crate::execute::event::UnexpectedLines;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
@@ -11,6 +12,7 @@ use crate::plan::restore;
 use crate::session::prelude::*;
 use crate::session::{Records, knowledge_of};
 use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
+use crate::units::Timestamp;
 
 /// A stored run, or the reason that it cannot be read.
 pub struct Recorded {
@@ -143,14 +145,14 @@ impl Session {
     pub fn pruning(&self) -> Result<Pruning, SessionError> {
         let policy = &self.cluster.backup;
         let listing = Repository::of(policy).list()?;
-        let needed = needed_backups(&self.state, &self.cluster)?;
+        let needed = needed_backups(&self.state, &self.cluster, None)?;
         Ok(backup::decide_pruning(listing, &self.cluster.name, policy.keep, &needed))
     }
 
     /// Removes the backups that the retention policy does not keep.
     pub fn prune(&self) -> Result<(), SessionError> {
         let policy = &self.cluster.backup;
-        let needed = needed_backups(&self.state, &self.cluster)?;
+        let needed = needed_backups(&self.state, &self.cluster, None)?;
         self.lock.as_ref().map_or(Ok(()), |lock| lock.check())?;
         Ok(Repository::of(policy).prune(&self.cluster.name, policy.keep, &needed).map(drop)?)
     }
@@ -162,7 +164,7 @@ fn backups_of(state: &State, cluster: &Cluster) -> Result<Backups, SessionError>
         cluster: cluster.name.clone(),
         complete: listing.complete.into_iter().filter(|kept| kept.manifest.cluster == cluster.name).collect(),
         broken: listing.broken.into_iter().map(|one| BrokenBackup { id: one.id, why: one.error.to_string() }).collect(),
-        needed: needed_backups(state, cluster)?,
+        needed: needed_backups(state, cluster, None)?,
     })
 }
 
@@ -172,7 +174,13 @@ fn backups_of(state: &State, cluster: &Cluster) -> Result<Backups, SessionError>
 /// - those that anyone is restoring
 /// - those taken before a change by a run with a different state, since only that state records whether the change
 ///   finished
-pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMap<String, String>, SessionError> {
+/// - the bases of the change log, and those that `keep_hourly` and the like keep, counting one that is about to be taken at
+///   `pending`
+pub(super) fn needed_backups(
+    state: &State,
+    cluster: &Cluster,
+    pending: Option<Timestamp>,
+) -> Result<BTreeMap<String, String>, SessionError> {
     let mut needed = needed_runs_of(state, &cluster.name)?.why;
     let own: BTreeSet<String> = state.run_ids()?.into_iter().collect();
     let repository = Repository::of(&cluster.backup);
@@ -185,6 +193,14 @@ pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMa
     for (id, record) in repository.unfinished_restores(&taken)? {
         needed.entry(id).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
     }
+    for base in ChangeLog::of(cluster).catalog()?.bases() {
+        needed.entry(base.backup.clone()).or_insert_with(|| "a base of the change log".to_owned());
+    }
+    let times: Vec<_> =
+        pending.map(|now| ("", now)).into_iter().chain(times_of(&taken, cluster).into_iter().rev()).collect();
+    for (id, why) in retention::kept(cluster.backup.retention, &times) {
+        needed.entry(id.to_owned()).or_insert(why);
+    }
     for kept in taken {
         let Manifest { id, before: Some(version), .. } = kept.manifest else { continue };
         if !own.contains(&id) {
@@ -195,6 +211,12 @@ pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMa
         }
     }
     Ok(needed)
+}
+
+/// Returns the ID and the time of each backup that is of this cluster.
+pub(super) fn times_of<'a>(backups: &'a [StoredBackup], cluster: &Cluster) -> Vec<(&'a str, Timestamp)> {
+    let own = backups.iter().map(|kept| &kept.manifest).filter(|manifest| manifest.cluster == cluster.name);
+    own.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
 }
 
 fn restored_by(holder: Option<&Holder>) -> String {

@@ -49,7 +49,10 @@ impl Session {
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
         let (forced, verdicts) = (self.forced_member(), BTreeMap::new());
-        let request = Request { from, lost, logs, forced, verdicts, retired, has_moved_back };
+        // A recovery must work while the store of the backups is down.
+        let newest = super::change_log::catalog(&self.cluster).ok().and_then(|catalog| catalog.ranges().pop());
+        let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
+        let request = Request { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
         let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
         Ok(Planned { plan, live })
     }

@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use crate::backup::log::{Catalog, ChangeLog, LogError, Route, Target, parse_replayed_id};
 use crate::backup::{
     self, BackupError, Examined, Identities, Opened, Repository, StoredBackup, Tools, TrialListens, packed_set,
 };
@@ -18,6 +19,14 @@ use crate::session::prelude::*;
 use crate::session::run::Ran;
 use crate::spec::model::Verify;
 
+/// What to restore from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// An ID, a path or a URL.
+    Backup(String),
+    Log(Target),
+}
+
 impl Session {
     /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
     pub async fn plan_restore(
@@ -26,18 +35,18 @@ impl Session {
         start_mode: Begin,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        self.plan_restore_with_bump(backup_ref, start_mode, None, events).await
+        self.plan_restore_with_bump(&Source::Backup(backup_ref.to_owned()), start_mode, None, events).await
     }
 
     /// As [`Self::plan_restore`], for a restore that raises the revision by `bump_revision`.
     pub(crate) async fn plan_restore_with_bump(
         &self,
-        backup_ref: &str,
+        source: &Source,
         start_mode: Begin,
         bump_revision: Option<u64>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        let opened = self.open_backup(backup_ref, events).await?;
+        let opened = self.open_source(source, events).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
         let source = |examined: &Examined, proof| RestoreSource {
             bump_revision,
@@ -56,6 +65,30 @@ impl Session {
         Ok(Planned { plan, live })
     }
 
+    pub(super) async fn open_source(&self, source: &Source, events: Events<'_>) -> Result<Opened, SessionError> {
+        match source {
+            Source::Backup(backup_ref) => self.open_backup(backup_ref, events).await,
+            Source::Log(target) => self.replay(|catalog| catalog.route(*target), events).await,
+        }
+    }
+
+    async fn replay(
+        &self,
+        route: impl FnOnce(&Catalog) -> Result<Route, LogError>,
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let route = super::change_log::catalog(&self.cluster).and_then(|catalog| Ok(route(&catalog)?));
+        let (route, repository) = (route.map_err(SessionError::NotRestorable)?, Repository::of(&self.cluster.backup));
+        let base = repository.get(&route.base.backup).map_err(SessionError::NotRestorable)?;
+        let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
+        let base = self.fetch_with(&repository, (base, &identities), events).await?;
+        let progress = |done| {
+            events(Event::transfer((StepId(0), None), "replaying the change log".to_owned(), (done, None), None))
+        };
+        let (log, scratch) = (ChangeLog::of(&self.cluster), self.state.scratch_dir()?);
+        log.restore((&route, base), &identities, &scratch, &progress).await.map_err(SessionError::NotRestorable)
+    }
+
     /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
     /// backup, an earlier run may have recorded its path.
     pub(super) async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
@@ -68,6 +101,9 @@ impl Session {
             Ok(backup) => return self.fetch(&repository, backup, events).await,
             Err(error) => SessionError::NotRestorable(error),
         };
+        if let Some((base, revision)) = parse_replayed_id(backup_ref) {
+            return self.replay(|catalog| catalog.route_from(base, Target::Revision(revision)), events).await;
+        }
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
             self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;
             let plan = self.state.run(run).ok()?.plan.ok()?;
@@ -89,7 +125,7 @@ impl Session {
     async fn open_at(&self, path: &Path, events: Events<'_>) -> Result<Opened, SessionError> {
         match Repository::locate(path, self.cluster.s3_service()).map_err(SessionError::NotRestorable)? {
             Some((repository, backup)) => self.fetch(&repository, backup, events).await,
-            None => backup::open_path(path).await.map_err(SessionError::NotRestorable),
+            None => backup::open_path(path, &self.state.scratch_dir()?).await.map_err(SessionError::NotRestorable),
         }
     }
 
@@ -98,12 +134,21 @@ impl Session {
             Some(_) => Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?,
             None => Identities::default(),
         };
+        self.fetch_with(from, (backup, &identities), events).await
+    }
+
+    async fn fetch_with(
+        &self,
+        from: &Repository,
+        (backup, identities): (StoredBackup, &Identities),
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
         let total = Some(backup.manifest.size());
         let progress = |done| {
             let what = "reading the backup".to_owned();
             events(Event::transfer((StepId(0), None), what, (done, total), None));
         };
-        from.open(backup, &identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
+        from.open(backup, identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
     }
 
     /// Returns the place of a backup, which need not be the spec's.
@@ -122,8 +167,7 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Ran, SessionError> {
         let Some(restore) = &live.restore else { return self.execute(plan, live, stop, events).await };
-        // A snapshot file belongs to the user: it gets no marker file, and is never pruned.
-        let backup = Some(&restore.opened.kept).filter(|_| !restore.opened.is_snapshot_file());
+        let backup = restore.opened.stored();
         let holder = self.lock.as_ref().map(|lock| lock.holder.line()).unwrap_or_default();
         if let Some(Err(error)) = backup.map(|backup| self.repository_of(backup)?.begin_restore(backup, &holder)) {
             // Not fatal: a user who cannot write to the directory cannot prune it either.
@@ -230,7 +274,10 @@ impl Session {
             cluster_id: None,
             // Without a recorded version, the test restore shows whether the declared version can read the data.
             version: manifest.cluster_version.clone().unwrap_or_else(|| self.cluster.version.clone()),
-            snapshot_file: Some(SnapshotFile { minor: manifest.cluster_version.as_ref().map(Version::minor) }),
+            snapshot_file: Some(SnapshotFile {
+                minor: manifest.cluster_version.as_ref().map(Version::minor),
+                is_database: opened.is_database(),
+            }),
             ..source
         }
     }

@@ -16,7 +16,7 @@ use crate::plan::model::{Action, StepId};
 use crate::session::prelude::*;
 use crate::session::records;
 use crate::state::Run;
-use crate::units::Advised;
+use crate::units::{Advised, Timestamp};
 
 /// A finished run.
 pub struct Ran {
@@ -80,6 +80,9 @@ impl Session {
         hosts_settled: &Notify,
         run: impl Future<Output = Result<Ending, ExecuteError>>,
     ) -> Result<Ending, ExecuteError> {
+        if plan.kind.is_only_a_client() {
+            return run.await;
+        }
         let mut run = std::pin::pin!(run);
         let mut observation = std::pin::pin!(async {
             hosts_settled.notified().await;
@@ -122,7 +125,12 @@ impl Session {
             if plan.kind.recovers() && host.is_none() {
                 continue;
             }
-            let mut member = self.member_world(live, &declared.name)?;
+            let mut member = match self.member_world(live, &declared.name) {
+                Err(_) if plan.kind.is_only_a_client() && plan.backup_member().as_ref() != Some(&declared.name) => {
+                    continue;
+                }
+                member => member?,
+            };
             // The paths of a new member may be derived from the others.
             if let Some(create) = plan.creation_of(&declared.name).filter(|create| create.spec.joins) {
                 member.site = create.spec.site().map_err(ExecuteError::from)?;
@@ -135,6 +143,10 @@ impl Session {
                 members.insert(absent.name.clone(), self.member_world(live, &absent.name)?);
             }
         }
+        let source = live
+            .key_writes
+            .as_ref()
+            .and_then(|it| Some((it.source.clone()?, "keys are being restored from it".to_owned())));
         let by_version =
             |release: &Release| ((release.version.clone(), release.platform.arch.clone()), release.dir.clone());
         Ok(World {
@@ -144,10 +156,14 @@ impl Session {
             release_dirs: live.releases.iter().map(by_version).collect(),
             scratch_dir: self.state.scratch_dir()?,
             authority: None,
+            key_writes: live.key_writes.clone(),
             restore: live.restore.clone(),
             // A run that takes no backup must work while their store is down.
             needed_backups: match plan.backup_member() {
-                Some(_) => records::needed_backups(&self.state, &self.cluster)?,
+                Some(_) => records::needed_backups(&self.state, &self.cluster, Some(Timestamp::now()))?
+                    .into_iter()
+                    .chain(source)
+                    .collect(),
                 None => BTreeMap::new(),
             },
             locks: live.locks.held.clone(),
@@ -179,7 +195,7 @@ impl Session {
     }
 }
 
-fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
+pub(super) fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
     live.observation.clients.get(name).cloned().ok_or_else(|| {
         let view = live.observation.inventory.member(name);
         let seen = view.and_then(|view| view.etcd.why()).unwrap_or("not observed").to_owned();

@@ -306,6 +306,7 @@ impl Sim {
         let backups = SimBackups::new(&bridge);
         let environment = Environment {
             certificates: None,
+            key_writes: None,
             cluster: &cluster,
             knowledge: &KNOWLEDGE,
             members,

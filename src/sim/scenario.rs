@@ -307,6 +307,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         },
         shared_state: None,
         backup: BackupPolicy {
+            retention: Default::default(),
             dir: "/srv/backups".into(),
             s3: None,
             encrypt_to: Vec::new(),

@@ -41,5 +41,6 @@ pub use rule::{Rule, RuleKind, as_advice};
 pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, AgeError, Bytes, Span, SpanError};
+pub(crate) use timestamp::Timestamp;
 pub use timestamp::whole_second;
 pub use version::{Minor, Version, VersionError};

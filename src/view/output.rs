@@ -143,6 +143,17 @@ pub(crate) enum Output<'a> {
         backups: &'a [KeptBackup],
         /// Directories that are not valid backups, each with the reason.
         broken: Vec<String>,
+        /// What the change logs can restore, oldest first. There is a gap between any two ranges of a cluster.
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        ranges: &'a [crate::session::change_log::LogRange],
+    },
+    /// The revisions that changed some keys, oldest first: `backup log`.
+    BackupLog { count: usize, revisions: &'a [crate::backup::log::Found] },
+    /// One line of `backup -every` or `backup -follow`.
+    BackupEvent {
+        at: crate::units::Timestamp,
+        cluster: &'a ClusterName,
+        event: &'a crate::session::follow::ServiceEvent,
     },
     /// The result of verifying backups: `backup verify`.
     BackupVerify { count: usize, bad: usize, backups: &'a [Verified] },

@@ -496,8 +496,22 @@ fn backups_are_listed_verified_and_pruned() {
     assert_snapshot!(backup_list_text(&backups, &broken, Style::plain(100)));
     let problem = Some("snapshot.db: damaged".to_owned());
     let verified = [
-        Verified { id: "aa".to_owned(), size: Bytes::mebi(41), problem: None, decrypted: None },
-        Verified { id: "bb".to_owned(), size: Bytes::mebi(41), problem, decrypted: None },
+        Verified {
+            id: "aa".to_owned(),
+            size: Bytes::mebi(41),
+            problem: None,
+            decrypted: None,
+            log: None,
+            is_database: false,
+        },
+        Verified {
+            id: "bb".to_owned(),
+            size: Bytes::mebi(41),
+            problem,
+            decrypted: None,
+            log: None,
+            is_database: false,
+        },
     ];
     assert_snapshot!(verified_text(&verified, Style::plain(100)));
     assert_snapshot!(verified_text(&verified[..1], Style::plain(100)));

@@ -3,7 +3,9 @@
 //! It takes a check function, a schedule and a listen address, and produces metrics, a status page and notifications.
 //! Checks never overlap, and only the latest is kept, so memory use does not grow. Pure functions decide when to check
 //! and what to send ([`schedule`], [`change`]). This module knows nothing about hosts and changes nothing.
+//! The backup service shares its HTTP server.
 
+pub(crate) mod backups;
 mod compat;
 pub(crate) mod fleet;
 mod schedule;
@@ -113,9 +115,14 @@ pub async fn run(
 }
 
 async fn start_server(options: Options, published: &Arc<Published>) -> Result<Option<JoinHandle<()>>, WatchError> {
-    let Some(address) = options.listen else { return Ok(None) };
+    let published = published.clone();
+    serve_at(options.listen, Arc::new(move |path| serve::drift_page(path, &published, options.every))).await
+}
+
+async fn serve_at(address: Option<SocketAddr>, pages: serve::Pages) -> Result<Option<JoinHandle<()>>, WatchError> {
+    let Some(address) = address else { return Ok(None) };
     let listener = listen(address).await.map_err(|reason| WatchError::Listen { address, reason })?;
-    Ok(Some(tokio::spawn(serve::serve(listener, published.clone(), options.every))))
+    Ok(Some(tokio::spawn(serve::serve(listener, pages))))
 }
 
 async fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {

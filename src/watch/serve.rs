@@ -35,7 +35,13 @@ const MAX_HEADER_BYTES: usize = 16 * 1024;
 /// The delay after `accept` fails, such as with too many open files.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(200);
 
-pub(super) async fn serve(listener: TcpListener, published: Arc<Published>, every: Span) {
+/// Returns the response for a path.
+pub(super) type Pages = Arc<dyn Fn(&str) -> Response<Full<Bytes>> + Send + Sync>;
+
+pub(super) const PLAIN: &str = "text/plain; charset=utf-8";
+pub(super) const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+pub(super) async fn serve(listener: TcpListener, pages: Pages) {
     // Aborted together with this task.
     let mut connections = JoinSet::new();
     let mut oldest_first: VecDeque<AbortHandle> = VecDeque::with_capacity(MAX_CONNECTIONS);
@@ -54,10 +60,13 @@ pub(super) async fn serve(listener: TcpListener, published: Arc<Published>, ever
         {
             oldest.abort();
         }
-        let published = published.clone();
+        let pages = pages.clone();
         oldest_first.push_back(connections.spawn(async move {
             let answer = service_fn(|request: Request<Incoming>| {
-                let answer = answer(request.method(), request.uri().path(), &published, every);
+                let answer = match *request.method() {
+                    Method::GET | Method::HEAD => pages(request.uri().path()),
+                    _ => text(StatusCode::METHOD_NOT_ALLOWED, PLAIN, "only GET and HEAD are allowed\n".to_owned()),
+                };
                 std::future::ready(Ok::<_, Infallible>(answer))
             });
             let connection = http1::Builder::new()
@@ -73,14 +82,7 @@ pub(super) async fn serve(listener: TcpListener, published: Arc<Published>, ever
     }
 }
 
-fn answer(method: &Method, path: &str, published: &Published, every: Span) -> Response<Full<Bytes>> {
-    if method != Method::GET && method != Method::HEAD {
-        return text(
-            StatusCode::METHOD_NOT_ALLOWED,
-            "text/plain; charset=utf-8",
-            "only GET and HEAD are allowed\n".to_owned(),
-        );
-    }
+pub(super) fn drift_page(path: &str, published: &Published, every: Span) -> Response<Full<Bytes>> {
     match path {
         "/metrics" => {
             let metrics = match published.last() {
@@ -88,7 +90,7 @@ fn answer(method: &Method, path: &str, published: &Published, every: Span) -> Re
                 Some((Latest::One(last), _)) => watch_metrics(Some(&last)),
                 Some((Latest::Fleet(sweep), _)) => sweep_service_metrics(&sweep),
             };
-            text(StatusCode::OK, "text/plain; version=0.0.4; charset=utf-8", metrics)
+            text(StatusCode::OK, METRICS, metrics)
         }
         "/healthz" => health(published, every),
         "/" => {
@@ -99,7 +101,7 @@ fn answer(method: &Method, path: &str, published: &Published, every: Span) -> Re
             };
             text(StatusCode::OK, "text/html; charset=utf-8", page)
         }
-        _ => text(StatusCode::NOT_FOUND, "text/plain; charset=utf-8", "/ /metrics /healthz\n".to_owned()),
+        _ => text(StatusCode::NOT_FOUND, PLAIN, "/ /metrics /healthz\n".to_owned()),
     }
 }
 
@@ -118,10 +120,10 @@ fn health(published: &Published, every: Span) -> Response<Full<Bytes>> {
         }
         Some(_) => (StatusCode::OK, "ok\n".to_owned()),
     };
-    text(status, "text/plain; charset=utf-8", body)
+    text(status, PLAIN, body)
 }
 
-fn text(status: StatusCode, kind: &'static str, body: String) -> Response<Full<Bytes>> {
+pub(super) fn text(status: StatusCode, kind: &'static str, body: String) -> Response<Full<Bytes>> {
     let mut response = Response::new(Full::new(Bytes::from(body)));
     *response.status_mut() = status;
     let headers = response.headers_mut();

@@ -251,3 +251,17 @@ lab_at_version() {
     assert_eq "$version" "$1 ${1%.*}.0" "versions at $url"
   done
 }
+
+# assert_pages_show FILE PAGE...: checks that FILE has each line of the `text` blocks in these how-to pages, apart from
+# numbers, times, IDs, member names and paths.
+assert_pages_show() {
+  local page
+  for page in "${@:2}"; do
+    awk '/^```/ { ours = $0 == "```text"; next } ours && NF' "$REPO/docs/how-to/$page.md" | without_particulars >"$WORK/shown"
+    [[ $(wc -l <"$WORK/shown") -gt 5 ]] || fail "too little output was found in $page.md"
+    assert_eq "$(without_particulars <"$1" | comm -13 - "$WORK/shown")" "" "lines of $page.md that were not printed"
+  done
+}
+without_particulars() {
+  sed -E 's|/[^ ]*/members/|DIR/|g; s/\b[0-9][0-9a-fTZr.,:-]*( ?(ms|s|B|KB|MB|GB)\b)?/N/g; s/\bm[0-9]\b/M/g; s/[ -]+/ /g; s/^ //' | sort -u
+}

@@ -13,6 +13,7 @@ use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::{Driver, READS};
 use crate::cli::fleet::report::{self, Report};
 use crate::cli::prelude::*;
+use crate::cli::service::{log_style, parse_interval, parse_listen_address};
 use crate::cli::signals::Signals;
 use crate::drift::Drift;
 use crate::drift::latest::CHECK_TIMEOUT;
@@ -21,14 +22,13 @@ use crate::execute::StopSignal;
 use crate::session::fleet::{Fleet, pool};
 use crate::session::{CommandRule, Session};
 use crate::spec::cluster_names;
-use crate::units::{ClusterName, Hinted, Span, SpanError};
+use crate::units::{ClusterName, Hinted, Span};
 use crate::view::fleet::{FleetCommand, FleetProgress, Outcome, Row, fleet_json, fleet_markdown, shard_gap};
 use crate::view::health::drift::{sweep_junit, sweep_log_text};
 use crate::view::health::metrics::{sweep_metrics, sweep_service_metrics};
 use crate::view::{
-    Looked, Output, ProgressFormat, Style, Terminal, TerminalKind, check_log_text, drift_json, drift_junit,
-    drift_junit_failed, drift_markdown, drift_metrics, drift_text, error_json, json_line, ruled_error_text,
-    watch_metrics,
+    Looked, Output, ProgressFormat, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown,
+    drift_metrics, drift_text, error_json, json_line, ruled_error_text, watch_metrics,
 };
 use crate::watch::{self, CheckResult, Last, Trouble};
 
@@ -74,23 +74,6 @@ struct SweepOptions {
     /// With -collect, treat older results as missing. Defaults to 1h.
     #[arg(long, value_name = "DURATION", requires = "collect")]
     max_age: Option<Span>,
-}
-
-/// Parses the interval between drift checks. The minimum keeps the checks from overloading a host.
-fn parse_interval(text: &str) -> Result<Span, String> {
-    const MIN_INTERVAL: Span = Span::from_secs(1);
-    let interval: Span = text.parse().map_err(|error: SpanError| error.to_string())?;
-    if interval < MIN_INTERVAL { Err(format!("must be at least {MIN_INTERVAL}")) } else { Ok(interval) }
-}
-
-fn parse_listen_address(text: &str) -> Result<SocketAddr, String> {
-    // As in Prometheus exporters, a bare port means all addresses. The IPv6 wildcard also accepts IPv4.
-    let address = match text.strip_prefix("localhost:") {
-        Some(port) => format!("127.0.0.1:{port}"),
-        None if text.starts_with(':') => format!("[::]{text}"),
-        None => text.to_owned(),
-    };
-    address.parse().map_err(|_| "expected an address and a port, such as 127.0.0.1:9799 or :9799".to_owned())
 }
 
 impl Command for DriftArgs {
@@ -223,13 +206,6 @@ fn publish(args: &DriftArgs, problems: &[Trouble], screen: &Screen, metrics: imp
     }
     if let Some(Err(failure)) = args.prometheus.as_ref().map(|path| write(path, &metrics())) {
         failure.show(screen);
-    }
-}
-
-fn log_style(terminal: &Terminal) -> Style {
-    match terminal.kind {
-        TerminalKind::Live => terminal.style,
-        TerminalKind::Lines => terminal.style.unwrapped(),
     }
 }
 

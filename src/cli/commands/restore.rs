@@ -1,38 +1,72 @@
-//! `quorate restore`: restores the whole cluster from a backup, after approval.
+//! `quorate restore`: restores the whole cluster or some keys, from a backup or a moment in time, after approval.
 
 use std::path::PathBuf;
 
+use crate::backup::log::Target;
 use crate::cli::approve::{self, Request};
 use crate::cli::frontend::TerminalFrontend;
+use crate::cli::keys::KeyOptions;
 use crate::cli::prelude::*;
 use crate::plan::restore::Begin;
+use crate::session::Source;
+use crate::session::restore_keys::KeyRequest;
+use crate::units::{Age, Revision, Timestamp};
 
 /// Far below etcd's 63 bits, and exact in every JSON reader.
 const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
 
-/// Restore the cluster from a backup, discarding all later writes.
+/// Restore the cluster from a backup or to a moment, discarding all later writes, or restore only some keys.
 #[derive(Debug, Args)]
+#[command(group(clap::ArgGroup::new("source").required(true)))]
 pub(in crate::cli) struct RestoreArgs {
-    /// A backup ID, a backup directory or s3:// URL, or a file from `etcdctl snapshot save`.
-    #[arg(value_name = "BACKUP")]
-    backup: String,
+    /// A backup ID, a backup directory or s3:// URL, a file from `etcdctl snapshot save`, or a member/snap/db.
+    #[arg(value_name = "BACKUP", group = "source")]
+    backup: Option<String>,
+    /// Restore this revision from the change log. Keys are read from the cluster's own history, if it still has it.
+    #[arg(long, value_name = "N", group = "source", value_parser = clap::value_parser!(u64).range(1..=i64::MAX as u64))]
+    to_revision: Option<u64>,
+    /// Restore this moment from the change log: a time in RFC 3339, a duration such as 10m for that long ago, or latest.
+    #[arg(long, value_name = "TIME", group = "source", value_parser = parse_time)]
+    to_time: Option<Target>,
+    #[command(flatten)]
+    keys: KeyOptions,
+    /// With -prefix or -key, also reset the keys that have changed. A backup saves their values first.
+    #[arg(long, requires = "keys")]
+    overwrite: bool,
     /// A file with an age identity that decrypts the backup. Can be repeated.
     #[arg(long, value_name = "FILE")]
     identity: Vec<PathBuf>,
     /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Recommended for Kubernetes.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP), conflicts_with = "keys")]
     bump_revision: Option<u64>,
     /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
-    #[arg(long, alias = "anew")]
+    #[arg(long, alias = "anew", conflicts_with = "keys")]
     from_scratch: bool,
     #[command(flatten)]
     run: RunOptions,
+}
+
+fn parse_time(text: &str) -> Result<Target, String> {
+    let ago = || text.parse::<Age>().ok().map(|age| Timestamp::now().minus(age.duration()));
+    match Timestamp::parse(text).or_else(ago) {
+        Some(time) => Ok(Target::Time(time)),
+        None if text == "latest" => Ok(Target::Latest),
+        None => {
+            Err("expected a time with its zone, such as 2026-01-31T10:15:00Z, a duration such as 10m, or latest"
+                .to_owned())
+        }
+    }
 }
 
 impl Command for RestoreArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate restore 20260131T101500Z-1f0a", "Restore a backup by its ID from `backup list`."),
         example("quorate restore /mnt/usb/20260131T101500Z-1f0a", "Restore a backup from a directory."),
+        example("quorate restore -to-time=latest", "Restore all that the change log has recorded."),
+        example(
+            "quorate restore -prefix=/app/ -to-time=10m",
+            "Create the keys that are missing since ten minutes ago.",
+        ),
         example(
             "quorate restore -bump-revision=1000000000 etcd.db",
             "Restore a snapshot file of a Kubernetes cluster.",
@@ -51,15 +85,24 @@ impl Command for RestoreArgs {
 
 fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
-    // A pipe cannot be read again, and anything but a file could be a key that was passed by mistake.
     let identity_files: Vec<_> = args.identity.iter().map(|path| specs::expand_home(path)).collect();
-    let repeated = identity_files.iter().filter(|path| path.is_file());
-    let identities: Vec<String> = repeated.map(|path| format!("-identity={}", path.display())).collect();
-    let from_scratch = args.from_scratch.then(|| "-from-scratch".to_owned());
-    let options = from_scratch.into_iter().chain(bump).chain(identities.clone()).chain([args.backup.clone()]);
+    let (identities, filter) = (again::identity_options(&identity_files), args.keys.filter());
+    let (source, argument) =
+        match args.to_revision.map(|revision| Target::Revision(Revision(revision))).or(args.to_time) {
+            Some(target @ Target::Revision(revision)) => (Source::Log(target), format!("-to-revision={revision}")),
+            Some(target @ Target::Time(time)) => (Source::Log(target), format!("-to-time={time}")),
+            Some(target @ Target::Latest) => (Source::Log(target), "-to-time=latest".to_owned()),
+            None => (Source::Backup(args.backup.clone().unwrap_or_default()), args.backup.clone().unwrap_or_default()),
+        };
+    let switches = [(args.from_scratch, "-from-scratch"), (args.overwrite, "-overwrite")];
+    let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());
+    let options = switches.chain(bump).chain(filter.options()).chain(identities.clone()).chain([argument]);
     // A restore plan depends on a test restore of the backup, so it cannot be saved.
     let request = Request::new("restore", options, &args.run);
-    approve::can_ask(context, &request)?;
+    // The plan for some keys is worth seeing without a terminal, too.
+    if filter.is_empty() {
+        approve::can_ask(context, &request)?;
+    }
     runtime()?.block_on(async {
         let mut session = session::open_locked(context, "restore")?;
         session.identity_files = identity_files;
@@ -67,7 +110,12 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         // The test restore reports its own progress, so there is no notice about waiting.
         let reporter = context.screen.reporter(None);
         let events = |event| reporter.event(&event);
-        let planned = session.plan_restore_with_bump(&args.backup, begin, args.bump_revision, &events).await;
+        let planned = match filter.is_empty() {
+            true => session.plan_restore_with_bump(&source, begin, args.bump_revision, &events).await,
+            false => {
+                session.plan_key_restore(&KeyRequest { source, filter, overwrites: args.overwrite }, &events).await
+            }
+        };
         reporter.close();
         let planned = planned.map_err(|error| session_failure(error, &session))?;
         let terminal = TerminalFrontend::new(context, &session, Some(&request)).with_resume_options(&identities);

@@ -173,6 +173,7 @@ impl<'a> Performer<'a> {
             Effect::RepairBinary => super::repair::repair_binary(self, step, observer).await,
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
+            Effect::RestoreKeys => super::restore_keys::write(self, step).await,
             Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
             Effect::EnableDowngrade => downgrade::enable(self, step).await,
             Effect::CancelDowngrade => downgrade::cancel(self, step).await,

@@ -48,6 +48,7 @@ pub async fn execute(
         clock: &SystemClock,
         observer: world,
         backups: world,
+        key_writes: world.key_writes.as_deref(),
         certificates: if world.authority.is_some() { Some(world) } else { None },
     };
     let started = Entry::RunStarted {

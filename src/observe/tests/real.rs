@@ -225,6 +225,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         },
         shared_state: None,
         backup: BackupPolicy {
+            retention: Default::default(),
             dir: PathBuf::from("/nowhere"),
             s3: None,
             encrypt_to: Vec::new(),

@@ -127,6 +127,8 @@ pub enum Action {
     Certificates(super::CertificateAction),
     /// One step of adding or removing a member.
     Membership(super::MembershipAction),
+    /// Write keys as they once were, each only if it is still as the plan saw it.
+    RestoreKeys(Box<super::KeyRestore>),
 }
 
 impl Action {
@@ -148,6 +150,7 @@ impl Action {
             | Self::CompareData { .. }
             | Self::FirstWrite(_)
             | Self::DeleteV2Keys { .. }
+            | Self::RestoreKeys(_)
             | Self::TakeRaftSnapshots(_)
             | Self::EnableDowngrade(_)
             | Self::CancelDowngrade(_)

@@ -45,6 +45,9 @@ pub struct RestoreSource {
 pub struct SnapshotFile {
     /// The version of the data, if the cluster had decided one.
     pub minor: Option<Minor>,
+    /// It is a member's `member/snap/db`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_database: bool,
 }
 
 /// How the backup's content was determined.
@@ -90,8 +93,8 @@ impl RestoreSource {
     pub(crate) fn written_by(&self) -> String {
         match &self.snapshot_file {
             None => self.version.to_string(),
-            Some(SnapshotFile { minor: Some(minor) }) => minor.to_string(),
-            Some(SnapshotFile { minor: None }) => "an unknown version".to_owned(),
+            Some(SnapshotFile { minor: Some(minor), .. }) => minor.to_string(),
+            Some(SnapshotFile { minor: None, .. }) => "an unknown version".to_owned(),
         }
     }
 

@@ -4,6 +4,7 @@
 //! The submodules decide each member's data location and binary, read what an earlier attempt left and build the marker
 //! file, decide on a revision bump, and turn all of that into steps.
 
+pub(crate) mod keys;
 mod members;
 mod resume;
 mod revisions;
@@ -37,6 +38,9 @@ pub struct RestoreInput<'a> {
     /// Returns whether the controller has the packed data directories that the given run assembled from a v2 backup.
     pub packed: &'a dyn Fn(&str) -> bool,
 }
+
+pub(crate) const DATABASE_WARNING: &str = "this is a member's database, not a snapshot. It has no checksum, and may lack \
+                                           the last writes, which only the member's WAL has";
 
 /// What to do with a restore or rollback that an earlier run started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -205,6 +209,9 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
         }
     };
     findings.rule(PlanRule::RestoreLosesWrites).warn(lost);
+    if backup.snapshot_file.as_ref().is_some_and(|file| file.is_database) {
+        findings.rule(PlanRule::RestoreLosesWrites).warn(DATABASE_WARNING);
+    }
     revisions::warn(from, now, resumed, findings);
     let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
     if backup.v2.is_none() && v2_keys > 0 {

@@ -651,6 +651,18 @@ plan_rules! {
         "A recovery keeps only the writes that the survivor knows to be committed.",
         "The other members may have acknowledged more, and etcd discards the survivor's unconfirmed entries.",
         "If a majority of the members can be started with their data, do that instead.";
+    LogIsNewer: "log-is-newer",
+        "A recovery should not lose writes that the change log has.",
+        "The follower may have recorded writes that never reached the survivor.",
+        "Run `quorate restore -to-time=latest` instead, or restore those keys afterwards with -prefix.";
+    KeysRestorable: "keys-restorable",
+        "A restore of keys needs etcd 3.4 or later, and a source that has at least one of the keys.",
+        "Otherwise a mistyped prefix would look like a success.",
+        "Check the prefix, and find the moment before the deletion with `quorate backup log`.";
+    KeysSkipped: "keys-skipped",
+        "A restore of keys leaves out those that have changed since, and those whose lease is gone.",
+        "A newer value may be the right one. A key without its lease would never expire.",
+        "Add -overwrite to reset changed keys. A lease's owner has to create its keys again.";
     SurvivorFound: "survivor-found",
         "A cluster is recovered from a declared voter whose data has been shown to start, with an additional option.",
         "All other members copy their data from it.",

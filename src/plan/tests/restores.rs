@@ -474,7 +474,7 @@ fn kubernetes_snapshot(taken_on: &str, bump_revision: Option<u64>) -> RestoreSou
     RestoreSource {
         id: "snapshot-0123456789abcdef".to_owned(),
         path: "/var/backups/my etcd.db".into(),
-        snapshot_file: Some(SnapshotFile { minor: Some(source.version.minor()) }),
+        snapshot_file: Some(SnapshotFile { is_database: false, minor: Some(source.version.minor()) }),
         v3: source.v3.clone().map(|v3| SavedV3 { kubernetes: true, ..v3 }),
         bump_revision,
         ..source

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::super::model::{
-    Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, RollbackPoints, Rollout, S3Location,
-    SettingsPolicy, Toggle, ToolSettings, Users, V2Content, Verify,
+    Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, Retention, RollbackPoints, Rollout,
+    S3Location, SettingsPolicy, Toggle, ToolSettings, Users, V2Content, Verify,
 };
 use super::super::section::wrong_type;
 use super::{paths, store};
@@ -35,8 +35,22 @@ pub const ROLLOUT: Schema = Schema {
     blocks: &["slo"],
 };
 const SLO: Schema = Schema { attributes: &["max_stall"], blocks: &[] };
-pub const BACKUP: Schema =
-    Schema { attributes: &["to", "keep", "verify", "encrypt_to", "region", "endpoint"], blocks: &[] };
+pub const BACKUP: Schema = Schema {
+    attributes: &[
+        "to",
+        "keep",
+        "keep_hourly",
+        "keep_daily",
+        "keep_weekly",
+        "keep_log",
+        "log_interval",
+        "verify",
+        "encrypt_to",
+        "region",
+        "endpoint",
+    ],
+    blocks: &[],
+};
 pub const ROLLBACK_POINTS: Schema = Schema { attributes: &["enabled", "max_size"], blocks: &[] };
 /// The maximum probes per second per member: enough to detect a short stall without adding noticeable load.
 const MAX_PROBE_RATE: u64 = 20;
@@ -145,6 +159,7 @@ pub fn default_backup(tool: &ToolSettings) -> BackupPolicy {
         encrypt_to: Vec::new(),
         keep: DEFAULT_KEEP,
         verify: Verify::Restore,
+        retention: Retention::default(),
     }
 }
 
@@ -185,8 +200,25 @@ pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> 
         encrypt_to: store::recipients(&section, cx),
         keep: keep.unwrap_or(policy.keep),
         verify: verify.unwrap_or(policy.verify),
+        retention: retention(&section, cx),
         ..policy
     }
+}
+
+fn retention(section: &Section, cx: &mut Cx) -> Retention {
+    const INTERVALS: std::ops::RangeInclusive<Span> = Span::from_millis(100)..=Span::from_secs(3600);
+    let defaults = Retention::default();
+    let [hourly, daily, weekly] = ["keep_hourly", "keep_daily", "keep_weekly"].map(|name| {
+        section.whole_number(name, 0..=MAX_KEEP, cx).and_then(|count| u32::try_from(count.value).ok()).unwrap_or(0)
+    });
+    let interval = section.parsed::<Span>("log_interval", SpecRule::Value, "Invalid duration", cx);
+    if let Some(Placed { site, .. }) = interval.as_ref().filter(|it| !INTERVALS.contains(&it.value)) {
+        let detail = format!("log_interval must be between {} and {}.", INTERVALS.start(), INTERVALS.end());
+        cx.reports.error(SpecRule::Value, *site, "Invalid interval", detail);
+    }
+    let keep_log =
+        section.parsed("keep_log", SpecRule::Value, "Invalid duration", cx).map_or(defaults.keep_log, |it| it.value);
+    Retention { hourly, daily, weekly, log_interval: interval.map_or(defaults.log_interval, |it| it.value), keep_log }
 }
 
 /// Reads `to`. Returns false if it is set, but its value is invalid or unknown.

@@ -1,4 +1,4 @@
-//! Drift metrics in the Prometheus text format, for the node exporter's textfile collector or `/metrics`.
+//! Drift and backup metrics in the Prometheus text format, for the node exporter's textfile collector or `/metrics`.
 
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::{Checked, LastSweep, Shards};
 use crate::drift::{Drift, Outcome, Severity};
 use crate::units::escape::escape;
+use crate::units::{Bytes, ClusterName, Revision, Timestamp};
 
 /// The result of a drift check, for metrics.
 #[derive(Debug, Clone, Copy)]
@@ -35,7 +36,7 @@ pub(crate) fn sweep_metrics(checks: &[Checked], shards: Option<&Shards>) -> Stri
     let mut out = page.finish();
     if let Some(shards) = shards {
         let name = "quorate_drift_shard_up";
-        out.push_str(&gauge_head(name, "Whether a shard of the sweep has reported (1) or is missing (0)."));
+        out.push_str(&head(name, "Whether a shard of the sweep has reported (1) or is missing (0)."));
         for index in 0..shards.count {
             let is_up = !shards.missing.iter().any(|missing| missing.index == index);
             out.push_str(&format!("{name}{{shard=\"{index}\"}} {}\n", u8::from(is_up)));
@@ -64,6 +65,62 @@ pub fn watch_metrics(last: Option<&Last>) -> String {
     out + &counters(counts)
 }
 
+/// What the backup service reports of one cluster. The counters run from its start.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct BackupMetrics {
+    pub newest: Option<(Timestamp, Bytes)>,
+    pub backups: u64,
+    pub failures: u64,
+    /// The end of what its follower has stored.
+    pub log: Option<(Revision, Timestamp)>,
+    pub timelines: u64,
+    pub log_errors: u64,
+}
+
+pub(crate) fn backup_metrics<'a>(clusters: impl Iterator<Item = (&'a ClusterName, &'a BackupMetrics)>) -> String {
+    let mut page = Metrics::default();
+    for (cluster, it) in clusters {
+        page.cluster = label(cluster.as_str());
+        let seconds = |time: Timestamp| time.0 / 1000;
+        for (name, help, value) in [
+            (
+                "quorate_backup_last_success_seconds",
+                "Unix time of the newest backup, or 0.",
+                Some(it.newest.map_or(0, |(at, _)| seconds(at))),
+            ),
+            ("quorate_backup_size_bytes", "Size of the newest backup.", it.newest.map(|(_, size)| size.0)),
+            ("quorate_backup_successes_total", "Total number of backups taken.", Some(it.backups)),
+            ("quorate_backup_failures_total", "Total number of backups that failed.", Some(it.failures)),
+            (
+                "quorate_backup_log_revision",
+                "Last revision that is stored in the change log.",
+                it.log.map(|(last, _)| last.0),
+            ),
+            (
+                "quorate_backup_log_until_seconds",
+                "Unix time up to which the change log has every write.",
+                it.log.map(|(_, at)| seconds(at)),
+            ),
+            (
+                "quorate_backup_log_timelines_total",
+                "Total number of times that the change log began anew.",
+                Some(it.timelines),
+            ),
+            (
+                "quorate_backup_log_errors_total",
+                "Total number of errors while following the cluster.",
+                Some(it.log_errors),
+            ),
+        ] {
+            if let Some(value) = value {
+                page.head(name, help);
+                page.line(name, "", &value.to_string());
+            }
+        }
+    }
+    page.finish()
+}
+
 fn counters(counts: Counts) -> String {
     let mut out = String::new();
     for (name, help, value) in [
@@ -80,13 +137,13 @@ fn counters(counts: Counts) -> String {
             counts.failed_notices,
         ),
     ] {
-        out.push_str(&format!("# HELP {name} {help}\n# TYPE {name} counter\n{name} {value}\n"));
+        out.push_str(&format!("{}{name} {value}\n", head(name, help)));
     }
     out
 }
 
-fn gauge_head(name: &str, help: &str) -> String {
-    format!("# HELP {name} {help}\n# TYPE {name} gauge\n")
+fn head(name: &str, help: &str) -> String {
+    format!("# HELP {name} {help}\n# TYPE {name} {}\n", if name.ends_with("_total") { "counter" } else { "gauge" })
 }
 
 /// Collects the samples by metric, because the format requires those of one metric to be adjacent.
@@ -101,7 +158,7 @@ struct Metrics {
 impl Metrics {
     fn head(&mut self, name: &'static str, help: &str) {
         if !self.metrics.iter().any(|(known, _)| *known == name) {
-            self.metrics.push((name, gauge_head(name, help)));
+            self.metrics.push((name, head(name, help)));
         }
     }
 

@@ -154,6 +154,9 @@ fn write_changes(page: &mut Page, plan: &Plan) {
             write_attribute(page, 2, "~", "database", &format!("of {}: {}", action.member, database_size(action)));
         }
     }
+    for (marker, name, text) in plan.restored_keys().map(super::keys::changes).unwrap_or_default() {
+        write_attribute(page, 2, marker, name, &text);
+    }
     for (name, text) in certificates::changes(plan) {
         write_attribute(page, 2, "~", name, &text);
     }
@@ -301,7 +304,7 @@ fn marker(action: &Action) -> Option<&'static str> {
         Action::Compact { .. } => Some("-"),
         Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
         Action::Certificates(action) => certificates::writes(action).then_some("~"),
-        Action::CreateMember(_) => Some("+"),
+        Action::CreateMember(_) | Action::RestoreKeys(_) => Some("+"),
         Action::DeleteV2Keys { .. } => Some("-"),
         Action::Membership(action) => membership::marker(action),
         Action::Member(_)
@@ -387,6 +390,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         Action::EndReplacement { .. } => "remove the marker files".to_owned(),
         Action::Finish { minor, .. } => format!("check that the cluster version is {minor}"),
         Action::Membership(action) => membership::describe(action),
+        Action::RestoreKeys(restore) => super::keys::describe(restore),
     }
 }
 

@@ -4,6 +4,7 @@ mod certificates;
 pub(crate) mod choices;
 pub(crate) mod diff;
 pub(crate) mod graph;
+mod keys;
 pub(crate) mod markdown;
 mod membership;
 mod merge;

@@ -42,6 +42,9 @@ pub fn last_line(plan: &Plan) -> String {
             }
         };
     }
+    if plan.is_empty() && plan.kind.is_only_a_client() {
+        return "No changes. There is no key to write.".to_owned();
+    }
     if plan.is_empty() && plan.summary.to.minor() != plan.declared.version.minor() {
         let direction = if plan.summary.to < plan.declared.version { "up" } else { "down" };
         return format!(
@@ -114,6 +117,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     .collect();
     let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
     let what = if plan.kind.changes_members() { membership::totals(plan) } else { what };
+    let what = plan.restored_keys().map_or(what, |restore| super::keys::totals(&restore.diff));
     if plan.later.is_empty() {
         return format!("{what}. About {}.", span(plan.summary.estimate));
     }
@@ -143,6 +147,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
         (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
         (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
+        (Kind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
         (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
         (Kind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {

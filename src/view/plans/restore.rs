@@ -20,7 +20,10 @@ pub fn source_rows(plan: &Plan, backup: &RestoreSource) -> [(&'static str, Strin
         Some(_) => format!("snapshot file of etcd {}, modified {}", backup.written_by(), backup.taken_at),
         None => format!("taken {} from {}, which ran {}", backup.taken_at, backup.member, backup.version),
     };
+    let is_database = backup.snapshot_file.as_ref().is_some_and(|file| file.is_database);
     let verified = match backup.proof {
+        Proof::Trial if is_database => "by its structure and a test restore with the target version, just now",
+        Proof::Manifest if is_database => "by its structure; no test restore",
         Proof::Trial => "by its checksums and a test restore with the target version, just now",
         Proof::Manifest if backup.snapshot_file.is_some() => "by its checksum; no test restore",
         Proof::Manifest => "by its checksums and manifest; no test restore",

@@ -175,6 +175,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
             "all members: write and delete the key {FIRST_KEY} through the v3 API; no other key changes, no \
              member restarts"
         ),
+        Action::RestoreKeys(restore) => super::keys::describe(restore),
         Action::DeleteV2Keys { keys, others, .. } => {
             let others = others.iter().map(|other| format!(", {other}")).collect::<String>();
             format!("all {} v2 keys{others}, which the next minor version does not support", grouped(*keys))
@@ -319,6 +320,7 @@ pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
         | Action::CompareData { .. }
         | Action::FirstWrite(_)
         | Action::DeleteV2Keys { .. }
+        | Action::RestoreKeys(_)
         | Action::TakeRaftSnapshots(_)
         | Action::EnableDowngrade(_)
         | Action::CancelDowngrade(_)
@@ -364,6 +366,9 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
         Action::LayRestored(action) => staging_rows(action),
         Action::ReplaceData(replace) => vec![("does", joined(replaced(replace)))],
         Action::ReadyData { id, members } => vec![("does", joined(staged_copies(id.as_deref(), members)))],
+        Action::RestoreKeys(restore) => {
+            super::keys::changes(restore).into_iter().map(|(_, name, text)| (name, text)).collect()
+        }
         Action::DeleteV2Keys { through, .. } => vec![("through", through.to_string())],
         Action::FirstWrite(write) => vec![("clears", write.hazard.clone()), ("timeout", span(write.within))],
         Action::TakeRaftSnapshots(snapshots) => {

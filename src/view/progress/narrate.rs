@@ -322,6 +322,10 @@ fn done(detail: &Detail, doing: &str) -> String {
         Detail::FirstWrite { revision } => {
             format!("wrote and deleted {FIRST_KEY}; every member has revision {}", grouped(revision.0))
         }
+        Detail::KeysRestored { written, skipped: 0 } => format!("wrote {}", count(*written, "key", "keys")),
+        Detail::KeysRestored { written, skipped } => {
+            format!("wrote {}, and skipped {skipped}", count(*written, "key", "keys"))
+        }
         Detail::V2KeysDeleted { keys: 1 } => "deleted 1 v2 key; none remain".to_owned(),
         Detail::V2KeysDeleted { keys } => format!("deleted {} v2 keys; none remain", grouped(*keys)),
         Detail::RaftSnapshots { no_ops, reached } => {

@@ -343,6 +343,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Upgrade if summary.only_starts => "is started".to_owned(),
                 Kind::Upgrade | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
                 Kind::Backup => "is backed up".to_owned(),
+                Kind::RestoreKeys => "has the restored keys".to_owned(),
                 Kind::Rollback if !summary.not_back.is_empty() => {
                     format!("has all its members again, but is not back at {to} yet")
                 }

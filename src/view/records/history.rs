@@ -151,6 +151,7 @@ impl RunRecord {
                 format!("{} at {to}", kind_word(kind))
             }
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
+            (Some(Kind::RestoreKeys), _) => "restore of keys".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Membership), _) => format!("membership change at {to}"),
             (Some(Kind::Recover), _) => format!("recovery at {to}"),

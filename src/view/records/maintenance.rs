@@ -4,13 +4,15 @@ use serde::Serialize;
 use serde_json::Value;
 use time::OffsetDateTime;
 
+use crate::backup::log::LogCheck;
 use crate::session::BackupSummary;
+use crate::session::change_log::LogRange;
 use crate::state::{Holder, LockSeen};
 use crate::units::{Bytes, one_line};
 use crate::view::output::{LockState, Output};
 use crate::view::records::backups::write_backup;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, format_duration};
+use crate::view::terminal::words::{count, format_duration, grouped};
 
 const LABEL: usize = 9;
 
@@ -41,8 +43,11 @@ pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style)
 }
 
 pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
-    let broken: Vec<String> = observed(broken).collect();
-    Output::Backups { count: backups.len(), backups, broken }.to_value()
+    backups_and_ranges_json(backups, broken, &[])
+}
+
+pub(crate) fn backups_and_ranges_json(backups: &[KeptBackup], broken: &[String], ranges: &[LogRange]) -> Value {
+    Output::Backups { count: backups.len(), backups, broken: observed(broken).collect(), ranges }.to_value()
 }
 
 /// Returns each problem without its hint, which is meant for a backup that the user asked for.
@@ -61,6 +66,12 @@ pub struct Verified {
     /// For an encrypted backup, whether it was decrypted. Without an identity, only its ciphertext is verified.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decrypted: Option<bool>,
+    /// For a base of a change log, how far the log after it was verified.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub log: Option<LogCheck>,
+    /// It is a member's database, of which only the structure can be checked.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_database: bool,
 }
 
 pub fn verified_text(verified: &[Verified], style: Style) -> String {
@@ -69,6 +80,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
         let (tone, word, text) = match &one.problem {
             None => {
                 let checked = match one.decrypted {
+                    None if one.is_database => "all records can be read",
                     None => "all checksums match",
                     Some(true) => "decrypted, and all checksums match",
                     Some(false) => "the encrypted files are intact; pass -identity=FILE to also decrypt them",
@@ -78,6 +90,19 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
             Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
+        if one.is_database {
+            page.hanging(6, Tone::Warn, "Warning:", crate::plan::restore::DATABASE_WARNING);
+        }
+        if let Some(LogCheck { last_revision, checkpoints }) = one.log {
+            let checked = match checkpoints {
+                None => "its checksums match".to_owned(),
+                Some(0) => "it replays, but has no checkpoint to compare yet".to_owned(),
+                Some(number) => {
+                    format!("its replay has the cluster's HashKV at {}", count(number, "checkpoint", "checkpoints"))
+                }
+            };
+            page.text(6, Tone::Plain, &format!("change log to revision {}: {checked}", grouped(last_revision.0)));
+        }
     }
     let bad = verified.iter().filter(|one| one.problem.is_some()).count();
     let (tone, last) = match bad {

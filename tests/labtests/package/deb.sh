@@ -45,6 +45,14 @@ log "the drift timer"
 on_host h4 'systemctl enable --now quorate-drift@prod.timer && systemctl start quorate-drift@prod.service'
 assert_contains "$(on_host h4 cat $home/metrics/prod.prom)" 'cluster="adopted"'
 
+log "the backup service"
+count_backups() { on_host h4 "ls $home/prod/.quorate/backups | wc -l"; }
+has_more_backups() { (($(count_backups) > $1)); }
+backups=$(count_backups)
+on_host h4 'echo QUORATE_BACKUP_OPTIONS=-every=2s >/etc/default/quorate-prod && systemctl enable --now quorate-backup@prod.service'
+wait_for 120 "the service takes a backup" has_more_backups "$backups"
+
 log "removal keeps the state"
 on_host h4 "dpkg -r quorate && test ! -e /usr/bin/quorate && test -d $home/prod/.quorate"
 assert_eq "$(on_host h4 'systemctl is-active quorate-drift@prod.timer || true')" inactive "the timer"
+assert_eq "$(on_host h4 'systemctl is-active quorate-backup@prod.service || true')" inactive "the backup service"

@@ -87,8 +87,4 @@ run_expect 1 quorate doctor -backup=nonsense
 assert_contains "$ERR" nonsense
 
 log "the page"
-# Numbers, sizes and paths differ between runs.
-general() { sed -E 's|/[^ ]*/members/|DIR/|g; s/\b[0-9][0-9a-f.,]*( ?(ms|s|B|KB|MB|GB)\b)?/N/g; s/\bm[0-9]\b/M/g; s/[ -]+/ /g; s/^ //'; }
-awk '/^```/ { ours = $0 == "```text"; next } ours && NF' "$REPO/docs/how-to/troubleshoot.md" | general | sort -u >"$WORK/shown"
-[[ $(wc -l <"$WORK/shown") -gt 15 ]] || fail "too little output was found in the page"
-assert_eq "$(general <"$WORK/printed" | sort -u | comm -13 - "$WORK/shown")" "" "lines of the page that were not printed"
+assert_pages_show "$WORK/printed" troubleshoot

@@ -292,6 +292,22 @@ pub fn warn_of_loss(
     }
 }
 
+/// A stopped member's revision is not known until it has replayed its WAL.
+pub fn compare_with_log(chosen: &Survivor<'_>, request: &Request, findings: &mut Findings) {
+    let Some((_, last, until)) = request.log_end.filter(|(cluster_id, ..)| *cluster_id == chosen.cluster_id) else {
+        return;
+    };
+    let (name, restore) = (chosen.name(), "`quorate restore -to-time=latest`");
+    let text = match chosen.member.etcd().and_then(|etcd| etcd.revision) {
+        Some(revision) if revision >= last => return,
+        Some(revision) => format!("is newer than {name}, which is at revision {revision}. {restore} loses less"),
+        None => format!(
+            "may be newer than {name}, which does not respond. If {name} was down before then, {restore} loses less"
+        ),
+    };
+    findings.rule(PlanRule::LogIsNewer).warn(format!("the change log reaches revision {last} at {until}, and {text}"));
+}
+
 /// Warns of a declared member that is not added back, because its host cannot be reached.
 pub fn warn_left_out(member: &Member, findings: &mut Findings) {
     let text = format!(

@@ -74,6 +74,7 @@ pub fn choose<'a>(
     candidates.usable.retain(|other| other.cluster_id == chosen.cluster_id);
     candidates.rejected.retain(|other| other.cluster_id == chosen.cluster_id);
     checks::warn_of_loss(&chosen, (&candidates.usable, &candidates.rejected), &voters, findings);
+    checks::compare_with_log(&chosen, request, findings);
     Some(Choice::Survivor(chosen))
 }
 

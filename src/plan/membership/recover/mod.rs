@@ -21,6 +21,7 @@ use crate::plan::needs::{Gathered, Need, NoPlan, Outcome};
 use crate::plan::path::releases;
 use crate::plan::prelude::*;
 use crate::plan::{basis, data_swap};
+use crate::units::{ClusterId, Revision, Timestamp};
 
 use choice::Choice;
 pub(crate) use proof::{Proof, Verdict};
@@ -43,6 +44,8 @@ pub(crate) struct Request {
     pub retired: BTreeMap<MemberName, String>,
     /// This command has moved data back. If that fails its proof, only the user may fall back to older data.
     pub has_moved_back: bool,
+    /// The cluster, the revision and the time at which the change log ends.
+    pub log_end: Option<(ClusterId, Revision, Timestamp)>,
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.

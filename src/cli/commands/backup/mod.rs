@@ -1,25 +1,31 @@
-//! `quorate backup`: takes and verifies a backup, or lists, verifies and prunes stored ones.
+//! `quorate backup`: takes and verifies a backup, or lists and prunes stored ones.
 
-use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+mod log;
+mod service;
+mod take;
+mod verify;
 
-use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
+use log::LogArgs;
+use service::ServiceOptions;
+use take::take;
+use verify::VerifyArgs;
+
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::{Driver, RUNS};
 use crate::cli::fleet::report::{self, Report};
 use crate::cli::prelude::*;
-use crate::cli::records::{self, backup_summary};
+use crate::cli::records::backup_summary;
 use crate::cli::signals::Signals;
-use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::Ending;
+use crate::session::change_log;
 use crate::session::fleet::pool;
 use crate::session::fleet::waves::Skip;
-use crate::session::{BrokenBackup, CommandRule, Events, Session, SessionError};
-use crate::units::Bytes;
 use crate::view::fleet::{FleetCommand, Outcome, Row, cluster_heading};
+use crate::view::records::change_log::ranges_text;
+use crate::view::records::maintenance::backups_and_ranges_json;
 use crate::view::{
-    BackupSummary, KeptBackup, PruneReport, Verified, backup_json, backup_list_json, backup_list_text, backups_text,
-    json_line, prune_json, prune_text, unexpected_text, verified_json, verified_text,
+    KeptBackup, PruneReport, backup_json, backup_list_text, backups_text, json_line, prune_json, prune_text,
+    unexpected_text,
 };
 
 /// Take and verify a backup, or manage existing backups.
@@ -28,6 +34,8 @@ use crate::view::{
 pub(in crate::cli) struct BackupArgs {
     #[command(subcommand)]
     subcommand: Option<BackupCommand>,
+    #[command(flatten)]
+    service: ServiceOptions,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -39,6 +47,7 @@ pub(in crate::cli) struct BackupArgs {
 subcommands! {
     enum BackupCommand {
         List(ListArgs),
+        Log(LogArgs),
         Verify(VerifyArgs),
         Prune(PruneArgs),
     }
@@ -47,6 +56,8 @@ subcommands! {
 impl Command for BackupArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate backup", "Take a backup and verify it."),
+        example("quorate backup -every=1h -all", "Back up all clusters every hour, until SIGTERM."),
+        example("quorate backup -follow -listen=127.0.0.1:9798", "Record every change, and serve /metrics."),
         example("quorate backup verify all", "Verify all stored backups."),
     ];
     const DOES_WORK: bool = true;
@@ -67,7 +78,7 @@ impl Command for BackupArgs {
     }
 }
 
-/// List stored backups.
+/// List stored backups, and the ranges that the change log can restore.
 #[derive(Debug, Args)]
 struct ListArgs {
     #[command(flatten)]
@@ -81,37 +92,6 @@ impl Command for ListArgs {
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
         invocation.on_spec(&self.declared, list)
-    }
-}
-
-/// Verify a backup's files against their recorded checksums.
-#[derive(Debug, Args)]
-struct VerifyArgs {
-    /// A backup ID, `all`, a backup directory or s3:// URL, or a file from `etcdctl snapshot save`.
-    #[arg(value_name = "ID")]
-    id: String,
-    /// A file with an age identity that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    identity: Vec<PathBuf>,
-    #[command(flatten)]
-    json: Json,
-    #[command(flatten)]
-    declared: SpecOptions,
-}
-
-impl Command for VerifyArgs {
-    const EXAMPLES: &[Example] = &[
-        example("quorate backup verify all", "Verify all stored backups."),
-        example("quorate backup verify 20260131T101500Z-1f0a -json", "Verify one backup, with JSON output."),
-        example("quorate backup verify /var/backups/etcd.db", "Verify a file from `etcdctl snapshot save`."),
-    ];
-
-    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        invocation.on_spec(&self.declared, |context| verify(self, context))
-    }
-
-    fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
-        Some(std::iter::once(ALL.to_owned()).chain(line.stored_ids(&self.declared)?.backup_ids()).collect())
     }
 }
 
@@ -138,10 +118,10 @@ impl Command for PruneArgs {
     }
 }
 
-/// The ID that makes `verify` check every backup.
-const ALL: &str = "all";
-
 fn run(args: &BackupArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.service.is_set() {
+        return service::run(&args.service, &args.fleet, context);
+    }
     if args.fleet.is_fleet(context)? {
         return run_fleet(&args.fleet, context);
     }
@@ -218,31 +198,12 @@ fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure>
     Ok(signals.requested().map_or_else(|| report::exit_of(&rows), |signal| Exit::of(&Ending::Interrupted { signal })))
 }
 
-/// Takes a backup under the session's lock. Also returns, and records, the unexpected lines that the members logged.
-async fn take(
-    context: &Context,
-    session: &Session,
-    signals: &Signals,
-    events: Events<'_>,
-) -> Result<(BackupSummary, Vec<UnexpectedLines>), Failure> {
-    let unexpected = Mutex::new(Vec::new());
-    let watch = |event: Event| {
-        if let (Event::UnexpectedLog(log), Ok(mut unexpected)) = (&event, unexpected.lock()) {
-            unexpected.push(log.clone());
-        }
-        events(event);
-    };
-    let backup = session::take_backup(session, signals.stop(), &watch).await?;
-    let unexpected = unexpected.into_inner().unwrap_or_default();
-    records::record_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
-    records::record_logs(session.state(), &backup.id, &unexpected);
-    Ok((backup, unexpected))
-}
-
 fn list(context: &Context) -> Result<Exit, Failure> {
     let mut listed = Vec::new();
     let mut broken = Vec::new();
-    for cluster_backups in session::open_records(context)?.backups().map_err(failure_of)? {
+    let (records, mut ranges) = (session::open_records(context)?, Vec::new());
+    for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
+        ranges.extend(change_log::ranges(cluster).map_err(|error| failure_of(error.into()))?);
         listed.extend(cluster_backups.complete.iter().map(|kept| KeptBackup {
             backup: backup_summary(kept),
             needed: cluster_backups.needed.get(&kept.manifest.id).cloned(),
@@ -253,85 +214,18 @@ fn list(context: &Context) -> Result<Exit, Failure> {
     broken.dedup();
     let screen = &context.screen;
     let broken: Vec<String> = broken.into_iter().map(|one| one.why).collect();
-    screen.print(|| backup_list_json(&listed, &broken), |style| backup_list_text(&listed, &broken, style));
+    screen.print(
+        || backups_and_ranges_json(&listed, &broken, &ranges),
+        |style| backup_list_text(&listed, &broken, style) + &ranges_text(&ranges, style),
+    );
     Ok(Exit::Success)
-}
-
-fn verify(args: &VerifyArgs, context: &Context) -> Result<Exit, Failure> {
-    let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).exists());
-    let verified = if is_path { vec![verify_path(args, context)?] } else { verify_stored_backups(args, context)? };
-    context.screen.print(|| verified_json(&verified), |style| verified_text(&verified, style));
-    Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
-}
-
-/// Verifies a snapshot file, a backup directory or a backup's URL. Only the URL needs a spec, for the store's endpoint.
-fn verify_path(args: &VerifyArgs, context: &Context) -> Result<Verified, Failure> {
-    let path = Path::new(&args.id);
-    let clusters = if path.starts_with("s3://") { session::open_records(context)?.clusters } else { Vec::new() };
-    let read = match Repository::locate(path, clusters.iter().find_map(|cluster| cluster.s3_service())) {
-        Ok(Some(found)) => return Ok(Verified { id: args.id.clone(), ..verify_each(args, &[found])?.remove(0) }),
-        Ok(None) => runtime()?.block_on(open_path(path)).map(|opened| opened.kept.manifest.size()),
-        Err(error @ BackupError::Store(_)) => return Err(not_verified(error)),
-        Err(error) => Err(error),
-    };
-    let (size, problem) = read.map_or_else(|error| (Bytes(0), Some(error.to_string())), |size| (size, None));
-    Ok(Verified { id: args.id.clone(), size, problem, decrypted: None })
-}
-
-fn verify_each(args: &VerifyArgs, backups: &[(Repository, StoredBackup)]) -> Result<Vec<Verified>, Failure> {
-    let files: Vec<_> = args.identity.iter().map(|path| specs::expand_home(path)).collect();
-    let is_encrypted = |kept: &StoredBackup| kept.manifest.encryption.is_some();
-    let needs_identity = backups.iter().any(|(_, kept)| is_encrypted(kept));
-    let identities =
-        if needs_identity { Identities::load(&files).map_err(not_verified)? } else { Identities::default() };
-    let runtime = runtime()?;
-    let verify = |(repository, kept): &(Repository, StoredBackup)| {
-        let problem = match runtime.block_on(repository.verify(kept, &identities)) {
-            // An outage says nothing about the backup.
-            Err(BackupError::Store(error)) if !error.is_about_object() => return Err(not_verified(error.into())),
-            verified => verified.err().map(|error| error.to_string()),
-        };
-        let decrypted = is_encrypted(kept).then(|| !identities.is_empty() && problem.is_none());
-        Ok(Verified { id: kept.manifest.id.clone(), size: kept.manifest.size(), problem, decrypted })
-    };
-    backups.iter().map(verify).collect()
-}
-
-fn not_verified(error: BackupError) -> Failure {
-    failure_of(SessionError::Backup(error))
-}
-
-fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
-    let mut chosen = Vec::new();
-    let mut broken = Vec::new();
-    let records = session::open_records(context)?;
-    for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
-        let is_selected = |id: &str| args.id == ALL || id == args.id;
-        let selected = cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id));
-        chosen.extend(selected.map(|kept| (Repository::of(&cluster.backup), kept)));
-        broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
-    }
-    broken.sort();
-    broken.dedup();
-    if chosen.is_empty() && broken.is_empty() && args.id != ALL {
-        return Err(Failure::hinted(
-            CommandRule::IdKnown,
-            format!("backup {:?} does not exist", args.id),
-            "run `quorate backup list` to list the backups, or pass the path of a snapshot file",
-        ));
-    }
-    let mut verified = verify_each(args, &chosen)?;
-    // A backup whose manifest cannot be read also fails verification.
-    let to_failed =
-        |one: BrokenBackup| Verified { id: one.id, size: Bytes(0), problem: Some(one.why), decrypted: None };
-    verified.extend(broken.into_iter().map(to_failed));
-    Ok(verified)
 }
 
 fn prune(args: &PruneArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     if !args.dry_run {
         session::lock_for_task(context, &mut session, "backup prune")?;
+        change_log::prune(&session.cluster).map_err(|error| failure_of(error.into()))?;
     }
     let pruning = session.pruning().map_err(failure_of)?;
     if !args.dry_run {

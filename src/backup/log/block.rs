@@ -1,0 +1,164 @@
+//! The unit of a segment: whole revisions, compressed and perhaps encrypted, between a plain header and a checksum.
+//!
+//! Blocks stand alone. So segments are merged by concatenation, and checked, without a private key.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write as _};
+
+use flate2::Compression;
+use flate2::read::DeflateDecoder;
+use flate2::write::DeflateEncoder;
+use prost::Message as _;
+
+use super::error::Flaw;
+use super::{Extent, TimelineId};
+use crate::backup::Identities;
+use crate::etcd::{HashKv, Transaction};
+use crate::units::{Revision, Sha256, Timestamp};
+
+const MAGIC: &[u8; 8] = b"QRTLOG01";
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(super) struct Header {
+    #[prost(string, tag = "1")]
+    pub timeline: String,
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+    #[prost(uint64, tag = "3")]
+    pub last: u64,
+    #[prost(uint64, tag = "4")]
+    pub until: u64,
+    /// See [`super::tail_digest`].
+    #[prost(fixed64, optional, tag = "5")]
+    pub tail: Option<u64>,
+    #[prost(bool, tag = "6")]
+    pub is_encrypted: bool,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(super) struct Payload {
+    #[prost(message, repeated, tag = "1")]
+    pub transactions: Vec<Transaction>,
+    /// The seconds that the leases of these transactions were granted for.
+    #[prost(btree_map = "int64, int64", tag = "2")]
+    pub ttls: BTreeMap<i64, i64>,
+    #[prost(message, repeated, tag = "3")]
+    pub checkpoints: Vec<Checkpoint>,
+}
+
+/// What a member's `HashKV` returned.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub(super) struct Checkpoint {
+    #[prost(uint64, tag = "1")]
+    pub revision: u64,
+    #[prost(uint64, tag = "2")]
+    pub compacted: u64,
+    #[prost(fixed32, tag = "3")]
+    pub hash: u32,
+}
+
+impl From<Checkpoint> for HashKv {
+    fn from(Checkpoint { revision, compacted, hash }: Checkpoint) -> Self {
+        Self { revision: Revision(revision), hash, compact_revision: Revision(compacted) }
+    }
+}
+
+/// `payload` is an encoded [`Payload`].
+pub(super) fn encode(header: Header, payload: &[u8], recipients: &[String]) -> io::Result<Vec<u8>> {
+    let is_encrypted = !payload.is_empty() && !recipients.is_empty();
+    let mut body = Vec::new();
+    if !payload.is_empty() {
+        let mut deflating = DeflateEncoder::new(body, Compression::fast());
+        deflating.write_all(payload)?;
+        body = deflating.finish()?;
+    }
+    if is_encrypted {
+        let mut encrypting =
+            crate::crypto::age_encryptor(recipients).map_err(io::Error::other)?.wrap_output(Vec::new())?;
+        encrypting.write_all(&body)?;
+        body = encrypting.finish()?;
+    }
+    let header = Header { is_encrypted, ..header }.encode_to_vec();
+    let size = |part: &[u8]| u32::try_from(part.len()).map(u32::to_be_bytes).map_err(io::Error::other);
+    let mut block = [&MAGIC[..], &size(&header)?, &size(&body)?, &header, &body].concat();
+    block.extend(Sha256::of(&block).0);
+    Ok(block)
+}
+
+/// A block that matches its checksum.
+pub(super) struct Block<'a> {
+    pub header: Header,
+    body: &'a [u8],
+}
+
+impl<'a> Block<'a> {
+    /// Returns the first block, and what follows it.
+    fn split_off(bytes: &'a [u8]) -> Result<(Self, &'a [u8]), Flaw> {
+        let mut rest = bytes;
+        let mut take = |size: usize| rest.split_off(..size).ok_or(Flaw::Truncated);
+        if take(MAGIC.len())? != MAGIC {
+            return Err(Flaw::Format);
+        }
+        let size = |bytes: &[u8]| bytes.iter().fold(0, |size, byte| size << 8 | usize::from(*byte));
+        let sizes = (size(take(4)?), size(take(4)?));
+        let (header, body, checksum) = (take(sizes.0)?, take(sizes.1)?, take(32)?);
+        if Sha256::of(&bytes[..bytes.len() - rest.len() - checksum.len()]).0 != checksum {
+            return Err(Flaw::Checksum);
+        }
+        Ok((Self { header: Header::decode(header).map_err(|_| Flaw::Format)?, body }, rest))
+    }
+
+    pub fn size(&self) -> u64 {
+        self.body.len() as u64
+    }
+
+    pub fn extent(&self) -> Extent {
+        let Header { after, last, until, .. } = self.header;
+        Extent { after: Revision(after), last: Revision(last), until: Timestamp(until) }
+    }
+
+    /// Returns exactly the revisions that the header names.
+    pub fn payload(&self, identities: &Identities) -> Result<Payload, Flaw> {
+        let compressed: Box<dyn Read> = match self.header.is_encrypted {
+            false => Box::new(self.body),
+            true if identities.is_empty() => return Err(Flaw::NoIdentity),
+            true => Box::new(identities.decrypt(self.body).map_err(|error| match error {
+                age::DecryptError::NoMatchingKeys => Flaw::WrongIdentity,
+                _ => Flaw::Payload,
+            })?),
+        };
+        let mut plain = Vec::new();
+        if !self.body.is_empty() {
+            DeflateDecoder::new(compressed).read_to_end(&mut plain).map_err(|_| Flaw::Payload)?;
+        }
+        let payload = Payload::decode(plain.as_slice()).map_err(|_| Flaw::Payload)?;
+        let revisions = payload.transactions.iter().map(|it| it.revision.wrapping_sub(1));
+        let is_whole = revisions.eq(self.header.after..self.header.last)
+            && payload.transactions.iter().all(|it| !it.changes.is_empty());
+        if is_whole { Ok(payload) } else { Err(Flaw::Payload) }
+    }
+}
+
+/// Returns the blocks of a segment, which continue or overlap each other. After those comes an error, unless they cover
+/// exactly `extent`.
+pub(super) fn split(
+    mut bytes: &[u8],
+    timeline: TimelineId,
+    extent: Extent,
+) -> impl Iterator<Item = Result<Block<'_>, Flaw>> {
+    let (timeline, mut reached) = (timeline.to_string(), Some((extent.after, None)));
+    std::iter::from_fn(move || {
+        let (last, until) = reached.take()?;
+        if bytes.is_empty() {
+            return ((last, until) != (extent.last, Some(extent.until))).then_some(Err(Flaw::Truncated));
+        }
+        Some(Block::split_off(bytes).and_then(|(block, rest)| {
+            let own = block.extent();
+            if block.header.timeline != timeline || own.after > last.min(own.last) || own.last > extent.last {
+                return Err(Flaw::Misplaced);
+            }
+            (bytes, reached) = (rest, Some((last.max(own.last), until.max(Some(own.until)))));
+            Ok(block)
+        }))
+    })
+}

@@ -1,0 +1,142 @@
+//! The change log of a cluster: every revision since a base backup, in a directory or a bucket beside the backups.
+//!
+//! A timeline is one unbroken history. It has segments, which are sequences of checksummed blocks of whole revisions, and a
+//! marker for each backup that those can be replayed on. Names say what an object covers, so one listing describes the
+//! whole log. Objects never change, and readers skip what they have seen, so overlapping segments do no harm: they result
+//! from a retry, from an interrupted merge, or from a second follower. `docs/reference/state.md` has the format.
+
+mod block;
+mod catalog;
+mod error;
+mod read;
+mod recorder;
+mod replay;
+mod search;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod testing;
+#[cfg(test)]
+mod tests;
+mod upkeep;
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+pub(crate) use catalog::{Base, Catalog, Extent, Route, Target, TimelineId};
+pub use error::LogError;
+pub(crate) use recorder::{Position, Recorder, Sealed, tail_digest};
+pub(crate) use replay::{LogCheck, parse_replayed_id};
+pub(crate) use search::{Found, Search};
+
+use super::{BackupError, directory};
+use crate::atomic_file::{self, Kind};
+use crate::s3::Bucket;
+use crate::spec::model::{Cluster, Retention};
+
+/// The folder of all logs. It cannot be the name of a backup.
+pub(super) const FOLDER: &str = "_log";
+/// Names the follower that started last.
+const FOLLOWER: &str = "follower";
+/// One revision is never split, and may delete millions of keys.
+const MAX_OBJECT_SIZE: u64 = 1 << 30;
+
+#[derive(Debug, Clone)]
+pub(crate) struct ChangeLog {
+    /// The directory, or the bucket's URL.
+    path: PathBuf,
+    bucket: Option<Bucket>,
+    retention: Retention,
+}
+
+impl ChangeLog {
+    pub fn of(cluster: &Cluster) -> Self {
+        let (policy, folder) = (&cluster.backup, format!("{FOLDER}/{}", cluster.name));
+        let bucket = policy.s3.as_ref().map(|location| Bucket::at(location).child(&folder));
+        Self { path: policy.dir.join(folder), bucket, retention: policy.retention }
+    }
+
+    pub fn catalog(&self) -> Result<Catalog, BackupError> {
+        Ok(Catalog::from_objects(self.list()?))
+    }
+
+    pub fn add_segment(&self, sealed: Sealed) -> Result<(), BackupError> {
+        self.put(&sealed.extent.key(sealed.timeline), sealed.bytes)
+    }
+
+    pub fn add_base(&self, timeline: TimelineId, base: &Base) -> Result<(), BackupError> {
+        self.put(&base.key(timeline), b"\n".to_vec())
+    }
+
+    pub fn set_follower(&self, name: &str) -> Result<(), BackupError> {
+        self.put(FOLLOWER, name.into())
+    }
+
+    pub fn has_other_follower(&self, name: &str) -> Result<bool, BackupError> {
+        Ok(self.get(FOLLOWER)?.is_some_and(|found| found != name.as_bytes()))
+    }
+
+    /// Copies what is missing of the log of `cluster` among the backups in `dir`.
+    pub fn copy_from(&self, cluster: &Cluster, dir: &Path) -> Result<(), BackupError> {
+        let from = Self { path: dir.join(FOLDER).join(cluster.name.as_str()), bucket: None, ..self.clone() };
+        let there: std::collections::BTreeSet<_> = self.list()?.into_iter().collect();
+        let mut missing = from.list()?.into_iter().filter(|object| !there.contains(object));
+        missing.try_for_each(|(key, _)| from.get(&key)?.map_or(Ok(()), |bytes| self.put(&key, bytes)))
+    }
+
+    /// Returns the key and the size of each object in a timeline.
+    fn list(&self) -> Result<Vec<(String, u64)>, BackupError> {
+        if let Some(bucket) = &self.bucket {
+            return Ok(bucket.list("")?.into_iter().map(|object| (object.key, object.size)).collect());
+        }
+        let entries = |dir: &Path| match std::fs::read_dir(dir) {
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(Vec::new()),
+            found => found.and_then(Iterator::collect).map_err(|error| BackupError::file(dir, &error)),
+        };
+        let mut objects = Vec::new();
+        for timeline in entries(&self.path)? {
+            for file in entries(&timeline.path())? {
+                let key = format!("{}/{}", timeline.file_name().display(), file.file_name().display());
+                objects.extend(file.metadata().ok().map(|metadata| (key, metadata.len())));
+            }
+        }
+        Ok(objects)
+    }
+
+    fn get(&self, key: &str) -> Result<Option<Vec<u8>>, BackupError> {
+        self.get_all(&[key.to_owned()]).remove(0)
+    }
+
+    fn get_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
+        if let Some(bucket) = &self.bucket {
+            let objects = bucket.get_all(keys, MAX_OBJECT_SIZE).into_iter();
+            return objects.map(|object| Ok(object?.map(|object| object.bytes))).collect();
+        }
+        let read = |path: PathBuf| match std::fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => read.map(Some).map_err(|error| BackupError::file(path, &error)),
+        };
+        keys.iter().map(|key| read(self.path.join(key))).collect()
+    }
+
+    fn put(&self, key: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
+        if let Some(bucket) = &self.bucket {
+            return Ok(bucket.put(key, bytes)?);
+        }
+        let path = self.path.join(key);
+        if let Some(dir) = path.parent().filter(|dir| !dir.is_dir()) {
+            directory::create_private(dir)?;
+            dir.ancestors().skip(1).take(3).try_for_each(directory::sync_dir)?;
+        }
+        atomic_file::write(&path, &bytes, Kind::Private).map_err(|error| BackupError::file(path, &error))
+    }
+
+    fn delete(&self, key: &str) -> Result<(), BackupError> {
+        if let Some(bucket) = &self.bucket {
+            return Ok(bucket.delete(key)?);
+        }
+        let path = self.path.join(key);
+        match std::fs::remove_file(&path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(BackupError::file(path, &error)),
+            _ => Ok(()),
+        }
+    }
+}

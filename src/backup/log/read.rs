@@ -1,0 +1,77 @@
+//! Reads the blocks of a timeline in order, while a follower may be merging its segments.
+
+use std::ops::ControlFlow;
+
+use super::block::{self, Block};
+use super::error::Flaw;
+use super::{ChangeLog, Extent, LogError, Position, TimelineId};
+use crate::backup::BackupError;
+use crate::units::Revision;
+
+/// Segments are fetched this many at a time.
+const READ_AHEAD: usize = 8;
+/// A listing that runs during a merge can miss both the old segments and the new one.
+const MAX_LISTINGS: u32 = 3;
+
+/// Why a visitor of blocks failed.
+pub(super) enum Failed {
+    Block(Flaw),
+    Other(BackupError),
+}
+
+impl ChangeLog {
+    /// Visits the blocks that end at or after `from`, without a hole between them. Some may overlap.
+    pub(super) fn read(
+        &self,
+        (timeline, from): (TimelineId, Revision),
+        mut visit: impl FnMut(&Block<'_>) -> Result<ControlFlow<()>, Failed>,
+    ) -> Result<(), BackupError> {
+        let (mut position, mut listings) = (from, 0);
+        'listing: while listings < MAX_LISTINGS {
+            listings += 1;
+            let segments = self.catalog()?.timelines.remove(&timeline).unwrap_or_default().segments;
+            let extents: Vec<Extent> = segments.into_keys().filter(|extent| extent.last >= position).collect();
+            for extents in extents.chunks(READ_AHEAD) {
+                let keys: Vec<String> = extents.iter().map(|extent| extent.key(timeline)).collect();
+                for (extent, bytes) in extents.iter().zip(self.get_all(&keys)) {
+                    let Some(bytes) = bytes?.filter(|_| extent.after <= position) else { continue 'listing };
+                    for block in block::split(&bytes, timeline, *extent) {
+                        let (block, flawed) = match block {
+                            Ok(block) if block.extent().last < position => continue,
+                            Err(_) if extent.last <= position => break,
+                            block => (block, |flaw| self.flawed((timeline, *extent), flaw, position)),
+                        };
+                        let block = block.map_err(flawed)?;
+                        match visit(&block) {
+                            Ok(ControlFlow::Continue(())) => {}
+                            Ok(ControlFlow::Break(())) => return Ok(()),
+                            Err(Failed::Block(flaw)) => return Err(flawed(flaw)),
+                            Err(Failed::Other(error)) => return Err(error),
+                        }
+                        if block.extent().last > position {
+                            (position, listings) = (block.extent().last, 1);
+                        }
+                    }
+                }
+            }
+            return Ok(());
+        }
+        Err(LogError::Hole { after: position }.into())
+    }
+
+    pub(super) fn flawed(&self, (timeline, extent): (TimelineId, Extent), flaw: Flaw, after: Revision) -> BackupError {
+        LogError::Segment { path: self.path.join(extent.key(timeline)), flaw, after }.into()
+    }
+
+    /// Returns where a follower can continue the newest timeline, unless its end is damaged.
+    pub fn end(&self, catalog: &super::Catalog) -> Result<Option<Position>, BackupError> {
+        let Some((&timeline, Some(extent))) = catalog.timelines.iter().next_back().map(|(id, it)| (id, it.end()))
+        else {
+            return Ok(None);
+        };
+        let bytes = self.get(&extent.key(timeline))?.ok_or(LogError::Hole { after: extent.after })?;
+        let blocks: Result<Vec<_>, _> = block::split(&bytes, timeline, extent).collect();
+        let last = blocks.ok().and_then(|blocks| blocks.into_iter().rfind(|block| block.extent().last == extent.last));
+        Ok(last.map(|block| Position { timeline, revision: extent.last, until: extent.until, tail: block.header.tail }))
+    }
+}

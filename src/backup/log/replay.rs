@@ -1,0 +1,203 @@
+//! Replays a change log on a base backup, compares the result with the recorded hashes, and makes a snapshot of it.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use super::read::Failed;
+use super::{ChangeLog, LogError, Route, Target};
+use crate::backup::copy::{Job, in_background};
+use crate::backup::directory::PartDir;
+use crate::backup::open::{Opened, Origin};
+use crate::backup::{BackupError, Identities, Manifest, PlainCopy, StoredBackup, V3Content, rebuilt, take};
+use crate::etcd::{HashKv, History};
+use crate::units::{Bytes, Revision, Timestamp};
+
+/// Each one costs a pass over the data.
+const MAX_CHECKPOINTS: usize = 16;
+
+/// Returns the base and the revision in the ID of a replayed backup, `BASE-rREVISION`.
+pub(crate) fn parse_replayed_id(id: &str) -> Option<(&str, Revision)> {
+    let (base, revision) = id.rsplit_once("-r")?;
+    Some((base, Revision(revision.parse().ok()?)))
+}
+
+/// How far the log after a base was verified.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct LogCheck {
+    pub(crate) last_revision: Revision,
+    /// The checkpoints whose `HashKV` the replay reproduced. Null if it was not replayed, for lack of an identity.
+    pub(crate) checkpoints: Option<usize>,
+}
+
+struct Replay {
+    history: History,
+    /// When the last revision arrived.
+    at: Timestamp,
+    /// By revision.
+    checkpoints: BTreeMap<Revision, HashKv>,
+    /// The last compaction that was known when the last revision was stored.
+    compacted: Revision,
+}
+
+impl Replay {
+    /// Compares evenly spaced checkpoints, among them the last, and returns their number.
+    fn compare(&self, most: usize, base: &Path) -> Result<usize, BackupError> {
+        let reached: Vec<HashKv> = self.checkpoints.range(..=self.history.revision()).map(|(_, it)| *it).collect();
+        let mut chosen: Vec<HashKv> =
+            reached.iter().rev().step_by(reached.len().div_ceil(most).max(1)).copied().collect();
+        chosen.reverse();
+        if chosen.is_empty() {
+            return Ok(0);
+        }
+        let hashes = self.history.hashes(&chosen).map_err(|error| rebuilt::error(base, error))?;
+        let known = chosen.iter().zip(hashes).filter_map(|(checkpoint, hash)| Some((checkpoint, hash?)));
+        known.into_iter().try_fold(0, |count, (&HashKv { revision, hash: recorded, .. }, replayed)| {
+            match replayed == recorded {
+                true => Ok(count + 1),
+                false => Err(LogError::Differs { revision, replayed, recorded }.into()),
+            }
+        })
+    }
+}
+
+impl ChangeLog {
+    /// Returns the moment at the end of `route` as a backup. Its ID leads to the same data again.
+    pub async fn restore(
+        &self,
+        (route, base): (&Route, Opened),
+        identities: &Identities,
+        scratch: &Path,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<Opened, BackupError> {
+        let (log, route, identities) = (self.clone(), route.clone(), identities.clone());
+        let scratch = Arc::new(PartDir::temporary(scratch)?);
+        in_background(progress, move |job| {
+            let replay = log.replay((&route, &base), &identities, scratch.path(), job)?;
+            replay.compare(2, &base.kept.path)?;
+            let revision = replay.history.revision();
+            let (snapshot, sha256) =
+                rebuilt::write(&replay.history, replay.compacted, (&base.kept.path, scratch.path()))?;
+            let manifest = Manifest {
+                id: format!("{}-r{revision}", route.base.backup),
+                taken_at: take::rfc3339(replay.at.to_utc()),
+                v3: Some(V3Content { size: snapshot.size, sha256, revision, keys: None }),
+                v2: None,
+                before: None,
+                checks: Vec::new(),
+                encryption: None,
+                ..base.kept.manifest.clone()
+            };
+            Ok(Opened {
+                kept: StoredBackup { path: base.kept.path.with_file_name(&manifest.id), manifest },
+                snapshot: Some(snapshot),
+                v2_archive: None,
+                plain: Some(PlainCopy::in_scratch(scratch)),
+                origin: Origin::Replay(Box::new(base.kept)),
+            })
+        })
+        .await
+    }
+
+    /// Replays `route`, and compares checkpoints on the way. Without the base, only checks that the segments are intact.
+    pub async fn verify(
+        &self,
+        (route, base): (&Route, Option<Opened>),
+        identities: &Identities,
+        scratch: &Path,
+    ) -> Result<LogCheck, BackupError> {
+        let (log, route, identities) = (self.clone(), route.clone(), identities.clone());
+        let scratch = PartDir::temporary(scratch)?;
+        in_background(&|_| (), move |job| {
+            let Some(base) = base else { return log.check_segments(&route) };
+            let replay = log.replay((&route, &base), &identities, scratch.path(), job)?;
+            let checkpoints = Some(replay.compare(MAX_CHECKPOINTS, &base.kept.path)?);
+            Ok(LogCheck { last_revision: replay.history.revision(), checkpoints })
+        })
+        .await
+    }
+
+    fn check_segments(&self, route: &Route) -> Result<LogCheck, BackupError> {
+        let mut last = route.base.revision;
+        let is_reached = |last| matches!(route.target, Target::Revision(wanted) if last >= wanted);
+        self.read((route.timeline, last), |block| {
+            last = block.extent().last;
+            Ok(if is_reached(last) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        match route.target {
+            Target::Revision(wanted) if last < wanted => Err(LogError::Hole { after: last }.into()),
+            _ => Ok(LogCheck { last_revision: last, checkpoints: None }),
+        }
+    }
+
+    fn replay(
+        &self,
+        (route, base): (&Route, &Opened),
+        identities: &Identities,
+        scratch: &Path,
+        job: &Job,
+    ) -> Result<Replay, BackupError> {
+        let is_of_timeline = base.kept.manifest.cluster_id == route.timeline.cluster_id;
+        let snapshot = base.snapshot.as_ref().filter(|_| is_of_timeline);
+        let path = &snapshot.ok_or_else(|| LogError::NoBase(route.base.backup.clone()))?.path;
+        let history =
+            rebuilt::open(File::open(path).map_err(|error| BackupError::file(path, &error))?, (path, scratch))?;
+        let start = history.revision();
+        let mut replay = Replay { history, at: route.base.at, checkpoints: BTreeMap::new(), compacted: Revision(0) };
+        match route.target {
+            Target::Revision(wanted) if wanted < start => return Err(LogError::NoRevision(wanted).into()),
+            Target::Revision(wanted) if wanted == start => return Ok(replay),
+            _ => {}
+        }
+        // The last moment at which the follower is known to have been running.
+        let (mut seen, mut is_reached) = (route.base.at, route.target == Target::Latest);
+        self.read((route.timeline, start), |block| {
+            job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
+            let payload = block.payload(identities).map_err(Failed::Block)?;
+            let (before, mut is_done) = (replay.history.revision(), false);
+            for transaction in payload.transactions.iter().filter(|it| it.revision > before.0) {
+                let (revision, at) = (replay.history.revision(), Timestamp(transaction.at));
+                is_done = match route.target {
+                    Target::Time(wanted) if at > wanted && wanted.since(seen) > self.retention.log_timeout() => {
+                        return Err(Failed::Other(LogError::NoTimes { from: seen, to: at, revision }.into()));
+                    }
+                    Target::Time(wanted) => at > wanted,
+                    Target::Revision(wanted) => revision == wanted,
+                    Target::Latest => false,
+                };
+                if is_done {
+                    break;
+                }
+                replay.history.append(transaction).map_err(|error| Failed::Other(rebuilt::error(scratch, error)))?;
+                (replay.at, seen) = (at, seen.max(at));
+            }
+            let revision = replay.history.revision();
+            let checkpoints = payload.checkpoints.into_iter().map(HashKv::from).filter(|it| it.revision >= start);
+            replay.checkpoints.extend(checkpoints.map(|checkpoint| (checkpoint.revision, checkpoint)));
+            // Only blocks with a replayed revision count, so that a time and its revision give the same snapshot.
+            if revision > before {
+                replay.history.ttls.extend(payload.ttls);
+                let last = replay.checkpoints.range(..=revision).next_back();
+                replay.compacted = last.map(|(_, checkpoint)| checkpoint.compact_revision).unwrap_or_default();
+            }
+            seen = seen.max(block.extent().until);
+            is_done |= match route.target {
+                Target::Time(wanted) => block.extent().until >= wanted,
+                Target::Revision(wanted) => revision == wanted,
+                Target::Latest => false,
+            };
+            is_reached |= is_done;
+            Ok(if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        match route.target {
+            _ if is_reached => Ok(replay),
+            Target::Time(wanted) if wanted <= route.base.at => Ok(replay),
+            _ => Err(LogError::Hole { after: replay.history.revision() }.into()),
+        }
+    }
+}

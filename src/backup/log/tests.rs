@@ -1,0 +1,205 @@
+//! Records, merges, prunes and replays logs in a directory. tests/real/log has the tests with etcd.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::error::Flaw;
+use super::testing::{TIMELINE, transaction};
+use super::*;
+use crate::backup::{Identities, Opened, Repository, open_path};
+use crate::etcd::{HashKv, SnapshotDb, empty_database};
+use crate::plan::model::KeyFilter;
+use crate::units::{Revision, Timestamp};
+
+const SECOND: u64 = 1000;
+const DAY: u64 = 86_400 * SECOND;
+
+struct Fixture {
+    dir: tempfile::TempDir,
+    log: ChangeLog,
+    recorder: Recorder,
+}
+
+fn base(revision: u64, at: u64) -> Base {
+    Base { revision: Revision(revision), at: Timestamp(at), setup: 0, backup: format!("b{at}") }
+}
+
+fn recorder(revision: u64) -> Recorder {
+    Recorder::new(
+        Position { timeline: TIMELINE, revision: Revision(revision), until: Timestamp(0), tail: None },
+        Vec::new(),
+    )
+}
+
+impl Fixture {
+    /// Revision N is written in second N, and has its own segment.
+    fn up_to(last: u64) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let log = ChangeLog { path: dir.path().join("log"), bucket: None, retention: Retention::default() };
+        log.add_base(TIMELINE, &base(1, SECOND)).unwrap();
+        let mut fixture = Self { dir, log, recorder: recorder(1) };
+        (2..=last).for_each(|revision| fixture.write(revision, revision * SECOND));
+        fixture
+    }
+
+    fn write(&mut self, revision: u64, at: u64) {
+        self.recorder.add(vec![transaction(revision, at)], BTreeMap::new()).unwrap();
+        self.recorder.confirm(Revision(revision), Timestamp(at + 100));
+        self.recorder.seal_now().unwrap();
+        let segment = self.recorder.next_segment().unwrap();
+        self.recorder.mark_stored(segment.blocks);
+        self.log.add_segment(segment).unwrap();
+    }
+
+    fn segments(&self) -> Vec<PathBuf> {
+        let timeline = self.log.catalog().unwrap().timelines.remove(&TIMELINE).unwrap();
+        timeline.segments.keys().map(|extent| self.log.path.join(extent.key(TIMELINE))).collect()
+    }
+
+    async fn restore(&self, target: Target) -> Result<Opened, BackupError> {
+        let (route, path) = (self.log.catalog()?.route(target)?, self.dir.path().join("db"));
+        let mut database = empty_database();
+        std::io::Seek::rewind(&mut database).unwrap();
+        std::io::copy(&mut database, &mut std::fs::File::create(&path).unwrap()).unwrap();
+        let mut base = open_path(&path, self.dir.path()).await?;
+        base.kept.manifest.cluster_id = TIMELINE.cluster_id;
+        self.log.restore((&route, base), &Identities::default(), self.dir.path(), &|_| ()).await
+    }
+
+    async fn value(&self, target: Target) -> String {
+        String::from_utf8(keys(&self.restore(target).await.unwrap()).await.remove(0).value).unwrap()
+    }
+
+    async fn error(&self, target: Target) -> LogError {
+        match self.restore(target).await {
+            Err(BackupError::Log(error)) => error,
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+async fn keys(opened: &Opened) -> Vec<crate::etcd::Record> {
+    SnapshotDb::read(&opened.snapshot.as_ref().unwrap().path, |db| db.current_keys(|_| true)).await.unwrap()
+}
+
+#[tokio::test]
+async fn a_time_gives_the_same_snapshot_as_its_revision() {
+    let mut log = Fixture::up_to(9);
+    let by_time = log.restore(Target::Time(Timestamp(5999))).await.unwrap();
+    let by_revision = log.restore(Target::Revision(Revision(5))).await.unwrap();
+    assert_eq!(by_time.kept.manifest.id, "b1000-r5");
+    assert_eq!(by_time.snapshot.as_ref().unwrap().sha256, by_revision.snapshot.as_ref().unwrap().sha256);
+    assert_eq!(log.value(Target::Latest).await, "9");
+    assert!(matches!(log.error(Target::Time(Timestamp(999))).await, LogError::NoTime(_)));
+    assert!(matches!(log.error(Target::Time(Timestamp(DAY))).await, LogError::Ended { .. }));
+    assert!(matches!(log.error(Target::Revision(Revision(10))).await, LogError::NoRevision(_)));
+    // The follower was down, so revision 10 may have been written at any time in between.
+    log.write(10, DAY);
+    assert!(matches!(
+        log.error(Target::Time(Timestamp(DAY / 2))).await,
+        LogError::NoTimes { revision: Revision(9), .. }
+    ));
+}
+
+#[tokio::test]
+async fn any_damage_is_an_error_that_names_the_last_good_revision() {
+    let log = Fixture::up_to(4);
+    let path = log.segments().remove(1);
+    let whole = std::fs::read(&path).unwrap();
+    for at in 0..whole.len() {
+        let mut flipped = whole.clone();
+        flipped[at] ^= 1;
+        for damaged in [&whole[..at], &flipped] {
+            std::fs::write(&path, damaged).unwrap();
+            let read = log.log.read((TIMELINE, Revision(1)), |_| Ok(std::ops::ControlFlow::Continue(())));
+            assert!(matches!(read, Err(BackupError::Log(LogError::Segment { after: Revision(2), .. }))), "{at}");
+        }
+    }
+    std::fs::copy(&log.segments()[2], &path).unwrap();
+    assert!(matches!(log.error(Target::Latest).await, LogError::Segment { flaw: Flaw::Misplaced, .. }));
+    std::fs::remove_file(&path).unwrap();
+    for target in [Target::Latest, Target::Revision(Revision(4)), Target::Time(Timestamp(4000))] {
+        assert!(matches!(log.error(target).await, LogError::Hole { after: Revision(2) }));
+    }
+    assert_eq!(log.value(Target::Revision(Revision(2))).await, "2");
+    assert_eq!(log.log.catalog().unwrap().current_base(), None);
+}
+
+#[tokio::test]
+async fn a_checkpoint_that_differs_stops_a_restore() {
+    let mut log = Fixture::up_to(3);
+    log.recorder.add_checkpoint(HashKv { revision: Revision(3), hash: 1, compact_revision: Revision(0) });
+    log.write(4, 4000);
+    assert!(matches!(log.error(Target::Latest).await, LogError::Differs { revision: Revision(3), .. }));
+}
+
+#[tokio::test]
+async fn overlaps_are_read_once_and_merged() {
+    let mut log = Fixture::up_to(320);
+    log.recorder = recorder(5);
+    log.recorder
+        .add((6..9).map(|revision| transaction(revision, revision * SECOND)).collect(), BTreeMap::new())
+        .unwrap();
+    log.write(9, 9 * SECOND);
+    let search = Search { filter: KeyFilter::default(), only_deletions: false, limit: 1000 };
+    for segments in [320, 22, 22] {
+        assert_eq!(log.segments().len(), segments);
+        assert_eq!(log.value(Target::Revision(Revision(7))).await, "7");
+        assert_eq!(log.value(Target::Latest).await, "320");
+        let found = log.log.search(log.log.catalog().unwrap(), &search, &Identities::default()).unwrap();
+        assert!(found.iter().map(|it| it.revision.0).eq(2..=320));
+        log.log.merge(&log.log.catalog().unwrap(), Timestamp(321 * SECOND)).unwrap();
+    }
+}
+
+/// Ten days with a segment for each hour, and a base every six.
+#[test]
+fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
+    const HOUR: u64 = DAY / 24;
+    let bases: Vec<Base> =
+        (0..240).step_by(6).map(|hour| Base { setup: u32::from(hour > 200), ..base(hour, hour * HOUR) }).collect();
+    let segment =
+        |hour: u64| Extent { after: Revision(hour), last: Revision(hour + 1), until: Timestamp((hour + 1) * HOUR) };
+    let keys = (0..240).map(|hour| segment(hour).key(TIMELINE)).chain(bases.iter().map(|base| base.key(TIMELINE)));
+    let mut objects: BTreeMap<String, u64> = keys.map(|key| (key, 1)).collect();
+    let mut backups: Vec<_> = bases.iter().map(|base| (base.backup.as_str(), base.at)).collect();
+    let expired = |objects: &BTreeMap<_, _>, backups: &[_], day| {
+        upkeep::expired(
+            &Catalog::from_objects(objects.clone()),
+            backups,
+            (Timestamp(day * DAY), Duration::from_millis(7 * DAY)),
+        )
+    };
+    for key in expired(&objects, &backups, 10) {
+        objects.remove(&key).unwrap();
+        let ranges = Catalog::from_objects(objects.clone()).ranges();
+        assert!(matches!(&ranges[..], [it] if it.bases[0].at.0 <= 3 * DAY && it.last.0 == 240), "{key}");
+    }
+    let left: Vec<u64> = Catalog::from_objects(objects.clone()).bases().map(|base| base.revision.0).collect();
+    assert_eq!(left, [72, 96, 120, 144, 168, 192, 204, 216, 234]);
+    assert_eq!(objects.len(), left.len() + 169);
+    // A stopped log has the newest data, until there is a later backup.
+    assert!(expired(&objects, &backups, 99).len() < objects.len() - 6);
+    backups.push(("later", Timestamp(50 * DAY)));
+    assert_eq!(expired(&objects, &backups, 99).len(), objects.len());
+}
+
+#[tokio::test]
+async fn format_1_is_replayed() {
+    let (dir, compat) = (tempfile::tempdir().unwrap(), Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat"));
+    let packed = std::fs::File::open(compat.join("log/backups.tar.gz")).unwrap();
+    tar::Archive::new(flate2::read::GzDecoder::new(packed)).unpack(dir.path()).unwrap();
+    let log = ChangeLog { path: dir.path().join("_log/test"), bucket: None, retention: Retention::default() };
+    let (identities, repository) =
+        (Identities::load(&[compat.join("ed257fed/identity.txt")]).unwrap(), Repository::in_dir(dir.path()));
+    let route = log.catalog().unwrap().route(Target::Latest).unwrap();
+    let base =
+        repository.open(repository.get(&route.base.backup).unwrap(), &identities, dir.path(), &|_| ()).await.unwrap();
+    let checked = log
+        .verify((&Route { target: Target::Latest, ..route.clone() }, Some(base.clone())), &identities, dir.path())
+        .await;
+    assert!(checked.unwrap().checkpoints > Some(0));
+    let restored = keys(&log.restore((&route, base), &identities, dir.path(), &|_| ()).await.unwrap()).await;
+    let restored: Vec<_> = restored.iter().map(|it| (it.key.as_slice(), it.mod_revision, it.lease != 0)).collect();
+    assert_eq!(restored, [(&b"/last"[..], 5, false), (b"/leased", 3, true)]);
+}

@@ -1,0 +1,54 @@
+//! `quorate backup log`: lists the revisions that changed some keys.
+
+use std::path::PathBuf;
+
+use crate::backup::log::Search;
+use crate::cli::keys::KeyOptions;
+use crate::cli::prelude::*;
+use crate::view::records::change_log::{found_json, found_text};
+
+/// List the revisions that changed some keys, to find the moment before an accident.
+#[derive(Debug, Args)]
+pub(super) struct LogArgs {
+    #[command(flatten)]
+    keys: KeyOptions,
+    /// Only the revisions that deleted a key.
+    #[arg(long)]
+    deletions: bool,
+    /// Show the last N.
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..))]
+    limit: u32,
+    /// Read the cluster's own history, even if there is a change log.
+    #[arg(long)]
+    live: bool,
+    /// A file with an age identity that decrypts the change log. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    identity: Vec<PathBuf>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for LogArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate backup log -prefix=/app/", "List the last changes under a prefix."),
+        example("quorate backup log -deletions -limit=100", "List the last 100 revisions that deleted any key."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| run(self, context))
+    }
+}
+
+fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
+    let mut session = session::open(context)?;
+    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    let search = Search { filter: args.keys.filter(), only_deletions: args.deletions, limit: args.limit as usize };
+    let found = runtime()?.block_on(session.search_changes(&search, args.live, &|_| ()));
+    let found = found.map_err(|error| session_failure(error, &session))?;
+    let mut restore = again::command(context, &["restore"], &session.sensitive);
+    restore.words.extend(search.filter.options().chain(again::identity_options(&session.identity_files)));
+    context.screen.print(|| found_json(&found), |style| found_text(&found, &search, &restore, style));
+    Ok(Exit::Success)
+}

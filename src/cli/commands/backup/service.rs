@@ -1,0 +1,202 @@
+//! `quorate backup -every` and `-follow`: backups as a service, for one cluster or many.
+
+use std::net::SocketAddr;
+use std::thread::Scope;
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, oneshot};
+
+use super::take::take;
+use crate::backup::Repository;
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::{Driver, RUNS};
+use crate::cli::prelude::*;
+use crate::cli::records::backup_summary;
+use crate::cli::service::{log_style, parse_interval, parse_listen_address};
+use crate::cli::signals::Signals;
+use crate::session::fleet::{Fleet, Selected, pool};
+use crate::session::follow::{Host, ServiceEvent, Task, follow};
+use crate::session::{BackupSummary, CommandRule, Session};
+use crate::spec::model::Cluster;
+use crate::units::{Advised, ClusterName, Hinted, Span, Timestamp};
+use crate::view::records::change_log::{service_event_json, service_event_text};
+use crate::watch::backups::Board;
+
+const DEFAULT_BASE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+/// The spec is read at least this often, so that a new cluster gets its first backup.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(60);
+/// The stack of the main thread, where a single backup runs.
+const STACK_BYTES: usize = 8 * 1024 * 1024;
+
+#[derive(Debug, Args)]
+#[group(skip)]
+#[command(group(clap::ArgGroup::new("service").multiple(true)))]
+pub(super) struct ServiceOptions {
+    /// Take a backup whenever the newest is this old, such as 1h, until SIGTERM. With -follow, it defaults to 24h.
+    #[arg(long, value_name = "DURATION", value_parser = parse_interval, group = "service")]
+    every: Option<Span>,
+    /// Record every change in a log, so that any moment can be restored, until SIGTERM.
+    #[arg(long, group = "service")]
+    follow: bool,
+    /// Serve /metrics and /healthz on this address, such as 127.0.0.1:9798.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_listen_address, requires = "service")]
+    listen: Option<SocketAddr>,
+}
+
+impl ServiceOptions {
+    pub(super) fn is_set(&self) -> bool {
+        self.follow || self.every.is_some()
+    }
+}
+
+struct Service<'a> {
+    driver: Driver<'a>,
+    signals: Signals,
+    board: Board,
+    is_fleet: bool,
+    /// Limits the backups that followers take at a time.
+    turns: Semaphore,
+}
+
+/// An invalid spec is an error at startup, and a logged problem after that.
+pub(super) fn run(args: &ServiceOptions, options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
+    let is_fleet = options.is_fleet(context)?;
+    let mut selecting = context.clone();
+    if !is_fleet {
+        selecting.cluster = Some(session::open(context)?.cluster.name.to_string());
+    }
+    let fleet = options.open(&selecting)?;
+    let driver = Driver::of_fleet(context, options, &fleet)?;
+    let (signals, board, turns) = (driver.listen()?, Board::default(), Semaphore::new(driver.parallelism(RUNS)));
+    let served = driver.runtime.block_on(board.serve(args.listen));
+    served.map_err(|error| Failure::advised(CommandRule::MachineFit, error.advised()))?;
+    let service = Service { driver, signals, board, is_fleet, turns };
+    let every = args.every.map_or(DEFAULT_BASE_INTERVAL, Span::duration);
+    if args.follow {
+        service.follow_all(&fleet, every)?;
+    } else {
+        service.back_up_all(fleet, || options.open(&selecting), every);
+    }
+    Ok(Exit::Success)
+}
+
+impl Service<'_> {
+    fn back_up_all(&self, mut fleet: Fleet, reload: impl Fn() -> Result<Fleet, Failure>, every: Duration) {
+        let due_in = |selected: &Selected| self.board.due_in(&selected.cluster.name, every);
+        loop {
+            self.board.retain(|name| fleet.clusters.iter().any(|selected| selected.cluster.name == *name));
+            pool::each(&fleet.clusters, self.driver.parallelism(RUNS), |selected| {
+                self.introduce(&selected.cluster);
+                if due_in(selected).is_zero() && self.signals.requested().is_none() {
+                    let taken = self.back_up(fleet.session(selected));
+                    let event = taken.map_or_else(
+                        |it| ServiceEvent::problem(Task::Backup, it),
+                        |backup| ServiceEvent::BackedUp { backup },
+                    );
+                    self.report(&selected.cluster.name, &event);
+                }
+            });
+            let pause = fleet.clusters.iter().map(due_in).fold(RELOAD_INTERVAL, Duration::min);
+            if self.driver.runtime.block_on(self.signals.sleep(pause)).is_some() {
+                return;
+            }
+            // A mistake in the spec must not stop the backups, so the last valid one stays.
+            match reload() {
+                Ok(reloaded) => fleet = reloaded,
+                Err(failure) => drop(failure.show(&self.driver.context.screen)),
+            }
+        }
+    }
+
+    /// Each follower has a thread and a runtime of its own, so that a slow store or cluster delays no other.
+    fn follow_all(&self, fleet: &Fleet, every: Duration) -> Result<(), Failure> {
+        let runtime = |_| tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let no_threads = |error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}"));
+        let runtimes: Vec<_> = fleet.clusters.iter().map(runtime).collect::<Result<_, _>>().map_err(no_threads)?;
+        let followed: Vec<_> = fleet.clusters.iter().zip(runtimes).collect();
+        pool::each(&followed, followed.len(), |(Selected { cluster, .. }, runtime)| {
+            self.introduce(cluster);
+            std::thread::scope(|scope| {
+                let host = Followed { service: self, cluster: &cluster.name, scope };
+                runtime.block_on(follow(&host, every, self.signals.stop()));
+            });
+        });
+        Ok(())
+    }
+
+    fn introduce(&self, cluster: &Cluster) {
+        if !self.board.knows(&cluster.name) {
+            let backups = Repository::of(&cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
+            let newest = backups.iter().rfind(|kept| kept.manifest.cluster == cluster.name);
+            self.board.add(&cluster.name, newest.map(backup_summary).as_ref());
+        }
+    }
+
+    fn context_of(&self, cluster: &ClusterName) -> Context {
+        let context = self.driver.context;
+        Context {
+            cluster: if self.is_fleet { Some(cluster.to_string()) } else { context.cluster.clone() },
+            ..context.clone()
+        }
+    }
+
+    /// The lock is released with the session.
+    fn back_up(&self, mut session: Session) -> Result<BackupSummary, Advised> {
+        let context = self.context_of(&session.cluster.name);
+        let taken = self.driver.run(async {
+            session::lock_for_run(&context, &mut session, "backup")?;
+            take(&context, &session, &self.signals, &|_| ()).await
+        });
+        taken.map(|(backup, _)| backup).map_err(|failure| advised(&context, failure))
+    }
+
+    fn report(&self, cluster: &ClusterName, event: &ServiceEvent) {
+        let (screen, now) = (&self.driver.context.screen, Timestamp::now());
+        if self.board.record(cluster, event) {
+            let style = log_style(&screen.terminal);
+            screen
+                .print(|| service_event_json(cluster, event, now), |_| service_event_text(cluster, event, now, style));
+        }
+    }
+}
+
+fn advised(context: &Context, failure: Failure) -> Advised {
+    match again::in_failure(context, failure) {
+        Failure::Refused { refusals, .. } => {
+            let (seen, advice): (Vec<_>, _) = refusals.into_iter().map(|refusal| (refusal.seen, refusal.fix)).unzip();
+            Advised { seen: seen.join("; "), advice }
+        }
+        other => {
+            let trouble = other.summarize();
+            Advised { seen: trouble.seen, advice: trouble.todo }
+        }
+    }
+}
+
+struct Followed<'scope, 'env, 'a> {
+    service: &'env Service<'a>,
+    cluster: &'env ClusterName,
+    scope: &'scope Scope<'scope, 'env>,
+}
+
+impl Host for Followed<'_, '_, '_> {
+    fn open(&self) -> Result<Session, Advised> {
+        let context = self.service.context_of(self.cluster);
+        let open = |inputs| Session::open(&context.dir, &inputs, Some(self.cluster.as_str())).map_err(failure_of);
+        specs::inputs(&context).and_then(open).map_err(|failure| advised(&context, failure))
+    }
+
+    async fn take_backup(&self) -> Result<BackupSummary, Advised> {
+        let (service, (sender, result)) = (self.service, oneshot::channel());
+        let turn = service.turns.acquire().await;
+        let session = self.open()?;
+        let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
+        let spawned = thread.spawn_scoped(self.scope, move || drop((sender.send(service.back_up(session)), turn)));
+        spawned.map_err(|error| format!("cannot start a thread: {error}"))?;
+        result.await.map_err(|error| error.to_string())?
+    }
+
+    fn report(&self, event: ServiceEvent) {
+        self.service.report(self.cluster, &event);
+    }
+}

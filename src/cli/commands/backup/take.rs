@@ -1,0 +1,30 @@
+//! Takes one backup, for the command and for its service.
+
+use std::sync::Mutex;
+
+use crate::cli::prelude::*;
+use crate::cli::records;
+use crate::cli::signals::Signals;
+use crate::execute::event::{Event, UnexpectedLines};
+use crate::session::{BackupSummary, Events, Session};
+
+/// Takes a backup under the session's lock. Also returns, and records, the unexpected lines that the members logged.
+pub(super) async fn take(
+    context: &Context,
+    session: &Session,
+    signals: &Signals,
+    events: Events<'_>,
+) -> Result<(BackupSummary, Vec<UnexpectedLines>), Failure> {
+    let unexpected = Mutex::new(Vec::new());
+    let watch = |event: Event| {
+        if let (Event::UnexpectedLog(log), Ok(mut unexpected)) = (&event, unexpected.lock()) {
+            unexpected.push(log.clone());
+        }
+        events(event);
+    };
+    let backup = session::take_backup(session, signals.stop(), &watch).await?;
+    let unexpected = unexpected.into_inner().unwrap_or_default();
+    records::record_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
+    records::record_logs(session.state(), &backup.id, &unexpected);
+    Ok((backup, unexpected))
+}

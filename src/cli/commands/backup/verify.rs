@@ -1,0 +1,164 @@
+//! `quorate backup verify`: checks stored backups, the change log after them, and snapshot files.
+
+use std::path::{Path, PathBuf};
+
+use crate::backup::log::ChangeLog;
+use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
+use crate::cli::prelude::*;
+use crate::session::{BrokenBackup, CommandRule, SessionError, change_log};
+use crate::units::{Bytes, Hinted};
+use crate::view::{Verified, verified_json, verified_text};
+
+/// Verify a backup against its checksums, and replay the change log after it.
+#[derive(Debug, Args)]
+pub(super) struct VerifyArgs {
+    /// A backup ID, `all`, a backup directory or s3:// URL, a file from `etcdctl snapshot save`, or a member/snap/db.
+    #[arg(value_name = "ID")]
+    id: String,
+    /// A file with an age identity that decrypts the backup. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    identity: Vec<PathBuf>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for VerifyArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate backup verify all", "Verify all stored backups."),
+        example("quorate backup verify 20260131T101500Z-1f0a -json", "Verify one backup, with JSON output."),
+        example("quorate backup verify /var/backups/etcd.db", "Verify a file from `etcdctl snapshot save`."),
+    ];
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| verify(self, context))
+    }
+
+    fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
+        Some(std::iter::once(ALL.to_owned()).chain(line.stored_ids(&self.declared)?.backup_ids()).collect())
+    }
+}
+
+/// The ID that makes `verify` check every backup.
+const ALL: &str = "all";
+
+fn verify(args: &VerifyArgs, context: &Context) -> Result<Exit, Failure> {
+    let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).exists());
+    let verified = if is_path { vec![verify_path(args, context)?] } else { verify_stored_backups(args, context)? };
+    context.screen.print(|| verified_json(&verified), |style| verified_text(&verified, style));
+    Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
+}
+
+/// Verifies a snapshot file, a backup directory or a backup's URL. Only the URL needs a spec, for the store's endpoint.
+fn verify_path(args: &VerifyArgs, context: &Context) -> Result<Verified, Failure> {
+    let path = Path::new(&args.id);
+    let clusters = if path.starts_with("s3://") { session::open_records(context)?.clusters } else { Vec::new() };
+    let read = match Repository::locate(path, clusters.iter().find_map(|cluster| cluster.s3_service())) {
+        Ok(Some((repository, kept))) => {
+            let identities = identities(args, [&kept])?;
+            return Ok(Verified {
+                id: args.id.clone(),
+                ..runtime()?.block_on(verify_one(&repository, &kept, &identities))?
+            });
+        }
+        Ok(None) => runtime()?.block_on(open_path(path, &std::env::temp_dir())),
+        Err(error @ BackupError::Store(_)) => return Err(not_verified(error)),
+        Err(error) => Err(error),
+    };
+    Ok(match read {
+        Ok(opened) => {
+            Verified { is_database: opened.is_database(), ..result(&args.id, opened.kept.manifest.size(), None) }
+        }
+        Err(error) => result(&args.id, Bytes(0), Some(error.to_string())),
+    })
+}
+
+fn result(id: &str, size: Bytes, problem: Option<String>) -> Verified {
+    Verified { id: id.to_owned(), size, problem, decrypted: None, log: None, is_database: false }
+}
+
+fn identities<'a>(
+    args: &VerifyArgs,
+    backups: impl IntoIterator<Item = &'a StoredBackup>,
+) -> Result<Identities, Failure> {
+    if !backups.into_iter().any(|kept| kept.manifest.encryption.is_some()) {
+        return Ok(Identities::default());
+    }
+    Identities::load(&args.identity.iter().map(|path| specs::expand_home(path)).collect::<Vec<_>>())
+        .map_err(not_verified)
+}
+
+/// An outage says nothing about a backup, so it is an error and no result.
+fn unless_outage<T>(result: Result<T, BackupError>) -> Result<Result<T, BackupError>, Failure> {
+    match result {
+        Err(BackupError::Store(error)) if !error.is_about_object() => Err(not_verified(error.into())),
+        other => Ok(other),
+    }
+}
+
+async fn verify_one(
+    repository: &Repository,
+    kept: &StoredBackup,
+    identities: &Identities,
+) -> Result<Verified, Failure> {
+    let problem = unless_outage(repository.verify(kept, identities).await)?.err().map(|error| error.to_string());
+    let decrypted = kept.manifest.encryption.as_ref().map(|_| !identities.is_empty() && problem.is_none());
+    Ok(Verified { decrypted, ..result(&kept.manifest.id, kept.manifest.size(), problem) })
+}
+
+fn not_verified(error: BackupError) -> Failure {
+    failure_of(SessionError::Backup(error))
+}
+
+fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
+    let mut chosen = Vec::new();
+    let mut broken = Vec::new();
+    let records = session::open_records(context)?;
+    for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
+        let is_selected = |id: &str| args.id == ALL || id == args.id;
+        let selected = cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id));
+        chosen.extend(selected.map(|kept| (cluster, kept)));
+        broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
+    }
+    broken.sort();
+    broken.dedup();
+    if chosen.is_empty() && broken.is_empty() && args.id != ALL {
+        return Err(Failure::hinted(
+            CommandRule::IdKnown,
+            format!("backup {:?} does not exist", args.id),
+            "run `quorate backup list` to list the backups, or pass the path of a snapshot file",
+        ));
+    }
+    let (identities, runtime) = (identities(args, chosen.iter().map(|(_, kept)| kept))?, runtime()?);
+    let mut verified = Vec::new();
+    for backups in chosen.chunk_by(|(one, _), (other, _)| one.name == other.name) {
+        let cluster = backups[0].0;
+        let (repository, catalog) =
+            (Repository::of(&cluster.backup), ChangeLog::of(cluster).catalog().map_err(not_verified)?);
+        for (_, kept) in backups {
+            let mut one = runtime.block_on(verify_one(&repository, kept, &identities))?;
+            if one.problem.is_none() && !catalog.is_empty() {
+                let scratch = records.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
+                match unless_outage(runtime.block_on(change_log::verify(
+                    (cluster, &catalog),
+                    kept,
+                    &identities,
+                    &scratch,
+                )))? {
+                    Ok(log) => one.log = log,
+                    Err(error) => {
+                        one.problem = Some(format!(
+                            "it is intact, but the change log after it is not: {}",
+                            error.with_inline_hints()
+                        ))
+                    }
+                }
+            }
+            verified.push(one);
+        }
+    }
+    // A backup whose manifest cannot be read also fails verification.
+    verified.extend(broken.into_iter().map(|BrokenBackup { id, why }| result(&id, Bytes(0), Some(why))));
+    Ok(verified)
+}

@@ -1,0 +1,113 @@
+//! Reads chosen keys and their leases, and writes keys that have not changed since.
+
+use super::client::Client;
+use super::error::EtcdError;
+use super::grpc::pb;
+use super::pages::Pages;
+use super::v3::origin;
+use crate::units::Revision;
+
+/// etcd's default limit of 128 operations covers a transaction and those in it.
+const MAX_PUTS: usize = 64;
+/// A third of etcd's default limit for a request.
+const MAX_REQUEST_SIZE: usize = 512 * 1024;
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct ConditionalPut {
+    pub key: Vec<u8>,
+    pub value: Vec<u8>,
+    pub lease: i64,
+    /// The key's last modification, or 0 if it must not exist.
+    pub expected: i64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PutOutcome {
+    Written,
+    KeyChanged,
+    LeaseGone,
+}
+
+impl ConditionalPut {
+    fn operation(&self) -> pb::RequestOp {
+        use pb::request_op::Request;
+        let compare = pb::Compare {
+            target: pb::compare::CompareTarget::Mod.into(),
+            key: self.key.clone(),
+            target_union: Some(pb::compare::TargetUnion::ModRevision(self.expected)),
+        };
+        let put = pb::PutRequest { key: self.key.clone(), value: self.value.clone(), lease: self.lease };
+        let success = vec![pb::RequestOp { request: Some(Request::RequestPut(put)) }];
+        pb::RequestOp { request: Some(Request::RequestTxn(pb::TxnRequest { compare: vec![compare], success })) }
+    }
+}
+
+impl Client {
+    /// Returns the keys from `start` up to, but not including, `end`, as of a revision that this member has.
+    pub(crate) async fn keys_in(
+        &self,
+        (start, end): (Vec<u8>, Vec<u8>),
+        revision: Revision,
+    ) -> Result<Vec<pb::KeyValue>, EtcdError> {
+        let ends = [end];
+        let (mut pages, mut keys) = (Pages::starting_at(self, start, &ends), Vec::new());
+        while let Some(page) = pages.next(Some(revision)).await? {
+            keys.extend(page.keys);
+            if page.range.end == ends[0] {
+                break;
+            }
+        }
+        Ok(keys)
+    }
+
+    /// Returns the seconds that a lease was granted for, or `None` if it has expired or was revoked.
+    pub(crate) async fn lease_ttl(&self, id: i64) -> Result<Option<i64>, EtcdError> {
+        let call = |channel, request| async move {
+            pb::lease_client::LeaseClient::with_origin(channel, origin()).lease_time_to_live(request).await
+        };
+        let response = self.call("LeaseTimeToLive", pb::LeaseTimeToLiveRequest { id }, call).await?;
+        Ok(Some(response.granted_ttl).filter(|granted| *granted > 0))
+    }
+
+    /// Makes as many of the first puts as fit one request, and returns an outcome for each of those.
+    pub(crate) async fn put_some(&self, puts: &[ConditionalPut]) -> Result<Vec<PutOutcome>, EtcdError> {
+        let sizes = puts.iter().take(MAX_PUTS).scan(0, |size, put| {
+            *size += 2 * put.key.len() + put.value.len();
+            Some(*size)
+        });
+        let mut count = sizes.take_while(|size| *size <= MAX_REQUEST_SIZE).count().max(1).min(puts.len());
+        loop {
+            let (said, error) = match self.put_all(&puts[..count]).await {
+                Err(ref error @ EtcdError::Refused { ref said, .. }) => (said.clone(), error.clone()),
+                outcomes => return outcomes,
+            };
+            // These refuse the whole request, before any of it is applied.
+            let is_lease_gone = said.contains("lease not found");
+            let is_too_much =
+                ["too many operations", "too large", "larger than max"].iter().any(|it| said.contains(it));
+            match count {
+                1 if is_lease_gone => return Ok(vec![PutOutcome::LeaseGone]),
+                2.. if is_lease_gone || is_too_much => count /= 2,
+                _ => return Err(error),
+            }
+        }
+    }
+
+    async fn put_all(&self, puts: &[ConditionalPut]) -> Result<Vec<PutOutcome>, EtcdError> {
+        const CALL: &str = "Txn";
+        let request =
+            pb::TxnRequest { compare: Vec::new(), success: puts.iter().map(ConditionalPut::operation).collect() };
+        let call = |channel, request| async move {
+            pb::kv_client::KvClient::with_origin(channel, origin()).txn(request).await
+        };
+        let responses = self.call(CALL, request, call).await?.responses;
+        if responses.len() != puts.len() {
+            return Err(self.unexpected(CALL, "a response to each operation", responses.len().to_string()));
+        }
+        let is_written = |response: &pb::ResponseOp| response.response_txn.as_ref().is_some_and(|txn| txn.succeeded);
+        Ok(responses
+            .iter()
+            .map(|it| if is_written(it) { PutOutcome::Written } else { PutOutcome::KeyChanged })
+            .collect())
+    }
+}

@@ -1,0 +1,82 @@
+//! Plans the restore of chosen keys. No member is stopped, so quorum is all that the cluster needs.
+
+use crate::plan::checks::health;
+use crate::plan::data_swap;
+use crate::plan::model::{KeyDiff, KeyRestore};
+use crate::plan::needs::{Gathered, Outcome};
+use crate::plan::prelude::*;
+use crate::plan::steps::backup;
+
+/// Slow enough for a busy cluster on ordinary disks.
+const KEYS_PER_SECOND: u64 = 2000;
+
+/// Returns the member to read and write through.
+pub(crate) fn member(input: &Input<'_>) -> Result<MemberName, Vec<Refusal>> {
+    data_swap::check(input.inventory)?;
+    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    health::all_authorized(&survey, &mut findings);
+    findings.stop_if_refused()?;
+    let leader = survey.serving_voters().find(|(view, _)| Some(&view.name) == survey.leader());
+    match leader.or_else(|| survey.serving_voters().find(|(_, etcd)| etcd.leader.is_some())) {
+        Some((view, etcd)) if input.knowledge.features(&etcd.server_version).has(Feature::WatchFragments) => {
+            return Ok(view.name.clone());
+        }
+        Some((view, etcd)) => findings.rule(PlanRule::KeysRestorable).refuse(Finding {
+            observed: format!("{} runs etcd {}", view.name, etcd.server_version),
+            expected: "the restore of keys needs etcd 3.4 or later",
+            hint: "restore the whole backup, or upgrade the cluster first",
+        }),
+        None => findings.rule(PlanRule::ClusterAnswers).refuse(Finding {
+            observed: "no member responds and has a leader",
+            expected: "keys can be restored only into a cluster that accepts writes",
+            hint: "run `quorate status` to see why",
+        }),
+    }
+    Err(findings.refusals)
+}
+
+/// The plan is empty if there is nothing to write.
+pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, gathered: &Gathered) -> Outcome {
+    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    check(restore, &mut findings);
+    findings.stop_if_refused()?;
+    let KeyDiff { create, overwrite, .. } = &restore.diff;
+    let backup = if overwrite.count > 0 { backup::decide(input, gathered)? } else { None };
+    if overwrite.count > 0 && backup.is_none() {
+        findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+            observed: gathered.missing.iter().map(|missing| missing.reason.as_str()).collect::<Vec<_>>().join("; "),
+            expected: "a backup must save the values that are overwritten",
+            hint: "make the release available, or leave out -overwrite to restore only the missing keys",
+        });
+        return Err(findings.refusals.into());
+    }
+    let mut steps: Vec<Step> = backup.iter().flat_map(Plan::steps).cloned().collect();
+    if let writes @ 1.. = create.count + overwrite.count {
+        let step =
+            Step::new(Action::RestoreKeys(Box::new(restore.clone())), "a key that changes meanwhile is left alone");
+        steps.push(step.takes(Span::from_secs(1 + writes as u64 / KEYS_PER_SECOND)));
+    }
+    let version = survey.member(&restore.through).and_then(|member| member.etcd()).map(|etcd| &etcd.server_version);
+    let draft = Draft::at(Kind::RestoreKeys, version.unwrap_or(&input.cluster.version));
+    let draft = draft.steps(steps, vec!["watchers see each restored key as a new write".to_owned()]);
+    Ok(draft.releases(backup.iter().flat_map(|plan| &plan.releases)).finish(input, &survey, findings))
+}
+
+fn check(KeyRestore { diff, filter, source, .. }: &KeyRestore, findings: &mut Findings) {
+    let KeyDiff { create, overwrite, differ, lease_gone, equal, .. } = diff;
+    if create.count + overwrite.count + differ.count + lease_gone.count + equal == 0 {
+        let options: Vec<String> = filter.options().collect();
+        findings.rule(PlanRule::KeysRestorable).refuse(Finding {
+            observed: format!("no key matches {} at revision {}", options.join(" "), source.revision),
+            expected: "the source must have a key to restore",
+            hint: "check the spelling, or choose a moment before the deletion with `quorate backup log`",
+        });
+    }
+    if differ.count > 0 {
+        let text = format!("keys that have changed since are left as they are, unless you add -overwrite: {differ}");
+        findings.rule(PlanRule::KeysSkipped).warn(text);
+    }
+    if lease_gone.count > 0 {
+        findings.rule(PlanRule::KeysSkipped).warn(format!("keys whose lease is gone are skipped: {lease_gone}"));
+    }
+}

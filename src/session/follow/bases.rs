@@ -1,0 +1,75 @@
+//! Takes the base backups of a change log, while the follower keeps reading.
+
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::{Due, End, Follower, Host, RETRY_DELAY, ServiceEvent, Task, blocking, retry};
+use crate::backup::log::{Base, TimelineId};
+use crate::units::Timestamp;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// A backup fails while another run has the lock. The delay before the next attempt doubles up to this.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(300);
+
+impl<H: Host> Follower<'_, H> {
+    pub(super) async fn take_bases(&self, interval: Duration) -> End {
+        let (mut delay, mut announced) = (RETRY_DELAY, None);
+        loop {
+            sleep(POLL_INTERVAL).await;
+            let Some((timeline, setup)) = self.timeline().zip(self.setup.get()) else { continue };
+            let reason = match self.base.borrow().as_ref().filter(|(of, _)| *of == timeline) {
+                None => Due::NoBase,
+                Some((_, base)) if base.setup != setup => Due::Setup,
+                Some((_, base)) if Timestamp::now().since(base.at) >= interval => Due::Schedule,
+                Some(_) => continue,
+            };
+            if self.reopen().is_none() {
+                return End::SpecChanged;
+            }
+            if announced.replace((timeline, reason)) != Some((timeline, reason)) {
+                self.host.report(ServiceEvent::BackupDue { reason });
+                delay = RETRY_DELAY;
+            }
+            match self.host.take_backup().await {
+                Ok(backup) => {
+                    let revision = backup.revision.unwrap_or_default();
+                    self.add_base(timeline, Base { revision, at: Timestamp::now(), setup, backup: backup.id.clone() })
+                        .await;
+                    self.host.report(ServiceEvent::BackedUp { backup });
+                    announced = None;
+                }
+                Err(problem) => {
+                    self.problem(Task::Backup, problem);
+                    sleep(delay).await;
+                    delay = (delay * 2).min(MAX_RETRY_DELAY);
+                }
+            }
+        }
+    }
+
+    pub(super) fn timeline(&self) -> Option<TimelineId> {
+        self.with_recorder(|recorder| recorder.position().timeline)
+    }
+
+    /// The backup belongs to the timeline only if that was continued past it. The cluster may have been restored meanwhile.
+    async fn add_base(&self, timeline: TimelineId, base: Base) {
+        self.with_recorder(|recorder| recorder.store_through(base.at));
+        while !self
+            .stored
+            .get()
+            .is_some_and(|(of, it)| of == timeline && it.last >= base.revision && it.until >= base.at)
+        {
+            if self.timeline() != Some(timeline) {
+                return;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        let add = async || {
+            let (log, base) = (self.log.clone(), base.clone());
+            blocking(move || log.add_base(timeline, &base)).await
+        };
+        retry(self.host, Task::Store, add).await;
+        self.base.replace(Some((timeline, base)));
+    }
+}

@@ -1,0 +1,218 @@
+//! The follower of `backup -follow`: it records every revision of one cluster in its change log.
+//!
+//! Reading from etcd, storing segments, taking base backups and merging run side by side on one thread, so that none waits
+//! for the outage of another. Everything that a restart needs is in the log itself.
+
+mod bases;
+mod read;
+mod store;
+
+use std::cell::{Cell, RefCell};
+use std::time::Duration;
+
+use serde::Serialize;
+use tokio::sync::Notify;
+
+use crate::backup::BackupError;
+use crate::backup::log::{Base, ChangeLog, Extent, Recorder, TimelineId};
+use crate::execute::StopSignal;
+use crate::session::prelude::*;
+use crate::session::{BackupSummary, change_log};
+use crate::state::new_id;
+use crate::units::{Advised, Revision, Timestamp};
+
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// What a follower needs from its command.
+pub(crate) trait Host {
+    /// Reads the spec again.
+    fn open(&self) -> Result<Session, Advised>;
+    /// Takes a backup, under the cluster's lock.
+    async fn take_backup(&self) -> Result<BackupSummary, Advised>;
+    fn report(&self, event: ServiceEvent);
+}
+
+/// Something that the backup service did or met.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(tag = "event", rename_all = "kebab-case")]
+pub(crate) enum ServiceEvent {
+    /// The follower receives the revisions after this one.
+    Watching {
+        member: MemberName,
+        revision: Revision,
+    },
+    /// The log cannot be continued, and begins again after this revision.
+    NewTimeline {
+        revision: Revision,
+        reason: Break,
+    },
+    /// Only for the metrics.
+    Stored {
+        revision: Revision,
+        until: Timestamp,
+    },
+    BackupDue {
+        reason: Due,
+    },
+    BackedUp {
+        backup: BackupSummary,
+    },
+    /// Another follower has started. This one takes over if that one stops.
+    StandingBy,
+    /// The service keeps trying.
+    Problem {
+        task: Task,
+        message: String,
+        todo: Vec<String>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "LogBreak"))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Break {
+    /// There is no log, or its end is damaged.
+    NoLog,
+    Compacted,
+    /// The cluster was restored, recovered or created anew.
+    Rewound,
+    /// etcd left out a revision.
+    Skipped,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupDue"))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Due {
+    NoBase,
+    /// The users, the roles or the cluster version have changed.
+    Setup,
+    Schedule,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupTask"))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Task {
+    Backup,
+    Watch,
+    Store,
+    Check,
+}
+
+impl ServiceEvent {
+    pub fn problem(task: Task, Advised { seen, advice }: Advised) -> Self {
+        Self::Problem { task, message: seen, todo: advice }
+    }
+}
+
+struct Follower<'a, H> {
+    host: &'a H,
+    /// As declared when it started. It starts again if the `backup` block changes.
+    cluster: Cluster,
+    log: ChangeLog,
+    name: String,
+    /// `None` until there is a timeline.
+    recorder: RefCell<Option<Recorder>>,
+    newest_timeline: Option<TimelineId>,
+    /// Why the timeline cannot be continued.
+    broken: Cell<Option<Break>>,
+    /// Wakes the task that stores segments.
+    sealed: Notify,
+    stored: Cell<Option<(TimelineId, Extent)>>,
+    base: RefCell<Option<(TimelineId, Base)>>,
+    /// See [`Base::setup`]. `None` while no member is being watched.
+    setup: Cell<Option<u32>>,
+}
+
+/// Why a follower starts over.
+enum End {
+    SpecChanged,
+    TakenOver,
+}
+
+/// Follows the cluster until `stop` has a value, with a new base every `base_interval`.
+pub(crate) async fn follow(host: &impl Host, base_interval: Duration, mut stop: StopSignal) {
+    let mut stopped = std::pin::pin!(async move { drop(stop.wait_for(Option::is_some).await) });
+    loop {
+        let follower = tokio::select! {
+            () = &mut stopped => return,
+            follower = retry(host, Task::Store, async || Follower::start(host).await) => follower,
+        };
+        let end = tokio::select! {
+            () = &mut stopped => None,
+            end = follower.read() => Some(end),
+            end = follower.take_bases(base_interval) => Some(end),
+            end = follower.keep_log() => Some(end),
+        };
+        follower.flush().await;
+        match end {
+            None => return,
+            Some(End::SpecChanged) => {}
+            Some(End::TakenOver) => tokio::select! {
+                () = &mut stopped => return,
+                () = follower.stand_by() => {}
+            },
+        }
+    }
+}
+
+async fn retry<T>(host: &impl Host, task: Task, attempt: impl AsyncFn() -> Result<T, Advised>) -> T {
+    loop {
+        match attempt().await {
+            Ok(done) => return done,
+            Err(problem) => host.report(ServiceEvent::problem(task, problem)),
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
+
+/// Calls the store, which blocks, on another thread.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
+) -> Result<T, Advised> {
+    let done = tokio::task::spawn_blocking(work).await.map_err(|error| Advised::from(error.to_string()))?;
+    done.map_err(|error| error.advised())
+}
+
+impl<'a, H: Host> Follower<'a, H> {
+    async fn start(host: &'a H) -> Result<Self, Advised> {
+        let cluster = host.open()?.cluster;
+        let (log, name) = (ChangeLog::of(&cluster), new_id());
+        let (own_cluster, own_log, own_name) = (cluster.clone(), log.clone(), name.clone());
+        let (catalog, end) = blocking(move || {
+            own_log.set_follower(&own_name)?;
+            let catalog = change_log::catalog(&own_cluster)?;
+            own_log.end(&catalog).map(|end| (catalog, end))
+        })
+        .await?;
+        Ok(Self {
+            host,
+            log,
+            name,
+            recorder: RefCell::new(end.map(|end| Recorder::new(end, cluster.backup.encrypt_to.clone()))),
+            cluster,
+            newest_timeline: catalog.newest_timeline(),
+            broken: Cell::default(),
+            sealed: Notify::new(),
+            stored: Cell::default(),
+            base: RefCell::new(catalog.current_base()),
+            setup: Cell::default(),
+        })
+    }
+
+    fn with_recorder<T>(&self, work: impl FnOnce(&mut Recorder) -> T) -> Option<T> {
+        self.recorder.borrow_mut().as_mut().map(work)
+    }
+
+    fn problem(&self, task: Task, problem: Advised) {
+        self.host.report(ServiceEvent::problem(task, problem));
+    }
+
+    /// Returns `None` if the `backup` block has changed.
+    fn reopen(&self) -> Option<Result<Session, Advised>> {
+        Some(self.host.open())
+            .filter(|opened| !opened.as_ref().is_ok_and(|it| it.cluster.backup != self.cluster.backup))
+    }
+}

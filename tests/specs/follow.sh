@@ -1,0 +1,21 @@
+# shellcheck shell=bash
+# Helpers for tests of the change log. Source it after tests/specs/lib.sh.
+
+# start_service NAME OPTION...: runs `quorate backup` in the spec's directory, with its output in $WORK/NAME.log. Sets
+# SERVICE to its pid.
+start_service() {
+  "${IN_NET[@]}" env -C "$SPEC" "$QUORATE" backup "${@:2}" >>"$WORK/$1.log" 2>&1 </dev/null &
+  SERVICE=$!
+  on_exit stop_child "$SERVICE"
+  on_exit tail -n 15 "$WORK/$1.log"
+}
+stop_service() { kill "${1:-$SERVICE}" && { wait "${1:-$SERVICE}" || fail "the service exited with $?"; }; }
+
+# ranges FILTER: applies a jq filter to the ranges that can be restored.
+ranges() { quorate backup list -json | jq -r ".ranges // [] | $1"; }
+has_ranges() { [[ $(ranges "$1") == true ]]; }
+
+# log_reaches REVISION [RANGES]: waits until the last of that many ranges has the revision.
+log_reaches() {
+  wait_for 120 "range ${2:-1} of the log has revision $1" has_ranges "length == ${2:-1} and last.last_revision >= $1"
+}
