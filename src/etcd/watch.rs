@@ -26,6 +26,9 @@ pub(crate) struct Transaction {
     pub at: u64,
     #[prost(message, repeated, tag = "3")]
     pub changes: Vec<Change>,
+    /// A time at which it had not been written yet, or 0.
+    #[prost(uint64, tag = "4")]
+    pub not_before: u64,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -128,7 +131,7 @@ impl Watch {
             let change = Change { is_deletion, record };
             match self.received.last_mut().filter(|last| self.is_last_partial && last.revision == revision) {
                 Some(last) => last.changes.push(change),
-                None => self.received.push(Transaction { revision, at, changes: vec![change] }),
+                None => self.received.push(Transaction { revision, at, changes: vec![change], not_before: 0 }),
             }
             self.is_last_partial = true;
         }

@@ -185,7 +185,7 @@ fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, vi
     let host = if address.contains(':') { format!("[{address}]") } else { address.clone() };
     // The URLs of an adopted member are optional. Without them, a lost one is moved by changing only its address.
     let shares_host =
-        list.members.iter().flat_map(|it| it.peer_urls.first()).filter(|it| host_of(it) == Some(&address));
+        list.members.iter().filter_map(|it| it.peer_urls.first()).filter(|it| host_of(it) == Some(&address));
     let needs_urls = facts.is_some() || request.run_by.members_dir().is_some() || shares_host.count() > 1;
     for (name, url, port) in [("client_url", &client_url, 2379), ("peer_url", &peer_url, 2380)] {
         if needs_urls && !url.is_empty() && *url != format!("http://{host}:{port}") {

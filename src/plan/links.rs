@@ -22,7 +22,7 @@ pub(crate) fn broken<'a>(survey: &Survey<'a>) -> Vec<[&'a MemberName; 2]> {
 }
 
 /// Returns members without which all links work, those with the most broken links first. Quorum must not count on them.
-pub(crate) fn at_fault<'a>(mut links: Vec<[&'a MemberName; 2]>) -> BTreeSet<&'a MemberName> {
+pub(crate) fn at_fault(mut links: Vec<[&MemberName; 2]>) -> BTreeSet<&MemberName> {
     let mut members = BTreeSet::new();
     let degree = |links: &[[&MemberName; 2]], name: &MemberName| links.iter().filter(|it| it.contains(&name)).count();
     while let Some(&worst) = links.iter().flatten().max_by_key(|name| degree(&links, name)) {

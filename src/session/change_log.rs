@@ -15,7 +15,7 @@ use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::session::records::times_of;
 use crate::session::run;
-use crate::units::{Revision, Timestamp};
+use crate::units::{ClusterId, Revision, Timestamp};
 
 /// Revisions that can all be restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -34,7 +34,7 @@ pub(crate) struct LogRange {
 }
 
 /// Returns the catalog without the bases whose backups are gone.
-pub(super) fn catalog(cluster: &Cluster) -> Result<Catalog, BackupError> {
+pub(crate) fn catalog(cluster: &Cluster) -> Result<Catalog, BackupError> {
     let catalog = ChangeLog::of(cluster).catalog()?;
     let backups = if catalog.is_empty() { Vec::new() } else { Repository::of(&cluster.backup).list()?.complete };
     Ok(catalog.with_backups(|id| backups.iter().any(|kept| kept.manifest.id == id)))
@@ -81,31 +81,59 @@ pub(crate) async fn verify(
 }
 
 impl Session {
-    /// Searches the change log, or without one, the history that the cluster has not compacted.
+    /// Searches the change log, and after its end the history that the cluster has not compacted. If the cluster cannot be
+    /// read, also returns the time at which the log ends.
     pub(crate) async fn search_changes(
         &self,
         search: &Search,
         is_live: bool,
-        events: Events<'_>,
-    ) -> Result<Vec<Found>, SessionError> {
+    ) -> Result<(Vec<Found>, Option<Timestamp>), SessionError> {
         let log = ChangeLog::of(&self.cluster);
         let catalog = if is_live { Catalog::default() } else { log.catalog()? };
-        if !catalog.is_empty() {
-            return Ok(log.search(catalog, search, &Identities::load(&self.identity_files)?)?);
-        }
+        let Some((timeline, end)) = catalog.end() else {
+            return Ok((self.search_cluster(search, None).await?.0, None));
+        };
+        let mut found = log.search(catalog, search, &Identities::load(&self.identity_files)?)?;
+        let later = self.search_cluster(search, Some((timeline.cluster_id, end.last))).await.ok();
+        let is_continued = later.as_ref().is_none_or(|(_, is_continued)| *is_continued);
+        found.iter_mut().for_each(|it| it.is_current = is_continued && it.timeline == Some(timeline.number));
+        let unread = later.is_none().then_some(end.until);
+        found.extend(later.into_iter().flat_map(|(later, _)| later));
+        found.drain(..found.len().saturating_sub(search.limit));
+        Ok((found, unread))
+    }
+
+    /// Begins after the end of the log if the cluster continues it, and returns whether it does.
+    async fn search_cluster(
+        &self,
+        search: &Search,
+        end: Option<(ClusterId, Revision)>,
+    ) -> Result<(Vec<Found>, bool), SessionError> {
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
-        let member = self.decide(&mut live, events, |input, _| Ok(keys::member(input)?)).await;
+        let member = self.decide(&mut live, &|_| (), |input, _| Ok(keys::member(input)?)).await;
         let client = run::client(&live, &member.map_err(|error| self.with_diagnosis(error, &live))?)?;
-        let found = search_history(&client, search).await;
+        let found = async {
+            let (last, cluster_id) = (client.linearizable_read().await?, client.status().await?.cluster_id);
+            let after =
+                end.filter(|(id, revision)| *id == cluster_id && *revision <= last).map(|(_, revision)| revision);
+            // An empty store is at revision 1.
+            Ok::<_, EtcdError>((
+                search_history(&client, search, (after.unwrap_or(Revision(1)), last)).await?,
+                after.is_some(),
+            ))
+        };
+        let found = found.await;
         live.close().await;
         Ok(found.map_err(ExecuteError::from)?)
     }
 }
 
-async fn search_history(client: &Client, search: &Search) -> Result<Vec<Found>, EtcdError> {
-    let (last, mut found) = (client.linearizable_read().await?, VecDeque::new());
-    // An empty store is at revision 1.
-    let mut seen = Revision(1);
+async fn search_history(
+    client: &Client,
+    search: &Search,
+    (mut seen, last): (Revision, Revision),
+) -> Result<Vec<Found>, EtcdError> {
+    let mut found = VecDeque::new();
     while seen < last {
         let mut watch = client.watch(Revision(seen.0 + 1)).await?;
         while seen < last {

@@ -2,17 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::time::Duration;
 
 use crate::backup::log::ChangeLog;
 use crate::backup::{self, BackupError, Manifest, Pruning, Repository, StoredBackup, retention};
 use crate::execute::event::UnexpectedLines;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
+use crate::plan::model::Kind;
 use crate::plan::restore;
 use crate::session::prelude::*;
 use crate::session::{Records, knowledge_of};
 use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
 use crate::units::Timestamp;
+
+const UNDO_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// A stored run, or the reason that it cannot be read.
 pub struct Recorded {
@@ -193,11 +197,17 @@ pub(super) fn needed_backups(
     for (id, record) in repository.unfinished_restores(&taken)? {
         needed.entry(id).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
     }
-    for base in ChangeLog::of(cluster).catalog()?.bases() {
-        needed.entry(base.backup.clone()).or_insert_with(|| "a base of the change log".to_owned());
+    let (stored, now) = (times_of(&taken, cluster), Timestamp::now());
+    for id in ChangeLog::of(cluster).needed_bases(&stored, now)? {
+        needed.entry(id).or_insert_with(|| "a base of the change log".to_owned());
     }
-    let times: Vec<_> =
-        pending.map(|now| ("", now)).into_iter().chain(times_of(&taken, cluster).into_iter().rev()).collect();
+    let is_undo = |id: &str| own.contains(id) && state.run_head(id).is_some_and(|head| head.kind == Kind::RestoreKeys);
+    for (id, _) in stored.iter().filter(|(id, at)| now.since(*at) < UNDO_RETENTION && is_undo(id)) {
+        needed
+            .entry((*id).to_owned())
+            .or_insert_with(|| "it has what a restore of keys overwrote, and is kept for 7 days".to_owned());
+    }
+    let times: Vec<_> = pending.map(|now| ("", now)).into_iter().chain(stored.into_iter().rev()).collect();
     for (id, why) in retention::kept(cluster.backup.retention, &times) {
         needed.entry(id.to_owned()).or_insert(why);
     }

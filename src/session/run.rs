@@ -122,7 +122,8 @@ impl Session {
         let mut members = BTreeMap::new();
         for declared in &self.cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
-            if plan.kind.recovers() && host.is_none() {
+            let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
+            if (plan.kind.recovers() && host.is_none()) || (plan.kind.is_only_a_client() && etcd.is_none()) {
                 continue;
             }
             let mut member = match self.member_world(live, &declared.name) {

@@ -9,7 +9,7 @@ start_service() {
   on_exit stop_child "$SERVICE"
   on_exit tail -n 15 "$WORK/$1.log"
 }
-stop_service() { kill "${1:-$SERVICE}" && { wait "${1:-$SERVICE}" || fail "the service exited with $?"; }; }
+stop_service() { kill "$SERVICE" && { wait "$SERVICE" || fail "the service exited with $?"; }; }
 
 # ranges FILTER: applies a jq filter to the ranges that can be restored.
 ranges() { quorate backup list -json | jq -r ".ranges // [] | $1"; }

@@ -137,6 +137,8 @@ pub(crate) struct Route {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Catalog {
     pub(super) timelines: BTreeMap<TimelineId, Timeline>,
+    /// The newest base whose backup is gone.
+    missing: Option<(TimelineId, Base)>,
 }
 
 impl Catalog {
@@ -154,13 +156,23 @@ impl Catalog {
             }
         }
         timelines.values_mut().for_each(|timeline| timeline.bases.sort());
-        Self { timelines }
+        Self { timelines, missing: None }
     }
 
     /// Forgets the bases whose backups are gone or damaged.
     pub fn with_backups(mut self, exists: impl Fn(&str) -> bool) -> Self {
-        self.timelines.values_mut().for_each(|timeline| timeline.bases.retain(|base| exists(&base.backup)));
+        for (id, timeline) in &mut self.timelines {
+            let last = timeline.bases.extract_if(.., |base| !exists(&base.backup)).last();
+            self.missing = last.map(|base| (*id, base)).or(self.missing);
+        }
         self
+    }
+
+    /// Returns the missing backup without which the end of the log cannot be restored.
+    pub fn lost_base(&self) -> Option<&str> {
+        let (reached, (timeline, base)) =
+            (self.ranges().pop().map(|it| (it.timeline, it.last)), self.missing.as_ref()?);
+        (reached < Some((*timeline, base.revision))).then_some(&base.backup)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -169,6 +181,11 @@ impl Catalog {
 
     pub fn newest_timeline(&self) -> Option<TimelineId> {
         self.timelines.keys().next_back().copied()
+    }
+
+    /// The newest timeline, and the segment at its end.
+    pub fn end(&self) -> Option<(TimelineId, Extent)> {
+        self.timelines.iter().rev().find_map(|(id, timeline)| Some((*id, timeline.end()?)))
     }
 
     /// The time up to which a follower has stored every write.
@@ -213,6 +230,9 @@ impl Catalog {
 
     /// A restore can bring a revision number back into use. It then means the newest one.
     pub fn route(&self, target: Target) -> Result<Route, LogError> {
+        if let Some(backup) = self.lost_base().filter(|_| target == Target::Latest) {
+            return Err(LogError::BaseMissing(backup.to_owned()));
+        }
         let ranges = self.ranges();
         let newest = ranges.last().ok_or(LogError::NoLog)?;
         let hole = |range: &Range| range.ends_at_hole.then_some(LogError::Hole { after: range.last });

@@ -21,7 +21,9 @@ pub enum LogError {
     Ended { wanted: Timestamp, end: Timestamp },
     #[error("backup {0} is not a base of the change log")]
     NoBase(String),
-    #[error("the change log has no times between {from} and {to}, because its follower was not running")]
+    #[error("the end of the change log cannot be restored, because its base, backup {0}, is missing or damaged")]
+    BaseMissing(String),
+    #[error("the change log has no times between {from} and {to}, because its follower was not running or was behind")]
     NoTimes { from: Timestamp, to: Timestamp, revision: Revision },
     #[error("a segment of the change log is missing after revision {after}")]
     Hole { after: Revision },
@@ -63,6 +65,9 @@ impl Hinted for LogError {
             Self::NotInHistory { .. } => {
                 "see the available revisions with `quorate backup log`, or pass the ID of a backup from `quorate backup list`".to_owned()
             }
+            Self::BaseMissing(_) => {
+"put that backup back, or choose another backup or moment from `quorate backup list`".to_owned()
+}
             Self::Ended { .. } => "use -to-time=latest for all that was recorded".to_owned(),
             Self::NoTimes { revision, .. } => format!(
                 "use -to-revision={revision} for the start of that period, or find a later revision with `quorate backup log`"

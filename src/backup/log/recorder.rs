@@ -91,7 +91,8 @@ impl Recorder {
     }
 
     /// `transactions` must be the next revisions. Returns whether enough is queued for a whole segment.
-    pub fn add(&mut self, transactions: Vec<Transaction>, ttls: BTreeMap<i64, i64>) -> io::Result<bool> {
+    pub fn add(&mut self, mut transactions: Vec<Transaction>, ttls: BTreeMap<i64, i64>) -> io::Result<bool> {
+        transactions.iter_mut().for_each(|transaction| transaction.not_before = self.position.until.0);
         let Some(last) = transactions.last() else { return Ok(false) };
         (self.position.revision, self.position.tail) = (Revision(last.revision), Some(tail_digest(last)));
         // So that the time of the last write is soon covered, if no other follows.

@@ -19,6 +19,8 @@ use crate::units::{Bytes, Revision, Timestamp};
 
 /// Each one costs a pass over the data.
 const MAX_CHECKPOINTS: usize = 16;
+/// A restore to a time may lack writes of this long before it, which reached the follower after it.
+const TIME_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Returns the base and the revision in the ID of a replayed backup, `BASE-rREVISION`.
 pub(crate) fn parse_replayed_id(id: &str) -> Option<(&str, Revision)> {
@@ -154,17 +156,17 @@ impl ChangeLog {
             Target::Revision(wanted) if wanted == start => return Ok(replay),
             _ => {}
         }
-        // The last moment at which the follower is known to have been running.
-        let (mut seen, mut is_reached) = (route.base.at, route.target == Target::Latest);
+        let mut is_reached = route.target == Target::Latest;
         self.read((route.timeline, start), |block| {
             job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
             let payload = block.payload(identities).map_err(Failed::Block)?;
             let (before, mut is_done) = (replay.history.revision(), false);
             for transaction in payload.transactions.iter().filter(|it| it.revision > before.0) {
                 let (revision, at) = (replay.history.revision(), Timestamp(transaction.at));
+                let from = Timestamp(transaction.not_before);
                 is_done = match route.target {
-                    Target::Time(wanted) if at > wanted && wanted.since(seen) > self.retention.log_timeout() => {
-                        return Err(Failed::Other(LogError::NoTimes { from: seen, to: at, revision }.into()));
+                    Target::Time(wanted) if at > wanted && wanted.since(from) > TIME_TOLERANCE => {
+                        return Err(Failed::Other(LogError::NoTimes { from, to: at, revision }.into()));
                     }
                     Target::Time(wanted) => at > wanted,
                     Target::Revision(wanted) => revision == wanted,
@@ -174,7 +176,7 @@ impl ChangeLog {
                     break;
                 }
                 replay.history.append(transaction).map_err(|error| Failed::Other(rebuilt::error(scratch, error)))?;
-                (replay.at, seen) = (at, seen.max(at));
+                replay.at = at;
             }
             let revision = replay.history.revision();
             let checkpoints = payload.checkpoints.into_iter().map(HashKv::from).filter(|it| it.revision >= start);
@@ -185,7 +187,6 @@ impl ChangeLog {
                 let last = replay.checkpoints.range(..=revision).next_back();
                 replay.compacted = last.map(|(_, checkpoint)| checkpoint.compact_revision).unwrap_or_default();
             }
-            seen = seen.max(block.extent().until);
             is_done |= match route.target {
                 Target::Time(wanted) => block.extent().until >= wanted,
                 Target::Revision(wanted) => revision == wanted,

@@ -24,6 +24,8 @@ pub(crate) struct Found {
     pub at: Option<Timestamp>,
     /// Rises whenever the log could not be continued, as after a restore. Revisions may then repeat.
     pub timeline: Option<u32>,
+    /// Its number means the same in the cluster, which has not been restored since.
+    pub is_current: bool,
     pub written: usize,
     pub deleted: usize,
     pub first_key: String,
@@ -39,6 +41,7 @@ impl Search {
             revision: Revision(transaction.revision),
             at: timeline.map(|_| Timestamp(transaction.at)),
             timeline,
+            is_current: true,
             written: changes().count() - deleted,
             deleted,
             first_key: key_name(&first.record.key),

@@ -18,7 +18,7 @@ pub(super) fn transaction(revision: u64, at: u64) -> Transaction {
     let mod_revision = revision.cast_signed();
     let record =
         Record { key: b"key".to_vec(), value: revision.to_string().into_bytes(), mod_revision, ..Record::default() };
-    Transaction { revision, at, changes: vec![Change { is_deletion: false, record }] }
+    Transaction { revision, at, changes: vec![Change { is_deletion: false, record }], not_before: 0 }
 }
 
 fn sealed(payload: &[u8]) -> Vec<u8> {

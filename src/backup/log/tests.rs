@@ -93,10 +93,12 @@ async fn a_time_gives_the_same_snapshot_as_its_revision() {
     assert!(matches!(log.error(Target::Time(Timestamp(999))).await, LogError::NoTime(_)));
     assert!(matches!(log.error(Target::Time(Timestamp(DAY))).await, LogError::Ended { .. }));
     assert!(matches!(log.error(Target::Revision(Revision(10))).await, LogError::NoRevision(_)));
+    let without_base = log.log.catalog().unwrap().with_backups(|_| false);
+    assert!(matches!(without_base.route(Target::Latest), Err(LogError::BaseMissing(_))));
     // The follower was down, so revision 10 may have been written at any time in between.
-    log.write(10, DAY);
+    log.write(10, 19 * SECOND);
     assert!(matches!(
-        log.error(Target::Time(Timestamp(DAY / 2))).await,
+        log.error(Target::Time(Timestamp(14 * SECOND))).await,
         LogError::NoTimes { revision: Revision(9), .. }
     ));
 }

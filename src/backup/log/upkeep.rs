@@ -53,6 +53,15 @@ impl ChangeLog {
         keys.iter().filter(|key| **key != all.key(timeline)).try_for_each(|key| self.delete(key))
     }
 
+    /// Returns the IDs of the bases that [`Self::prune`] would leave.
+    pub fn needed_bases(&self, backups: &[(&str, Timestamp)], now: Timestamp) -> Result<Vec<String>, BackupError> {
+        let catalog = self.catalog()?;
+        let keys = expired(&catalog, backups, (now, self.retention.keep_log.duration()));
+        let bases =
+            catalog.timelines.iter().flat_map(|(id, timeline)| timeline.bases.iter().map(|base| (base.key(*id), base)));
+        Ok(bases.filter(|(key, _)| !keys.contains(key)).map(|(_, base)| base.backup.clone()).collect())
+    }
+
     /// `backups` has the ID and the time of each backup of the cluster.
     pub fn prune(&self, catalog: &Catalog, backups: &[(&str, Timestamp)], now: Timestamp) -> Result<(), BackupError> {
         let keys = expired(catalog, backups, (now, self.retention.keep_log.duration()));

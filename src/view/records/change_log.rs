@@ -1,5 +1,7 @@
 //! Renders what a change log covers, the revisions in it, and the log of the backup service.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use crate::backup::log::{Found, Search};
@@ -50,7 +52,7 @@ pub(crate) fn found_text(found: &[Found], search: &Search, restore: &Again, styl
     };
     page.verbatim(0, Tone::Faint, &row(["REVISION", "TIME", "WRITTEN", "DELETED"], "FIRST KEY"));
     for (index, it) in found.iter().enumerate() {
-        if found[..index].last().is_some_and(|previous| previous.timeline != it.timeline) {
+        if found[..index].last().is_some_and(|previous| it.timeline.is_some_and(|own| previous.timeline != Some(own))) {
             page.text(2, Tone::Warn, "-- the log begins anew here, so revisions may be missing or repeat --");
         }
         let time = it.at.map_or_else(|| "-".to_owned(), |at| at.to_string());
@@ -62,19 +64,56 @@ pub(crate) fn found_text(found: &[Found], search: &Search, restore: &Again, styl
         page.text(
             0,
             Tone::Plain,
-            "These are from the cluster's own history, which has no times, and ends at its last compaction.",
+            "Revisions without a time are from the cluster's own history, which begins at its last compaction.",
         );
     }
     if found.len() == search.limit {
-        page.text(0, Tone::Plain, "There may be earlier ones: raise -limit, or add -deletions.");
+        page.text(
+            0,
+            Tone::Plain,
+            if search.only_deletions {
+                "There may be earlier ones: raise -limit."
+            } else {
+                "There may be earlier ones: raise -limit, or add -deletions."
+            },
+        );
     }
-    let current = found.iter().filter(|it| it.timeline == last.timeline && it.deleted > 0 && !search.filter.is_empty());
-    if let Some(Found { revision, .. }) = current.max_by_key(|it| it.deleted) {
+    let runs = found.chunk_by(is_same_accident).filter(|run| run[0].deleted > 0 && !search.filter.is_empty());
+    if let Some(run @ [first, ..]) = runs.max_by_key(|run| run.iter().map(|it| it.deleted).sum::<usize>()) {
         let mut restore = restore.clone();
-        restore.words.push(format!("-to-revision={}", revision.0 - 1));
-        let text = format!("To bring back what revision {revision} deleted, run {}", restore.inline());
+        restore.words.push(match first.at.filter(|_| !first.is_current) {
+            Some(at) => format!("-to-time={}", at.minus(Duration::from_millis(1))),
+            None => format!("-to-revision={}", first.revision.0.saturating_sub(1)),
+        });
+        let which = match run {
+            [_, .., last] => format!("revisions {} to {}", first.revision, last.revision),
+            _ => format!("revision {}", first.revision),
+        };
+        let text = format!("To bring back what {which} deleted, run {}", restore.inline());
         page.hint(0, cell(Tone::Strong, "Undo:", 6), &text);
     }
+    page.finish()
+}
+
+/// A client may delete keys one by one.
+fn is_same_accident(one: &Found, next: &Found) -> bool {
+    const MAX_PAUSE: Duration = Duration::from_secs(5);
+    const MAX_REVISIONS_BETWEEN: u64 = 100;
+    let is_close = match one.at.zip(next.at) {
+        Some((one, next)) => next.since(one) <= MAX_PAUSE,
+        None => next.revision.0.abs_diff(one.revision.0) <= MAX_REVISIONS_BETWEEN,
+    };
+    one.deleted > 0 && next.deleted > 0 && one.is_current == next.is_current && is_close
+}
+
+pub(crate) fn unread_text(end: Timestamp, style: Style) -> String {
+    let mut page = Page::new(style);
+    page.hanging(
+        0,
+        Tone::Warn,
+        "Warning:",
+        &format!("the cluster cannot be read, so changes after {end} are not listed"),
+    );
     page.finish()
 }
 

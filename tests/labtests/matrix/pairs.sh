@@ -29,8 +29,10 @@ assert_eq "$(functions layout)" "$(values "${DIMENSIONS[0]}")" layouts
 assert_eq "$(functions fault)" "$(values "${DIMENSIONS[1]}")" faults
 
 log "the parts add up to the table"
-in_parts=$(grep -ho -e '--part [0-9/]*' "$TESTS"/labtests/matrix/part-*.sh | while read -r _ part; do
-  "$TESTS/matrix/run" --list --part "$part" '*'
-done | cut -d' ' -f1 | sort)
-assert_eq "$in_parts" "$(table_rows | cut -d' ' -f1 | sort)" "the cases of all parts"
+for family in part part-advice; do
+  in_parts=$(grep -ho -e '--part [0-9/]*' "$TESTS/labtests/matrix/$family"-[0-9]*.sh | while read -r _ part; do
+    "$TESTS/matrix/run" --list --part "$part" '*'
+  done | cut -d' ' -f1 | sort)
+  assert_eq "$in_parts" "$(table_rows | cut -d' ' -f1 | sort)" "the cases of all $family scripts"
+done
 echo "note: $(table_rows | wc -l) cases cover $(possible_pairs | wc -l) pairs"

@@ -21,7 +21,7 @@ as_user() {
   printf '%s\n' "$OUT" >>"$WORK/printed"
 }
 revision() { ctl m1 get x -w json | jq .header.revision; }
-keys() { ctl m1 get --prefix / "$@" -w json | jq -c .kvs; }
+keys() { ctl m1 get --prefix / -w json | jq -c .kvs; }
 value() { ctl m1 get "$1" --print-value-only; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
@@ -53,7 +53,7 @@ second=$SERVICE
 start_service third -follow "-listen=127.0.0.1:$port"
 run_expect 0 quorate restart -auto-approve
 stop_writer load
-stop_service "$second"
+SERVICE=$second stop_service
 for n in 1 2 3 4 5 6 7; do ctl m1 put "/app/users/$n" "secret-$n" >/dev/null; done
 kept=$(ctl m1 lease grant 3600 | cut -d' ' -f2) revoked=$(ctl m1 lease grant 3600 | cut -d' ' -f2)
 ctl m1 put /app/leader a "--lease=$kept" >/dev/null
@@ -80,6 +80,7 @@ assert_contains "$(ctl m1 lease timetolive --keys "$kept")" /app/leader
 as_user 0 restore -key=/app/config "-to-time=$moment" -overwrite -auto-approve
 assert_eq "$(value /app/config)" original "the overwritten key"
 saved=$(quorate backup list -json | jq -r '.backups[-1].id')
+run_expect 0 quorate backup
 as_user 0 restore -key=/app/config -overwrite -auto-approve "$saved"
 assert_eq "$(value /app/config)" default "the value that was saved"
 assert_eq "$(grep -rl secret-7 "$WORK/printed" "$SPEC/.quorate/runs" || true)" "" "files with a value"
@@ -97,10 +98,16 @@ as_user 0 backup list
 run_expect 0 quorate backup list -json
 assert_matches_schema "$WORK/OUT"
 
+run_expect 0 quorate backup log -prefix=/app/users/
+assert_contains "$OUT" "-prefix=/app/users/ -to-time="
+
 log "a damaged segment changes nothing"
 ctl m1 put /app/last yes >/dev/null
 log_reaches "$(revision)" 2
 stop_service
+ctl m1 del /app/users/1 >/dev/null && ctl m1 del /app/users/2 >/dev/null
+run_expect 0 quorate backup log -prefix=/app/users/ -limit=2
+assert_contains "$OUT" "-to-revision=$(($(revision) - 2))"
 segment=$(printf '%s\n' "$SPEC"/.quorate/backups/_log/test/000002-*/*.seg | awk -F/ '{ split($NF, n, "-") } n[1] != n[2]' | tail -n 1)
 truncate -s -1 "$segment"
 runs=$(journals)

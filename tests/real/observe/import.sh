@@ -83,9 +83,9 @@ refuses() {
   run_expect 1 import -out=third.hcl 127.0.0.1:1
   assert_contains "$ERR" "cannot generate a spec"
   stop_manually m2
-  run_expect 1 import "-process=$SPEC/members" -out=third.hcl
-  assert_contains "$ERR" "m2:"
   assert_no_file "$WORK/new/third.hcl"
+  run_expect 2 import "-process=$SPEC/members" "-out=$WORK/degraded/cluster.hcl"
+  assert_contains "$OUT" "Cause: m2 is stopped."
   start_manually m2
 }
 

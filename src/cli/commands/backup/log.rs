@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::backup::log::Search;
 use crate::cli::keys::KeyOptions;
 use crate::cli::prelude::*;
-use crate::view::records::change_log::{found_json, found_text};
+use crate::view::records::change_log::{found_json, found_text, unread_text};
 
 /// List the revisions that changed some keys, to find the moment before an accident.
 #[derive(Debug, Args)]
@@ -45,10 +45,13 @@ fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
     let search = Search { filter: args.keys.filter(), only_deletions: args.deletions, limit: args.limit as usize };
-    let found = runtime()?.block_on(session.search_changes(&search, args.live, &|_| ()));
-    let found = found.map_err(|error| session_failure(error, &session))?;
+    let found = runtime()?.block_on(session.search_changes(&search, args.live));
+    let (found, unread) = found.map_err(|error| session_failure(error, &session))?;
     let mut restore = again::command(context, &["restore"], &session.sensitive);
     restore.words.extend(search.filter.options().chain(again::identity_options(&session.identity_files)));
+    if let Some(end) = unread {
+        context.screen.warn(|style| unread_text(end, style));
+    }
     context.screen.print(|| found_json(&found), |style| found_text(&found, &search, &restore, style));
     Ok(Exit::Success)
 }

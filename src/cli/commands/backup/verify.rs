@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::backup::log::ChangeLog;
+use crate::backup::log::LogError;
 use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
 use crate::cli::prelude::*;
 use crate::session::{BrokenBackup, CommandRule, SessionError, change_log};
@@ -135,7 +135,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     for backups in chosen.chunk_by(|(one, _), (other, _)| one.name == other.name) {
         let cluster = backups[0].0;
         let (repository, catalog) =
-            (Repository::of(&cluster.backup), ChangeLog::of(cluster).catalog().map_err(not_verified)?);
+            (Repository::of(&cluster.backup), change_log::catalog(cluster).map_err(not_verified)?);
         for (_, kept) in backups {
             let mut one = runtime.block_on(verify_one(&repository, kept, &identities))?;
             if one.problem.is_none() && !catalog.is_empty() {
@@ -157,6 +157,11 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
             }
             verified.push(one);
         }
+    }
+    for cluster in records.clusters.iter().filter(|_| args.id == ALL) {
+        let catalog = change_log::catalog(cluster).map_err(not_verified)?;
+        let lost = catalog.lost_base().filter(|id| broken.iter().all(|one| one.id != *id));
+        verified.extend(lost.map(|id| result(id, Bytes(0), Some(LogError::BaseMissing(id.to_owned()).to_string()))));
     }
     // A backup whose manifest cannot be read also fails verification.
     verified.extend(broken.into_iter().map(|BrokenBackup { id, why }| result(&id, Bytes(0), Some(why))));
