@@ -53,7 +53,8 @@ pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
 
 /// Whether `apply` cures it unaided. Its refusal then says what stands in the way.
 fn is_planned(cause: &Cause) -> bool {
-    matches!(cause.kind, CauseKind::NotAdded | CauseKind::NotCreated | CauseKind::NotRemoved | CauseKind::UnfinishedRun)
+    use CauseKind::{NotAdded, NotCreated, NotRemoved, Stopped, UnfinishedRun};
+    matches!(cause.kind, NotAdded | NotCreated | NotRemoved | Stopped | UnfinishedRun)
 }
 
 fn symptom_of(rule: PlanRule) -> Option<Symptom> {
