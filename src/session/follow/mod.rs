@@ -75,7 +75,7 @@ pub(crate) enum Break {
     /// There is no log, or its end is damaged.
     NoLog,
     Compacted,
-    /// The cluster was restored, recovered or created anew.
+    /// The cluster was restored, recovered or created again.
     Rewound,
     /// etcd left out a revision.
     Skipped,

@@ -103,7 +103,7 @@ pub(crate) fn backup_metrics<'a>(clusters: impl Iterator<Item = (&'a ClusterName
             ),
             (
                 "quorate_backup_log_timelines_total",
-                "Total number of times that the change log began anew.",
+                "Total number of times that the change log began again.",
                 Some(it.timelines),
             ),
             (

@@ -53,7 +53,7 @@ pub(crate) fn found_text(found: &[Found], search: &Search, restore: &Again, styl
     page.verbatim(0, Tone::Faint, &row(["REVISION", "TIME", "WRITTEN", "DELETED"], "FIRST KEY"));
     for (index, it) in found.iter().enumerate() {
         if found[..index].last().is_some_and(|previous| it.timeline.is_some_and(|own| previous.timeline != Some(own))) {
-            page.text(2, Tone::Warn, "-- the log begins anew here, so revisions may be missing or repeat --");
+            page.text(2, Tone::Warn, "-- the log begins again here, so revisions may be missing or repeat --");
         }
         let time = it.at.map_or_else(|| "-".to_owned(), |at| at.to_string());
         let cells = [&it.revision.to_string(), &time, &it.written.to_string(), &it.deleted.to_string()];
@@ -129,9 +129,9 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
         ServiceEvent::NewTimeline { revision, reason } => {
             let (tone, why) = match reason {
                 Break::NoLog => (Tone::Plain, ""),
-                Break::Compacted => (Tone::Warn, " anew, because etcd has compacted revisions that it lacks,"),
-                Break::Rewound => (Tone::Warn, " anew, because the cluster no longer has its history,"),
-                Break::Skipped => (Tone::Warn, " anew, because etcd left out a revision,"),
+                Break::Compacted => (Tone::Warn, " again, because etcd has compacted revisions that it lacks,"),
+                Break::Rewound => (Tone::Warn, " again, because the cluster no longer has its history,"),
+                Break::Skipped => (Tone::Warn, " again, because etcd left out a revision,"),
             };
             (tone, format!("the change log begins{why} at revision {revision}"))
         }

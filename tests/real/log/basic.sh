@@ -88,7 +88,7 @@ log_reaches "$(revision)"
 assert_contains "$(curl -fsS "http://127.0.0.1:$port/metrics")" "quorate_backup_log_revision{cluster=\"test\"} $(revision)"
 as_user 0 backup verify all
 
-log "the whole cluster goes back, and the follower begins anew"
+log "the whole cluster goes back, and the log begins again"
 run_expect 0 quorate restore "-to-time=$moment" -auto-approve
 assert_eq "$(revision) $(keys)" "$before $original" "the restored keys"
 assert_contains "$(ctl m1 lease timetolive "$revoked")" "granted with TTL(3600s)"
