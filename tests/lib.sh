@@ -141,6 +141,11 @@ use_fast_cipher() {
   [[ ${QUORATE_PROFILE:-} == release ]] || printf '%s\n' 'Host *' '  Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com' \
     '  KexAlgorithms curve25519-sha256,ecdh-sha2-nistp256' >>"$1"
 }
+# install_engines ARG...: runs tests/lab/install-engines.
+install_engines() {
+  command -v micromamba >/dev/null || skip "needs micromamba, to install Compose from conda-forge"
+  "$TESTS/lab/install-engines" "$@"
+}
 on_host() { "$TESTS/lab/exec" "$@"; }
 
 # lab_etcd VERSION [OPTION...]: installs etcd without quorate (see tests/lab/install-etcd). Sets ENDPOINTS, UNIT,
@@ -149,7 +154,7 @@ lab_etcd() { lab_install etcd "$@"; }
 # lab_install etcd|static-pods|containers|kubernetes VERSION [ARG...]: runs tests/lab/install-KIND, and sets the
 # variables that it writes. All but `etcd` need `start_lab N --containers`.
 lab_install() {
-  [[ $1 == etcd || $1 == containers && $3 != *compose* ]] || command -v micromamba >/dev/null ||
+  [[ $1 == etcd || $1 == containers && $3 != *compose* && $3 != quadlet ]] || command -v micromamba >/dev/null ||
     skip "needs micromamba, to install Kubernetes or Compose from conda-forge"
   "$TESTS/lab/install-$1" "${@:2}"
   shift

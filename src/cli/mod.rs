@@ -15,6 +15,7 @@ mod compat;
 mod completion;
 mod context;
 mod definition;
+mod etcdctl;
 mod exit;
 mod failure;
 mod fleet;

@@ -126,6 +126,13 @@ pub(super) async fn plan_with_progress(
     observe(context, session, async |events| make_plan(session, replace, events).await).await
 }
 
+pub(super) async fn plan_rehearsal(context: &Context, session: &Session) -> Result<Planned, Failure> {
+    observe(context, session, async |events| {
+        session.plan_rehearsal(events).await.map_err(|error| session_failure(error, session))
+    })
+    .await
+}
+
 /// Observes the status of each member once.
 pub async fn status(session: &Session) -> Result<Status, Failure> {
     session.status().await.map_err(|error| session_failure(error, session))

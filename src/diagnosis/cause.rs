@@ -71,6 +71,7 @@ kinds! {
     Crashed: Down, "NAMES exits with an error", "NAMES exit with errors";
     Unresponsive: Down, "NAMES is running, but does not respond", "NAMES are running, but do not respond";
     HostUnreachable: Down | HostDown, "the host of NAMES is unreachable", "the hosts of NAMES are unreachable";
+    Unreachable: Down, "NAMES cannot be reached", "NAMES cannot be reached";
     MemberMissing: Down, "the host of NAMES has no trace of it", "the hosts of NAMES have no trace of them";
     DataMissing: Down, "NAMES has lost its data", "NAMES have lost their data";
     DatabaseDamaged: Down, "NAMES crashes at every start, because its database file is damaged",

@@ -82,6 +82,8 @@ pub(crate) enum HostAction {
     ReduceWrites,
     DisarmAlarm,
     Promote,
+    /// Make the change with the tool that runs an external cluster.
+    UseOwnTool,
 }
 
 impl Cure {

@@ -8,6 +8,7 @@ mod cause;
 pub(crate) mod crash_loop;
 mod cure;
 mod data;
+pub(crate) mod external;
 mod member_list;
 pub(crate) mod network;
 mod outage;
@@ -48,6 +49,9 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
     }
     if survey.any_serving() && survey.cluster_id().is_none() {
         return Vec::new();
+    }
+    if input.cluster.runtime.is_external() {
+        return external::causes(input, &survey);
     }
     if let Some(cause) = data::nowhere(input, &survey) {
         return vec![cause];

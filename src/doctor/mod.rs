@@ -134,6 +134,15 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
     findings.extend(database::findings(input, &members, usage));
     findings.extend(upkeep::findings(input, &survey, usage));
     findings.sort_by_key(|finding| finding.severity);
+    if input.cluster.runtime.is_external() {
+        unchecked.push(
+            "the hosts' clocks, and the members' timeouts and compaction: there is no access to the hosts".to_owned(),
+        );
+        let hidden = survey.members.iter().filter(|member| member.is_behind_endpoint());
+        unchecked
+            .extend(hidden.map(|member| format!("{}: the one endpoint leads to another member", member.view.name)));
+        findings.iter_mut().for_each(|finding| crate::diagnosis::external::leave_to_own_tool(&mut finding.cures));
+    }
     let sampled_ms = u64::try_from(input.window.as_millis()).unwrap_or(u64::MAX);
     Report { status, sampled_ms, findings, members, links, keys, unchecked }
 }

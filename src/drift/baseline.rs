@@ -43,13 +43,13 @@ pub(super) struct MemberBaseline {
 impl MemberBaseline {
     /// Returns `None` unless the member responds, because half of the facts would be unknown.
     fn observe(member: &SurveyedMember<'_>, seen_at: &str, knowledge: &Knowledge) -> Option<Self> {
-        let (facts, etcd) = (member.facts()?, member.etcd()?);
-        let service = member.host()?.service();
+        let (facts, etcd) = (member.facts(), member.etcd()?);
+        let service = member.host().and_then(|host| host.service());
         Some(Self {
             seen_at: seen_at.to_owned(),
             unit_sha256: service.and_then(|service| service.definition_sha256()),
-            options: options_of(facts, knowledge),
-            environment_unread: facts.environment_unread && facts.config_file.is_none(),
+            options: facts.map(|facts| options_of(facts, knowledge)).unwrap_or_default(),
+            environment_unread: facts.is_none_or(|facts| facts.environment_unread && facts.config_file.is_none()),
             binary: member.running_sha256().map(|sha256| (etcd.server_version.clone(), sha256)),
             peer_urls: peer_urls(member),
         })

@@ -57,11 +57,16 @@ fn leader_stable(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
 
 fn peer_links(survey: &Survey<'_>) -> Judged {
     require_serving_member(survey)?;
+    if survey.members.iter().any(SurveyedMember::is_behind_endpoint) {
+        return Err(ONE_ENDPOINT.to_owned());
+    }
     let finding = |link: &[&MemberName; 2]| {
         FindingText::new("all voters are connected", links::describe(link)).about(format!("{} {}", link[0], link[1]))
     };
     Ok(links::broken(survey).iter().map(finding).collect())
 }
+
+const ONE_ENDPOINT: &str = "the one endpoint does not lead to every member";
 
 /// Returns whether every host was reached and no declared member has data. That is reported once, not as a missing
 /// member on each host.
@@ -293,6 +298,9 @@ fn no_alarm(survey: &Survey<'_>) -> Judged {
 fn one_version(survey: &Survey<'_>) -> Judged {
     require_serving_member(survey)?;
     let differ = survey.agreed(|etcd| &etcd.server_version).is_none();
+    if !differ && survey.members.iter().any(SurveyedMember::is_behind_endpoint) {
+        return Err(ONE_ENDPOINT.to_owned());
+    }
     one(differ.then(|| {
         FindingText::new(
             "all members run the same version",
@@ -308,6 +316,12 @@ fn cluster_version(survey: &Survey<'_>) -> Judged {
     let Some(minor) = survey.agreed(|etcd| etcd.server_version.minor()) else {
         return Err("the members run different minor versions".to_owned());
     };
+    if survey.serving().any(|(view, etcd)| view.is_external && etcd.metrics.is_none()) {
+        return Err("only a member's HTTP port reports the cluster version".to_owned());
+    }
+    if survey.members.iter().any(SurveyedMember::is_behind_endpoint) {
+        return Err(ONE_ENDPOINT.to_owned());
+    }
     let reported_minor = |etcd: &EtcdFacts| etcd.cluster_version.as_ref().map(Version::minor);
     if survey.serving_in_cluster().all(|(_, etcd)| reported_minor(etcd) == Some(minor)) {
         return Ok(Vec::new());

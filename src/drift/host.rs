@@ -9,7 +9,7 @@ use crate::drift::memory::format_duration;
 use crate::drift::status::quota;
 use crate::drift::{CertificateEnd, Check, Input, RunOutcome, baseline, runtimes};
 use crate::facts::inventory::{
-    CertificateFacts, EtcdFacts, EtcdProcess, FailureKind, HostFacts, MemberFacts, UNKNOWN_FILE_SYSTEM,
+    CertificateFacts, EtcdFacts, EtcdProcess, FailureKind, HostFacts, MemberFacts, NO_HOST_ACCESS, UNKNOWN_FILE_SYSTEM,
 };
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, query_failure_hint};
@@ -25,7 +25,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     record(Check::MemberFound, unless_empty_cluster(found(member)));
     record(Check::MemberHasData, unless_empty_cluster(has_data(member)));
     record(Check::MemberRunning, unless_empty_cluster(running(member)));
-    record(Check::MemberAnswers, responds(member));
+    record(Check::MemberAnswers, disconnected(survey, member).map_or_else(|| responds(member), |text| one(Some(text))));
     record(Check::MemberAsked, queried(member));
     record(Check::LetIn, authorized(member));
     record(Check::MembersHealthy, healthy(member));
@@ -73,7 +73,9 @@ pub fn certificate_expiries(survey: &Survey<'_>) -> Vec<CertificateEnd> {
 }
 
 pub(super) fn host<'a>(member: &SurveyedMember<'a>) -> Result<&'a HostFacts, String> {
-    member.host().ok_or_else(|| "its host is unreachable".to_owned())
+    member
+        .host()
+        .ok_or_else(|| if member.view.is_external { NO_HOST_ACCESS } else { "its host is unreachable" }.to_owned())
 }
 
 pub(super) fn facts<'a>(member: &SurveyedMember<'a>) -> Result<&'a MemberFacts, String> {
@@ -82,8 +84,17 @@ pub(super) fn facts<'a>(member: &SurveyedMember<'a>) -> Result<&'a MemberFacts, 
 }
 
 fn etcd<'a>(member: &SurveyedMember<'a>) -> Result<&'a EtcdFacts, String> {
-    facts(member)?;
+    can_query(member)?;
     member.etcd().ok_or_else(|| no_response_reason(member))
+}
+
+/// Fails with the reason if the member was not found, or the one endpoint does not lead to it.
+fn can_query(member: &SurveyedMember<'_>) -> Result<(), String> {
+    match member.status {
+        MemberState::HostUnknown { why } if member.is_behind_endpoint() => Err(why.to_owned()),
+        _ if member.view.is_external => Ok(()),
+        _ => facts(member).map(drop),
+    }
 }
 
 /// Returns why there is no response from a member.
@@ -102,6 +113,7 @@ fn process<'a>(member: &SurveyedMember<'a>) -> Option<&'a EtcdProcess> {
 
 fn host_reachable(member: &SurveyedMember<'_>) -> Judged {
     match member.status {
+        _ if member.view.is_external => Err(NO_HOST_ACCESS.to_owned()),
         MemberState::HostUnknown { why } => {
             one(Some(FindingText::new("its host is reachable", why).with_hints(&member.view.failure.hints)))
         }
@@ -151,9 +163,22 @@ fn running(member: &SurveyedMember<'_>) -> Judged {
     )))
 }
 
+/// Behind one endpoint, only the metrics of the member that answers show that another is down.
+fn disconnected(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<FindingText> {
+    let witness = crate::plan::links::misses(survey, member)?;
+    Some(FindingText::new("the member is connected to its peers", format!("{witness} has no connection to it")))
+}
+
 fn responds(member: &SurveyedMember<'_>) -> Judged {
-    facts(member)?;
+    can_query(member)?;
     match member.status {
+        MemberState::HostUnknown { why } if member.denial().is_none() => {
+            let text = FindingText::new("the member responds at its client URL", why);
+            one(Some(
+                text.todo("check that it runs, its `client_url`, and the `client` block")
+                    .with_hints(&member.view.failure.hints),
+            ))
+        }
         MemberState::Silent { why, kind: FailureKind::NoAnswer | FailureKind::Tls, .. } => {
             one(Some(FindingText::new("a running member responds", why).with_hints(&member.view.failure.hints)))
         }
@@ -163,7 +188,7 @@ fn responds(member: &SurveyedMember<'_>) -> Judged {
 }
 
 fn queried(member: &SurveyedMember<'_>) -> Judged {
-    facts(member)?;
+    can_query(member)?;
     match member.status {
         MemberState::Silent { why, kind, .. } if kind.is_not_asked() => {
             one(Some(FindingText::new("a running member can be queried", why).todo(query_failure_hint(member))))
@@ -174,10 +199,11 @@ fn queried(member: &SurveyedMember<'_>) -> Judged {
 }
 
 fn authorized(member: &SurveyedMember<'_>) -> Judged {
-    facts(member)?;
+    can_query(member)?;
     match member.status {
         MemberState::Silent { kind: FailureKind::Denied { .. }, .. } | MemberState::Serving { .. } => {}
-        MemberState::Silent { .. } => return Err(no_response_reason(member)),
+        MemberState::HostUnknown { .. } if member.denial().is_some() => {}
+        MemberState::Silent { .. } | MemberState::HostUnknown { .. } => return Err(no_response_reason(member)),
         _ => return Err("it is not running".to_owned()),
     }
     one(member
@@ -192,7 +218,7 @@ fn healthy(member: &SurveyedMember<'_>) -> Judged {
 }
 
 fn named(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
-    facts(member)?;
+    can_query(member)?;
     let list = match member.etcd() {
         Some(etcd) => etcd.members.as_slice(),
         None => agreed_list(survey)?,
@@ -216,6 +242,9 @@ fn listed(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
 
 fn quota_headroom(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let etcd = etcd(member)?;
+    if member.view.is_external && etcd.metrics.is_none() {
+        return Err("its metrics, which show the quota, cannot be read".to_owned());
+    }
     let (Some(size), Some(quota)) = (etcd.db_size, quota(member, input.knowledge)) else { return Ok(Vec::new()) };
     let percent = u128::from(size.0) * 100 / u128::from(quota.0.max(1));
     one((percent >= u128::from(QUOTA_SHARE_PERCENT)).then(|| {

@@ -36,6 +36,7 @@ fn log_current(input: &Input<'_>, until: OffsetDateTime) -> Judged {
 
 fn replacement(input: &Input<'_>) -> Judged {
     match data_swap::notes(input.inventory) {
+        _ if input.cluster.runtime.is_external() => Err(crate::facts::inventory::NO_HOST_ACCESS.to_owned()),
         Notes::None => {
             let unreachable: Vec<&str> = input
                 .inventory

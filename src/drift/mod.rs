@@ -213,7 +213,8 @@ impl Drift {
 
     /// Returns whether no host could be reached, in which case nothing is known.
     pub fn no_host_reached(&self) -> bool {
-        let reached = self.checks.iter().filter(|made| made.check == Check::HostReachable);
+        let reached =
+            self.checks.iter().filter(|made| matches!(made.check, Check::HostReachable | Check::MemberAnswers));
         reached.map(|made| &made.outcome).all(|outcome| *outcome != Outcome::Holds)
     }
 }

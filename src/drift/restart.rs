@@ -23,6 +23,9 @@ pub struct RestartBlockers(Vec<Refusal>);
 
 impl RestartBlockers {
     pub fn find(input: &Input<'_>) -> Self {
+        if input.cluster.runtime.is_external() {
+            return Self(Vec::new());
+        }
         Self(restart_refusals(input.cluster, input.inventory, input.knowledge, input.releases))
     }
 
@@ -68,7 +71,7 @@ fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
 }
 
 fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) -> Judged {
-    let host = member.host().ok_or("its host is unreachable")?;
+    let host = super::host::host(member)?;
     let facts = member.facts().ok_or("the member was not found on its host")?;
     let (unchecked, failed): (Vec<_>, Vec<_>) =
         refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.iter().any(|rule| refusal.is(*rule)));

@@ -80,6 +80,10 @@ pub enum Role {
     NotFound,
     /// The member's host is unreachable.
     Unseen,
+    /// An external member does not respond at its client URL.
+    Unreachable,
+    /// The cluster's only endpoint leads to another member.
+    BehindEndpoint,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -128,7 +132,7 @@ impl Status {
 
     /// Returns whether no host could be reached, in which case nothing is known.
     pub fn no_host_reached(&self) -> bool {
-        self.members.iter().all(|member| member.role == Role::Unseen)
+        self.members.iter().all(|member| matches!(member.role, Role::Unseen | Role::Unreachable))
     }
 }
 
@@ -202,6 +206,9 @@ pub fn quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes
 
 fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
     match member.status {
+        MemberState::HostUnknown { .. } if member.is_behind_endpoint() => Role::BehindEndpoint,
+        MemberState::HostUnknown { .. } if member.denial().is_some() => Role::Unasked,
+        MemberState::HostUnknown { .. } if member.view.is_external => Role::Unreachable,
         MemberState::HostUnknown { .. } => Role::Unseen,
         MemberState::Absent { .. } => Role::NotFound,
         MemberState::NeverStarted { .. } | MemberState::Stopped { .. } => Role::Down,
@@ -216,6 +223,9 @@ fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
 
 fn health_problem(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<String> {
     match member.status {
+        MemberState::HostUnknown { .. } if member.is_behind_endpoint() => {
+            links::misses(survey, member).map(|witness| format!("{witness} has no connection to it"))
+        }
         MemberState::HostUnknown { why } => Some(why.to_owned()),
         MemberState::Absent { .. } => Some("the member was not found on its host".to_owned()),
         MemberState::NeverStarted { .. } => Some("it is not running, and its data directory has no data".to_owned()),

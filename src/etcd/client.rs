@@ -11,6 +11,7 @@ use super::http::{Http, HttpRequest, HttpResponse, Streamed, unexpected_status};
 use super::login::{AuthSession, Login};
 use super::responses::{self, Expected};
 use super::{Endpoint, Health, HttpPort, VersionAnswer};
+use crate::units::Version;
 
 /// A client for one member. It is cheap to clone: clones share their connections, which the first request opens.
 #[derive(Clone)]
@@ -25,6 +26,8 @@ pub(super) struct Inner {
     targets: Vec<HttpTarget>,
     current: AtomicUsize,
     pub pass: AuthSession,
+    /// No reachable port serves HTTP, so the version and the health come from gRPC calls.
+    is_grpc_only: bool,
 }
 
 struct HttpTarget {
@@ -47,19 +50,28 @@ impl HttpTarget {
 
 impl Client {
     pub fn new(endpoint: Endpoint) -> Self {
+        Self::build(endpoint, false)
+    }
+
+    /// Returns a client for the same member that sends no HTTP requests.
+    pub(crate) fn grpc_only(&self) -> Self {
+        Self::build(self.inner.endpoint.clone(), true)
+    }
+
+    fn build(endpoint: Endpoint, is_grpc_only: bool) -> Self {
         let mut targets: Vec<HttpTarget> =
             endpoint.http.iter().map(|port| HttpTarget::from_port(&endpoint, port)).collect();
         if targets.is_empty() {
             targets.push(HttpTarget { endpoint: endpoint.clone(), http: Http::default() });
         }
         let (grpc, current, pass) = (Grpc::default(), AtomicUsize::new(0), AuthSession::default());
-        Self { inner: Arc::new(Inner { endpoint, grpc, targets, current, pass }) }
+        Self { inner: Arc::new(Inner { endpoint, grpc, targets, current, pass, is_grpc_only }) }
     }
 
     /// Returns a client for the same member with its own connections, login and timeout, so that its requests do not
     /// affect this one.
     pub fn detached(&self, deadline: std::time::Duration) -> Self {
-        Self::new(Endpoint { deadline, ..self.inner.endpoint.clone() })
+        Self::build(Endpoint { deadline, ..self.inner.endpoint.clone() }, self.inner.is_grpc_only)
     }
 
     pub(crate) fn tls(&self) -> Option<&super::TlsAccess> {
@@ -68,7 +80,7 @@ impl Client {
 
     /// Returns a client for the same member with changed TLS material.
     pub(crate) fn with_tls(&self, change: &dyn Fn(&mut super::TlsAccess)) -> Self {
-        Self::new(self.inner.endpoint.clone().with_tls(change))
+        Self::build(self.inner.endpoint.clone().with_tls(change), self.inner.is_grpc_only)
     }
 
     /// Returns the timeout for a response, or for the next part of one.
@@ -96,6 +108,13 @@ impl Client {
 
     pub async fn version(&self) -> Result<VersionAnswer, EtcdError> {
         let request = HttpRequest::get("/version");
+        if self.inner.is_grpc_only {
+            let text = self.status().await?.version;
+            let server: Version = text.parse().map_err(|_| self.malformed(&request, text.as_bytes(), "a version"))?;
+            // gRPC does not report the cluster version, which is lower only during an upgrade.
+            let cluster = Version::new(server.minor().major(), server.minor().number(), 0);
+            return Ok(VersionAnswer { server, cluster: Some(cluster), storage: None });
+        }
         let response = self.send_expecting_ok(&request).await?;
         self.read(&request, &response.body, responses::version)
     }
@@ -103,6 +122,9 @@ impl Client {
     /// Queries `/health`. On many versions each call appends a raft entry (`health-proposes-entry` in the knowledge),
     /// so callers decide whether and how often to call it.
     pub async fn health(&self) -> Result<Health, EtcdError> {
+        if self.inner.is_grpc_only {
+            return self.health_by_read().await;
+        }
         let request = HttpRequest::get("/health");
         let response = self.send(&request).await?;
         match (response.status, responses::health(&response.body)) {
@@ -110,6 +132,16 @@ impl Client {
             (StatusCode::OK | StatusCode::SERVICE_UNAVAILABLE, Ok(health)) => Ok(health),
             (StatusCode::OK, Err(expected)) => Err(self.malformed(&request, &response.body, expected)),
             (status, _) => Err(unexpected_status(self.http_endpoint(), &request, status, &response.body)),
+        }
+    }
+
+    /// Checks the health with a quorum read, which appends no raft entry.
+    pub(crate) async fn health_by_read(&self) -> Result<Health, EtcdError> {
+        match self.has_quorum().await {
+            // etcd checks permissions only after it has confirmed the quorum.
+            Ok(()) | Err(EtcdError::Denied { .. }) => Ok(Health::Healthy),
+            Err(EtcdError::Refused { said, .. }) => Ok(Health::Unhealthy { said }),
+            Err(error) => Err(error),
         }
     }
 
@@ -156,7 +188,7 @@ impl Client {
     }
 
     fn target(&self, search: &Search) -> Option<&HttpTarget> {
-        self.inner.targets.get(search.at % self.inner.targets.len().max(1))
+        self.inner.targets.get(search.at % self.inner.targets.len().max(1)).filter(|_| !self.inner.is_grpc_only)
     }
 
     /// Returns the final result, or `None` if this port does not serve HTTP and another is left to try. A restart may
@@ -192,7 +224,7 @@ impl Client {
                 return response;
             }
         }
-        Err(self.no_http_port())
+        Err(self.no_http_port(request))
     }
 
     async fn stream_once(&self, request: &HttpRequest<'_>) -> Result<Streamed, EtcdError> {
@@ -204,11 +236,11 @@ impl Client {
                 return streamed;
             }
         }
-        Err(self.no_http_port())
+        Err(self.no_http_port(request))
     }
 
-    fn no_http_port(&self) -> EtcdError {
-        EtcdError::Dial { endpoint: self.inner.endpoint.label.clone(), reason: "it has no HTTP port".to_owned() }
+    fn no_http_port(&self, request: &HttpRequest<'_>) -> EtcdError {
+        EtcdError::V2NotServed { endpoint: self.inner.endpoint.label.clone(), request: request.label() }
     }
 
     pub(super) fn read<T>(

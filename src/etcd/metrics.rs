@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::http::HttpRequest;
 use super::{Client, EtcdError};
-use crate::units::{Histogram, MemberId};
+use crate::units::{Bytes, Histogram, MemberId};
 
 /// All counters and histograms run from the start of the process.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,6 +23,7 @@ pub struct Metrics {
     pub(crate) late_heartbeats: u64,
     pub(crate) slow_applies: u64,
     pub(crate) watch_streams: Option<u64>,
+    pub(crate) quota: Option<Bytes>,
     /// Rises with each change to users and roles.
     pub(crate) auth_revision: Option<u64>,
 }
@@ -61,6 +62,7 @@ impl Metrics {
             "etcd_server_heartbeat_send_failures_total" => self.late_heartbeats = value,
             "etcd_server_slow_apply_total" => self.slow_applies = value,
             "etcd_debugging_mvcc_watch_stream_total" => self.watch_streams = Some(value),
+            "etcd_server_quota_backend_bytes" => self.quota = Some(Bytes(value)).filter(|_| value > 0),
             "etcd_debugging_auth_revision" => self.auth_revision = Some(value),
             "process_start_time_seconds" => self.started_at = Some(value),
             _ => {}

@@ -45,7 +45,8 @@ async fn database_missing(
     action: &BackupAction,
 ) -> Result<Option<EffectResult>, ExecuteError> {
     let member = world.member(&action.member)?;
-    if action.v3.is_none() || !member.host.database_is_missing(member.site).await? {
+    let is_visible = action.v3.is_some() && !world.cluster.runtime.is_external();
+    if !is_visible || !member.host.database_is_missing(member.site).await? {
         return Ok(None);
     }
     let (name, data_dir) = (&action.member, &member.site.data_dir);

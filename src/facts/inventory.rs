@@ -16,7 +16,7 @@ pub(crate) use data_dir::Damage;
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 pub(crate) use failure::Unobserved;
 pub use failure::{Failure, FailureKind};
-pub(crate) use launch::{ComposeFacts, LaunchProblem, Launcher};
+pub(crate) use launch::{ComposeFacts, LaunchProblem, Launcher, StartScript};
 pub use launch::{LaunchFacts, PublishedPort};
 
 use crate::etcd::NO_TLS;
@@ -44,6 +44,9 @@ pub const NOT_LET_IN: &str = "access denied: ";
 
 /// Part of the reason why a member was not queried, if a required file was not found.
 pub const NOT_THERE: &str = "does not exist or is not a file";
+
+/// Why the host of an external member is unknown, and why a check that needs it is not made.
+pub(crate) const NO_HOST_ACCESS: &str = "runtime \"external\" has no access to its host";
 
 /// Whether the reason means that the member was queried and did not respond. Otherwise it could not be queried or
 /// denied access, and it may still be serving other clients.
@@ -125,9 +128,17 @@ pub struct MemberView {
     /// Why `etcd` is unknown, if it is. Not stored.
     #[serde(skip)]
     pub failure: Failure,
+    /// Another tool runs the member, so its host is never observed. Not stored.
+    #[serde(skip)]
+    pub is_external: bool,
 }
 
 impl MemberView {
+    /// Whether the host or the member has responded.
+    pub(crate) fn is_reached(&self) -> bool {
+        self.host.known().is_some() || self.etcd.known().is_some()
+    }
+
     /// Records that etcd's answers are unknown.
     pub(crate) fn set_unobserved(&mut self, unobserved: impl Into<Unobserved>) {
         let Unobserved { why, failure } = unobserved.into();

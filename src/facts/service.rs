@@ -212,18 +212,27 @@ impl ServiceFacts for PodFacts {
 
 impl ComposeFacts {
     fn describe(&self) -> Option<String> {
-        self.service.as_ref().map(|service| format!("service {service} of {}", self.file))
+        let name = self.service.as_ref()?;
+        Some(self.file.as_ref().map_or_else(|| format!("container {name}"), |file| format!("service {name} of {file}")))
     }
 }
 
 /// It has no digest, because the file also defines other services, whose changes are not drift.
 impl ServiceFacts for ComposeFacts {
+    fn is_starting(&self) -> bool {
+        self.is_restarting
+    }
+
+    fn is_enabled(&self) -> bool {
+        self.is_enabled
+    }
+
     fn describe_existing(&self) -> Option<String> {
         self.describe().map(|service| format!("the {service}"))
     }
 
     fn describe_missing(&self) -> Option<String> {
-        self.service.is_none().then(|| format!("no etcd service was found in {}", self.file))
+        self.file.as_ref().filter(|_| self.service.is_none()).map(|file| format!("no etcd service was found in {file}"))
     }
 
     fn describe_status(&self, _member_found: bool) -> Option<String> {
@@ -232,11 +241,18 @@ impl ServiceFacts for ComposeFacts {
 
     fn describe_stopped(&self) -> String {
         let service = self.service.as_deref().unwrap_or_default();
-        format!("its container is not running; its log: docker compose -f {} logs {service}", self.file)
+        let program = self
+            .file
+            .as_ref()
+            .map_or_else(|| self.engine.word().to_owned(), |file| format!("docker compose -f {file}"));
+        format!("its container is not running; its log: {program} logs {service}")
     }
 
     fn set_variable_hint(&self, assignment: &str, _started_by_wrapper: bool) -> String {
-        format!("set {assignment} under `environment` in {}", self.file)
+        match &self.file {
+            Some(file) => format!("set {assignment} under `environment` in {file}"),
+            None => format!("create the container again with -e {assignment}"),
+        }
     }
 
     fn assume_running(&mut self, _pid: u32) {}

@@ -138,6 +138,23 @@ impl<'t> Manifest<'t> {
         let mut changes = vec![(inner, vec![data_dir.to_owned()]), (host, vec![data_dir.to_owned()])];
         let annotation = self.root.get("metadata").get("annotations").get(CLIENT_URLS_ANNOTATION).scalar();
         changes.extend(annotation.map(|urls| (urls, vec![client_urls.to_owned()])));
+        // kubeadm probes the address of listen-metrics-urls, which need not be the loopback address.
+        let host_in = |urls: &str| {
+            Some(url::Url::parse(urls.split(',').next()?).ok()?.host_str()?.trim_matches(['[', ']']).to_owned())
+        };
+        let metrics = args.iter().find_map(|word| host_in(word.strip_prefix("--listen-metrics-urls=")?));
+        let is_local = |host: &str| {
+            host == "localhost"
+                || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
+        };
+        let own = metrics.filter(|host| !is_local(host)).or_else(|| host_in(client_urls));
+        for host in self
+            .probes()
+            .filter_map(|probe| probe.get("httpGet").get("host").scalar())
+            .filter(|host| !is_local(&host.text))
+        {
+            changes.extend(own.clone().map(|own| (host, vec![own])));
+        }
         let text = yaml::replace(self.text, changes);
         let moved = Manifest::parse(&text)?;
         let mut words = vec![Vec::new(); moved.args().len()];

@@ -1,6 +1,10 @@
 //! Pure parsers of the files and command lines that start a member, shared by the code that observes and edits them.
 
+pub(crate) mod bare_container;
+pub(crate) mod compose;
+pub(crate) mod compose_image;
 pub(crate) mod config_file;
+pub(crate) mod definition;
 pub(crate) mod environment_file;
 pub(crate) mod manifest;
 pub(crate) mod options;

@@ -62,6 +62,17 @@ pub(crate) struct DeclaredMount {
     pub inner: String,
 }
 
+impl DeclaredMount {
+    /// Reads the `Mounts` that an engine reports of a container.
+    pub fn of_inspection(mounts: &serde_json::Value) -> Vec<Self> {
+        let mount = |mount: &serde_json::Value| {
+            let source = mount[if mount["Type"] == "volume" { "Name" } else { "Source" }].as_str()?.to_owned();
+            Some(Self { source, inner: mount["Destination"].as_str()?.to_owned() })
+        };
+        mounts.as_array().into_iter().flatten().filter_map(mount).collect()
+    }
+}
+
 impl<'a> RunCommand<'a> {
     /// `words` start with the program. Returns `None` for any other command.
     pub fn parse(words: &'a [String]) -> Option<Self> {

@@ -27,6 +27,10 @@ pub struct Target {
     pub identity_file: Option<String>,
     /// Whether this host needs `sudo` although not all do.
     pub sudo: bool,
+    /// The endpoint URL, if the user gave one.
+    pub url: Option<String>,
+    /// The member's Compose service or container, if the runtime block does not name it.
+    pub container: Option<String>,
 }
 
 impl Target {
@@ -46,6 +50,8 @@ impl Target {
             unit: None,
             identity_file: None,
             sudo: false,
+            url: None,
+            container: None,
         }
     }
 
@@ -96,6 +102,8 @@ impl FromStr for Target {
             Some((name, rest)) => (Some(name.parse().map_err(|_| invalid())?), rest),
             None => (None, text),
         };
+        let url = endpoint(rest)
+            .map(|(_, port)| format!("{}{}", rest.trim_end_matches('/'), if port.is_some() { "" } else { ":2379" }));
         let (rest, client_port) = endpoint(rest).unwrap_or((rest, None));
         let (user, rest) = match rest.rsplit_once('@') {
             Some((user, rest)) => (Some(user), rest),
@@ -129,6 +137,7 @@ impl FromStr for Target {
             destination: host.to_owned(),
             port,
             client_port,
+            url,
             user: user.map(str::to_owned),
             ..Self::unnamed_here()
         })
@@ -165,6 +174,7 @@ pub fn draft(request: &ImportRequest, state_dir: &str) -> String {
         if let Some(unit) = &target.unit {
             out.push_str(&format!("    unit = {}\n", quoted(unit)));
         }
+        out.extend(target.container.iter().map(|name| format!("    container = {}\n", quoted(name))));
         out.push_str(&connection_override(target));
         out.push_str("  }\n");
     }
@@ -237,6 +247,9 @@ pub(crate) fn next_request(
     let is_listed = |name: &MemberName| list.members.iter().any(|listed| listed.name == name.as_str());
     let discovered = next.targets.split_off(given.min(next.targets.len()));
     next.targets.extend(discovered.into_iter().filter(|it| !list.is_live || it.name.as_ref().is_some_and(is_listed)));
+    if next == *request {
+        super::container::check_none_left_out(request, inventory)?;
+    }
     Ok((next != *request).then_some(next))
 }
 
@@ -284,6 +297,9 @@ fn discovered_target(
     name: MemberName,
 ) -> Result<Target, Obstacles> {
     let address = listed.peer_urls.iter().find_map(|url| host_of(url)).filter(|host| !host.is_empty());
+    if let Some(neighbor) = super::container::neighbor(request, inventory, (list, listed)) {
+        return Ok(Target { name: Some(name), client_port: None, url: None, ..neighbor });
+    }
     let same_address = |index: &usize| {
         let own = list.entry(&inventory.members[*index]);
         own.is_some_and(|own| own.peer_urls.iter().any(|url| host_of(url) == address))
@@ -300,11 +316,12 @@ fn discovered_target(
             destination: address.to_owned(),
             port: None,
             unit: None,
+            container: None,
             ..request.targets.first().cloned().unwrap_or_else(Target::unnamed_here)
         },
         (Reach::Ssh { .. }, _, None) => {
             return Err(Obstacles(vec![format!("member {name} has no peer URL with a host").into()]));
         }
     };
-    Ok(Target { name: Some(name), client_port: None, ..target })
+    Ok(Target { name: Some(name), client_port: None, url: None, ..target })
 }

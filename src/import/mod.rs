@@ -11,6 +11,7 @@ pub(crate) mod ansible;
 mod compat;
 mod container;
 mod draft;
+pub(crate) mod external;
 mod listed;
 mod runner;
 mod settings;

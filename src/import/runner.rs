@@ -63,6 +63,12 @@ pub(super) fn candidates<'a>(host: &'a HostFacts, target: Option<&Target>) -> Ve
     let Some(port) = target.and_then(|target| target.client_port) else { return host.processes.iter().collect() };
     let (with_urls, without_urls): (Vec<_>, Vec<_>) =
         host.processes.iter().partition(|process| process.listen_client_urls.is_some());
+    let publishes = |process: &&EtcdProcess| {
+        host.launch.launchers.iter().any(|it| it.pid == process.pid && it.published.contains(&port))
+    };
+    if let Some(process) = host.processes.iter().find(publishes) {
+        return vec![process];
+    }
     let matching: Vec<&EtcdProcess> = with_urls.into_iter().filter(|process| listens_on(process, port)).collect();
     if matching.is_empty() { without_urls } else { matching }
 }
@@ -184,8 +190,9 @@ fn runner(process: &EtcdProcess) -> Option<RunBy> {
 
 /// Returns the host's static pod. If it has several, kubeadm's is taken.
 fn kubeadm_manifest(host: &HostFacts) -> Option<RunBy> {
-    let manifests = &host.etcd_manifests;
-    manifests.iter().find(|path| path.ends_with("/etcd.yaml")).or(manifests.first()).cloned().map(RunBy::StaticPod)
+    // RKE2 writes its manifest again at every start.
+    let manifests = || host.etcd_manifests.iter().filter(|path| !path.starts_with(super::external::RANCHER_DIR));
+    manifests().find(|path| path.ends_with("/etcd.yaml")).or(manifests().next()).cloned().map(RunBy::StaticPod)
 }
 
 /// Returns the command-line options that select each of the runners.

@@ -202,6 +202,7 @@ fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, vi
     if let Some(unit) = request.unit_of(target).filter(|_| differ) {
         out.push_str(&format!("    unit = {}\n", quoted(unit)));
     }
+    out.extend(target.container.iter().map(|name| format!("    container = {}\n", quoted(name))));
     if matches!(request.reach, Reach::Ssh { .. }) {
         out.push_str(&member_connection(target, &address));
     }
@@ -209,7 +210,7 @@ fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, vi
 }
 
 /// Returns the member's `connection` block, with `host` if the SSH destination differs from its address.
-fn member_connection(target: &Target, address: &str) -> String {
+pub(super) fn member_connection(target: &Target, address: &str) -> String {
     let own = connection_override(target);
     if target.destination == address {
         return own;
@@ -311,6 +312,6 @@ pub(super) fn quoted(text: &str) -> String {
 }
 
 /// Escapes text for a comment, so that it is a single line without hidden characters.
-fn comment(text: &str) -> String {
+pub(super) fn comment(text: &str) -> String {
     escape(text)
 }

@@ -18,6 +18,8 @@ pub struct Target {
     pub port: u16,
     /// The name that the server's TLS certificate must be valid for.
     pub tls_server_name: Option<String>,
+    /// The data directory that identifies a container with no published port. Its current address replaces `address`.
+    pub container_data: Option<String>,
 }
 
 /// The source of a PEM text.
@@ -70,10 +72,7 @@ pub fn target(
     knowledge: &Knowledge,
 ) -> Result<Target, String> {
     const OPTION: &str = "listen-client-urls";
-    let Some(facts) = facts else {
-        let url = parse(declared).ok_or_else(|| format!("{declared:?} is not a client URL"))?;
-        return Ok(dial_target(&url, url.host.clone()));
-    };
+    let Some(facts) = facts else { return declared_target(declared) };
     let option = |name: &str| facts.option(name).map(|option| option.value.as_str()).filter(|value| !value.is_empty());
     // Before 3.0, an address option may set the URL.
     let mut from_addresses = facts.options.iter().filter(|set| set.effective).flat_map(|set| {
@@ -84,13 +83,25 @@ pub fn target(
     });
     let from_address = from_addresses.find_map(|(name, url)| (name == OPTION).then_some(url));
     let listen = option(OPTION).or(from_address.as_deref()).unwrap_or(DEFAULT_CLIENT_URL);
-    let url = reachable(Some(facts), listen);
-    // A container that publishes no client port may have an address of its own.
+    let name = server_name(Some(facts), member);
+    if let Some(url) = reachable(Some(facts), listen) {
+        return Ok(dial_target(&url, name));
+    }
+    let is_open = |url: &Url| url.host != "localhost" && !url.host.starts_with("127.") && url.host != "::1";
     let is_isolated = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
-    let advertised = option("advertise-client-urls").filter(|_| is_isolated);
-    let url = url.or_else(|| advertised?.split(',').find_map(|url| parse(url.trim())));
-    let url = url.ok_or_else(|| format!("none of the member's listen-client-urls can be dialed: {listen:?}"))?;
-    Ok(dial_target(&url, server_name(Some(facts), member)))
+    match listen.split(',').filter_map(|url| parse(url.trim())).find(is_open).filter(|_| is_isolated) {
+        Some(url) => Ok(Target {
+            url: format!("port {} of its container", url.port),
+            container_data: Some(facts.data_dir.path.clone()),
+            ..dial_target(&url, name)
+        }),
+        None => Err(format!("none of the member's listen-client-urls can be dialed from its host: {listen:?}")),
+    }
+}
+
+pub fn declared_target(declared: &str) -> Result<Target, String> {
+    let url = parse(declared).ok_or_else(|| format!("{declared:?} is not a client URL"))?;
+    Ok(dial_target(&url, url.host.clone()))
 }
 
 /// Returns the endpoints where the member may serve HTTP, most likely first, or nothing if `target` is the only
@@ -159,6 +170,7 @@ fn dial_target(url: &Url, server_name: String) -> Target {
         address: address.to_owned(),
         port: url.port,
         tls_server_name: url.tls.then_some(server_name),
+        container_data: None,
     }
 }
 

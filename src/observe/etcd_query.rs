@@ -267,15 +267,7 @@ async fn health(
     } else {
         features.has(Feature::HealthProposesEntry)
     };
-    if !writes {
-        return client.health().await;
-    }
-    match client.has_quorum().await {
-        // etcd checks permissions only after it has confirmed the quorum.
-        Ok(_) | Err(EtcdError::Denied { .. }) => Ok(Health::Healthy),
-        Err(EtcdError::Refused { said: message, .. }) => Ok(Health::Unhealthy { said: message }),
-        Err(error) => Err(error),
-    }
+    if writes { client.health_by_read().await } else { client.health().await }
 }
 
 /// Returns the alarms, or `None` if the request would append a raft entry that some member might not know.

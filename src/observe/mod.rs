@@ -14,8 +14,10 @@ mod certificates;
 mod compat;
 mod container;
 pub(crate) mod data_check;
+mod endpoint;
 mod etcd_query;
 mod exit;
+mod external;
 mod facts;
 mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]

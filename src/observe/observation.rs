@@ -1,28 +1,26 @@
 //! Observes one member and its host, and combines the observations of all members.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::etcd::{Client, Dialer, Endpoint, HttpPort, TlsAccess};
-use crate::facts::inventory::{
-    CertificateFacts, EtcdFacts, Failure, FailureKind, Inventory, MemberFacts, MemberView, NOT_THERE, Unobserved,
-};
-use crate::host::HostError;
-use crate::observe::access::{self, Material, Materials, Target};
+use crate::etcd::{Client, Endpoint};
+use crate::facts::inventory::{CertificateFacts, EtcdFacts, Failure, Inventory, MemberFacts, MemberView, Unobserved};
+use crate::observe::access::{self, Materials, Target};
 use crate::observe::certificates;
 use crate::observe::container;
+use crate::observe::endpoint::{endpoint, not_asked};
 use crate::observe::etcd_query::{self, Depth};
+use crate::observe::external;
 use crate::observe::facts;
 use crate::observe::file_cache::FileCache;
 use crate::observe::member::{self, Declared, Kind};
 use crate::observe::prelude::*;
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::File;
-use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
+use crate::spec::model::{Cluster, Connection, Member, Pem, Runtime, Toggle};
 use crate::units::{Advised, Hinted, Version};
 
 /// How often a member that is being stopped is checked again, once a second.
@@ -88,6 +86,9 @@ pub async fn combine_observations(
     options: &ObserveOptions<'_>,
 ) -> Observation {
     observations.sort_by_key(|observed| cluster.members.iter().position(|member| member.name == observed.view.name));
+    if matches!(&cluster.runtime, Runtime::External(runtime) if runtime.endpoint.is_some()) {
+        external::assign_answers(&mut observations);
+    }
     etcd_query::fill_learner_member_lists(responding(&mut observations).into_iter().map(|(_, facts)| facts));
     etcd_query::settle_cluster_version(responding(&mut observations), options.knowledge).await;
     if options.hashes == Toggle::On {
@@ -163,6 +164,7 @@ pub(crate) async fn observe_member_for(
             etcd: Observed::Unknown { why: format!("its host cannot be observed: {why}") },
             host: Observed::Unknown { why },
             failure,
+            is_external: cluster.runtime.is_external(),
         },
         client: None,
         seen_files: FileCache::default(),
@@ -171,6 +173,10 @@ pub(crate) async fn observe_member_for(
         Ok(host) => host,
         Err(why) => return unknown(declared_label(member), why.clone().into()),
     };
+    if let Runtime::External(runtime) = &cluster.runtime {
+        let (view, client) = Box::pin(external::observe((cluster, runtime), member, host, options)).await;
+        return MemberObservation { view, client, seen_files: FileCache::default() };
+    }
     let observed_host = match observe_host(purpose, cluster, member, host, options).await {
         Ok(observed_host) => observed_host,
         Err(error) => return unknown(host.label().to_owned(), error.into()),
@@ -195,6 +201,7 @@ pub(crate) async fn observe_member_for(
         host: Observed::Known(observed_host.facts),
         etcd,
         failure,
+        is_external: false,
     };
     MemberObservation { view, client, seen_files: observed_host.seen_files }
 }
@@ -326,69 +333,6 @@ fn wanted_materials(
 fn running_version(output: &ProbeOutput, setup: &Setup) -> Option<Version> {
     let process = output.processes.iter().find(|process| Some(process.pid) == setup.pid)?;
     member::etcd_version(output.versions.get(process.inode.as_ref()?)?)
-}
-
-fn endpoint(
-    output: &ProbeOutput,
-    host: &Host,
-    member: &Member,
-    (target, http): (&Target, &[Target]),
-    materials: &Materials,
-    options: &ObserveOptions<'_>,
-) -> Result<Endpoint, Unobserved> {
-    let pem = |material: &Option<Material>| match material {
-        None => Ok(None),
-        Some(Material::Inline(text)) => Ok(Some(text.clone())),
-        Some(Material::OnHost(path)) => match output.file("secret", path) {
-            Some(file) if !file.missing && !file.unreadable => match String::from_utf8(file.content.clone()) {
-                Ok(text) => Ok(Some(text)),
-                Err(_) => Err(not_asked(format!("{path} is not a PEM file"))),
-            },
-            Some(file) if file.missing => Err(Unobserved::not_asked(
-                FailureKind::FileMissing,
-                &format!("{path} {NOT_THERE}; it is needed to connect to etcd"),
-            )),
-            _ => Err(not_asked(format!(
-                "{path} cannot be read by the account that quorate uses on {}; it is needed to connect to etcd",
-                host.label()
-            ))),
-        },
-    };
-    let deadline = options.etcd_deadline;
-    let port = |target: &Target| {
-        let tls = match &target.tls_server_name {
-            None => None,
-            Some(name) => Some(TlsAccess {
-                ca_pem: pem(&materials.ca)?,
-                cert_pem: pem(&materials.cert)?,
-                key_pem: pem(&materials.key)?,
-                // This is optional: without it, the member is verified by its CA.
-                shown_pem: pem(&materials.shown).ok().flatten(),
-                server_name: name.clone(),
-            }),
-        };
-        let (host, address, port) = (host.clone(), target.address.clone(), target.port);
-        let dial: Dialer = Arc::new(move || {
-            let (host, address) = (host.clone(), address.clone());
-            Box::pin(async move { host.dial(&address, port, deadline).await.map_err(dial_error) })
-        });
-        Ok::<_, Unobserved>(HttpPort { label: format!("{} ({})", member.name, target.url), dial, tls })
-    };
-    let HttpPort { label, dial, tls } = port(target)?;
-    let http = http.iter().map(port).collect::<Result<_, _>>()?;
-    Ok(Endpoint { label, dial, tls, http, login: None, deadline })
-}
-
-fn not_asked(why: String) -> Unobserved {
-    Unobserved::not_asked(FailureKind::NotAsked, &why)
-}
-
-/// Drops the dialed address from the error, because the endpoint's label already shows it.
-fn dial_error(error: HostError) -> std::io::Error {
-    match error {
-        HostError::Dial { reason, .. } => std::io::Error::other(reason),
-        other => std::io::Error::other(other.advised()),
-    }
 }
 
 async fn observe_etcd(

@@ -15,6 +15,7 @@ use crate::units::host_text;
 /// One script, so that an observation costs one round trip.
 pub const SCRIPT: &str = concat!(
     include_str!("probe/common.sh"),
+    include_str!("probe/contained.sh"),
     include_str!("probe/processes.sh"),
     include_str!("runtimes/systemd/probe.sh"),
     include_str!("runtimes/process/probe.sh"),
@@ -59,6 +60,7 @@ pub struct ProbeRequest {
     store: String,
     /// The lock that a run holds while it changes this member.
     lock: Option<String>,
+    container: Option<String>,
     purpose: Purpose,
 }
 
@@ -66,9 +68,18 @@ impl ProbeRequest {
     pub fn for_member(member: &Member, runtime: &Runtime, purpose: Purpose) -> Self {
         let (dir_path, name) = runtime.lock();
         let lock = Some(format!("{dir_path}/{name}.lock"));
-        let ProbeTarget { mode, name, object, dir } = observer(runtime).probe_target(&member.name);
+        let ProbeTarget { mode, name, object, dir, container } = observer(runtime).probe_target(&member.name);
         let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
-        Self { mode, name, object: or_dash(object), dir: or_dash(dir), store: runtime.store(), lock, purpose }
+        Self {
+            mode,
+            name,
+            object: or_dash(object),
+            dir: or_dash(dir),
+            store: runtime.store(),
+            lock,
+            container,
+            purpose,
+        }
     }
 
     /// Returns a request for specific paths only, including whether the member's account can read them.
@@ -82,6 +93,7 @@ impl ProbeRequest {
             dir: or_none(account.map(|account| &account.groups)),
             store: "-".to_owned(),
             lock: None,
+            container: None,
             purpose: Purpose::Plan,
         }
     }
@@ -97,6 +109,7 @@ impl ProbeRequest {
             .chain(brief)
             .map(str::to_owned)
             .chain(lock)
+            .chain(self.container.iter().map(|name| format!("container={name}")))
             .chain(paths)
             .chain(known.iter().cloned())
             .collect()

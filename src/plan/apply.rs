@@ -35,6 +35,10 @@ pub(crate) struct Request<'a> {
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered) -> Outcome {
+    if input.cluster.runtime.is_external() {
+        let present = input.inventory.only(|name| input.cluster.members.iter().any(|member| member.name == *name));
+        return Ok(super::external::plan(&Input { inventory: &present, ..*input }, request.replace)?);
+    }
     let (replaced, replace) = request.history.split_done(request.replace, input.inventory);
     let present = input.inventory.only(|name| input.cluster.absent.iter().all(|absent| absent.name != *name));
     let mut pending = Pending::default();

@@ -32,6 +32,14 @@ pub(crate) fn at_fault(mut links: Vec<[&MemberName; 2]>) -> BTreeSet<&MemberName
     members
 }
 
+/// Returns a serving member that has no connection to `member`, if that cannot be queried through the one endpoint.
+pub(crate) fn misses<'a>(survey: &Survey<'a>, member: &SurveyedMember<'_>) -> Option<&'a MemberName> {
+    survey.serving_voters().filter(|_| member.is_behind_endpoint()).find_map(|(view, etcd)| {
+        let active = etcd.metrics.as_ref()?.active_peers.get(&etcd.member_id)?;
+        (!active.contains(&member.entry_in(&etcd.members)?.id)).then_some(&view.name)
+    })
+}
+
 pub(crate) fn describe([one, other]: &[&MemberName; 2]) -> String {
     format!("{one} and {other} cannot reach each other")
 }

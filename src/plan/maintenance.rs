@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
+use crate::plan::external::{self, HostCommand};
 use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
 use crate::plan::path::releases;
 use crate::plan::prelude::*;
@@ -30,6 +31,12 @@ impl Job {
 }
 
 pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
+    if input.cluster.runtime.is_external() {
+        if job == Job::Restart {
+            external::check_command(input.cluster, HostCommand::Restart)?;
+        }
+        return gathered.pin_test_restore_releases(input, plan(input, job)?);
+    }
     gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, job))
 }
 

@@ -14,6 +14,7 @@ pub(crate) mod create;
 pub(crate) mod data_swap;
 pub(crate) mod destroy;
 mod draft;
+pub(crate) mod external;
 pub(crate) mod fleet;
 pub mod grounds;
 pub mod layout;

@@ -12,30 +12,19 @@ use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 #[derive(Debug, Clone, Copy)]
 pub enum MemberState<'a> {
     /// The host did not respond.
-    HostUnknown {
-        why: &'a str,
-    },
+    HostUnknown { why: &'a str },
     /// The member was not found on the host.
-    Absent {
-        host: &'a HostFacts,
-    },
+    Absent { host: &'a HostFacts },
     /// The member is configured but has no data, so it has never started.
-    NeverStarted {
-        facts: &'a MemberFacts,
-    },
+    NeverStarted { facts: &'a MemberFacts },
     /// The member has data but no process. Also covers a member that quorate created and that never served, which is
     /// started the same way.
-    Stopped {
-        facts: &'a MemberFacts,
-    },
+    Stopped { facts: &'a MemberFacts },
     /// The process is running, but etcd does not respond.
-    Silent {
-        facts: &'a MemberFacts,
-        why: &'a str,
-        kind: &'a FailureKind,
-    },
+    Silent { facts: &'a MemberFacts, why: &'a str, kind: &'a FailureKind },
     Serving {
-        facts: &'a MemberFacts,
+        /// `None` for an external member.
+        facts: Option<&'a MemberFacts>,
         etcd: &'a EtcdFacts,
         running: Option<&'a EtcdProcess>,
     },
@@ -321,6 +310,9 @@ impl<'a> SurveyedMember<'a> {
     pub fn denial(&self) -> Option<(&'a str, &'a [String])> {
         match self.status {
             MemberState::Silent { kind: FailureKind::Denied { error }, .. } => Some((error, &self.view.failure.hints)),
+            MemberState::HostUnknown { .. } if let FailureKind::Denied { error } = &self.view.failure.kind => {
+                Some((error, &self.view.failure.hints))
+            }
             MemberState::Serving { etcd, .. } => Some((etcd.denied.as_ref()?, &etcd.denied_hints)),
             _ => None,
         }
@@ -333,6 +325,11 @@ impl<'a> SurveyedMember<'a> {
         self.etcd().is_none()
             && self.facts().is_some_and(|facts| !facts.data_dir.has_member)
             && service.is_some_and(|service| service.is_starting())
+    }
+
+    /// Whether the cluster's only endpoint leads to another member.
+    pub fn is_behind_endpoint(&self) -> bool {
+        self.view.failure.kind == FailureKind::BehindEndpoint
     }
 
     pub fn has_process(&self) -> bool {
@@ -350,8 +347,8 @@ impl<'a> SurveyedMember<'a> {
         match self.status {
             MemberState::NeverStarted { facts }
             | MemberState::Stopped { facts }
-            | MemberState::Silent { facts, .. }
-            | MemberState::Serving { facts, .. } => Some(facts),
+            | MemberState::Silent { facts, .. } => Some(facts),
+            MemberState::Serving { facts, .. } => facts,
             MemberState::HostUnknown { .. } | MemberState::Absent { .. } => None,
         }
     }
@@ -408,6 +405,9 @@ impl<'a> SurveyedMember<'a> {
 
 fn status(view: &MemberView) -> MemberState<'_> {
     let host = match &view.host {
+        _ if let Some(etcd) = view.etcd.known().filter(|_| view.is_external) => {
+            return MemberState::Serving { facts: None, etcd, running: None };
+        }
         Observed::Unknown { why } => return MemberState::HostUnknown { why },
         Observed::Known(host) => host,
     };
@@ -416,7 +416,7 @@ fn status(view: &MemberView) -> MemberState<'_> {
     };
     let running = host.processes.iter().find(|process| process.is_declared_member);
     match &view.etcd {
-        Observed::Known(etcd) => MemberState::Serving { facts, etcd, running },
+        Observed::Known(etcd) => MemberState::Serving { facts: Some(facts), etcd, running },
         Observed::Unknown { why } if running.is_some() => MemberState::Silent { facts, why, kind: &view.failure.kind },
         Observed::Unknown { .. } if facts.data_dir.has_member => MemberState::Stopped { facts },
         Observed::Unknown { .. } => MemberState::NeverStarted { facts },

@@ -78,6 +78,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             peer_url: None,
             data_dir: None,
             unit: None,
+            container: None,
         }
     };
     Cluster {

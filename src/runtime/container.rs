@@ -1,9 +1,12 @@
-//! Members that Docker or podman runs. A unit or Compose stops and starts the container.
+//! Members that Docker or podman runs. A unit, Compose or the engine itself stops and starts the container.
 
 use std::time::Duration;
 
 use tonic::async_trait;
 
+use super::bare::Bare;
+use super::create::CREATE_DEADLINE;
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::ImageInstaller;
 use super::response::{Response, run_script};
 use super::scripts::Text;
@@ -13,7 +16,8 @@ use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, RuntimeError,
     Site, StartOutcome, StopOutcome, Templates, log, scripts,
 };
-use crate::site::ContainerSite;
+use crate::facts::inventory::PublishedPort;
+use crate::site::{ContainerSite, check_path};
 
 /// How long an engine may take to create the container and start its process.
 const START_TIMEOUT: Duration = Duration::from_secs(90);
@@ -31,7 +35,7 @@ impl ContainerMember<'_> {
 
     /// The first arguments of every script (see `scripts/lib-engine.sh`).
     fn arguments(&self) -> [&str; 6] {
-        let ContainerSite { image, unit, compose_file, name } = self.container;
+        let ContainerSite { image, unit, compose_file, name, .. } = self.container;
         let [unit, compose_file, name] = [unit, compose_file, name].map(|value| value.as_deref().unwrap_or_default());
         [image.engine.word(), unit, compose_file, name, &self.site.binary, &self.site.data_dir]
     }
@@ -40,9 +44,16 @@ impl ContainerMember<'_> {
         run_script(self.installer.host, script, &[&self.arguments()[..], more].concat(), deadline).await
     }
 
-    /// The planner refuses every plan that would get here.
-    fn fixed_membership<T>(&self) -> Result<T, RuntimeError> {
-        let rule = "starts a container, which quorate cannot add to a cluster or remove from one";
+    fn bare(&self) -> Option<Bare<'_>> {
+        Bare::at(self.installer.host, &self.site.binary)
+    }
+
+    async fn remove_once(&self, timeout: Duration) -> Result<(), RuntimeError> {
+        let seconds = timeout.as_secs().max(1).to_string();
+        self.run(scripts::END_ONCE_CONTAINER, &[&seconds], timeout.saturating_add(MARGIN)).await.map(drop)
+    }
+
+    fn refuse<T>(&self, rule: &'static str) -> Result<T, RuntimeError> {
         Err(RuntimeError::Value { what: "file", value: self.site.binary.clone(), rule })
     }
 }
@@ -67,6 +78,7 @@ impl MemberRuntime for ContainerMember<'_> {
 
     /// A container can outlive its unit, so the engine always has the last word.
     async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+        self.remove_once(timeout).await?;
         let by_unit = match self.unit() {
             Some(unit) => Some(unit.stop(timeout, room).await?),
             None => None,
@@ -83,21 +95,45 @@ impl MemberRuntime for ContainerMember<'_> {
 
     /// There is no process to watch until the engine has started it, so this waits for that, however short `watch` is.
     async fn start(&self, _watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        if let Some(bare) = self.bare() {
+            bare.update().await?;
+        }
         let args = [&START_TIMEOUT.as_secs().to_string(), LAST_LINES];
         started(&self.run(scripts::START_CONTAINER, &args, start_deadline(START_TIMEOUT)).await?)
     }
 
-    async fn start_joining(&self, _more: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.fixed_membership()
+    /// An earlier step has written the options to the member's files.
+    async fn start_joining(&self, _more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start(watch).await
+    }
+
+    /// `all` are all of etcd's options. The container that gets them has the member's image, mounts and ports, and stays until
+    /// [`Self::end_joining`], the next stop or a reboot.
+    async fn start_once(&self, all: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let Some(facts) = &self.container.facts else { return self.refuse("starts no known container") };
+        let publish = |port: &PublishedPort| match port.address.as_str() {
+            "" => format!("--publish={}:{}", port.port, port.inner),
+            ipv6 if ipv6.contains(':') => format!("--publish=[{ipv6}]:{}:{}", port.port, port.inner),
+            address => format!("--publish={address}:{}:{}", port.port, port.inner),
+        };
+        let mut args = vec![START_TIMEOUT.as_secs().to_string(), LAST_LINES.to_owned()];
+        args.extend(
+            facts
+                .ports
+                .as_ref()
+                .map_or_else(|| vec!["--network=host".to_owned()], |ports| ports.iter().map(publish).collect()),
+        );
+        args.extend(facts.mounts.iter().map(|mount| format!("--volume={}:{}", mount.host, mount.inner)));
+        let args: Vec<&str> = args.iter().chain([&facts.image]).chain(all).map(String::as_str).collect();
+        started(&self.run(scripts::START_ONCE_CONTAINER, &args, start_deadline(START_TIMEOUT)).await?)
     }
 
     async fn try_start(&self, trial: &super::Trial, timeout: Duration) -> Result<super::TrialOutcome, RuntimeError> {
         self.installer.try_start(self.site, trial, timeout).await
     }
 
-    /// There is nothing to undo, because no member starts that way.
     async fn end_joining(&self) -> Result<(), RuntimeError> {
-        Ok(())
+        self.remove_once(START_TIMEOUT).await
     }
 
     async fn start_dependents(&self) -> Result<(), RuntimeError> {
@@ -114,24 +150,42 @@ impl MemberRuntime for ContainerMember<'_> {
         }
     }
 
-    async fn create(&self, _spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
-        self.fixed_membership()
+    async fn create(&self, spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
+        let Some(copied) = &spec.copied else {
+            return self.refuse("cannot be written without the files of another member");
+        };
+        let mut args = vec![copied.container.as_ref().and_then(|facts| facts.project.as_deref()).unwrap_or_default()];
+        for file in &copied.files {
+            check_path("copied file", &file.path)?;
+            args.extend([file.path.as_str(), file.text.trim_end_matches('\n')]);
+        }
+        self.run(scripts::CREATE_CONTAINER, &args, CREATE_DEADLINE).await.map(drop)
     }
 
     async fn remove(&self) -> Result<(), RuntimeError> {
-        self.fixed_membership()
+        self.refuse("starts a container, so quorate does not remove it")
     }
 
-    async fn retire(
-        &self,
-        _at: DataPaths<'_>,
-        _service: RetiredService,
-        _id: &str,
-    ) -> Result<Vec<String>, RuntimeError> {
-        self.fixed_membership()
+    /// The files always stay, because they may start other services.
+    async fn retire(&self, at: DataPaths<'_>, _service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
+        let (data, wal) = checked(at)?;
+        self.disable().await?;
+        let args = [data.as_str(), &wal, check_id(id)?];
+        Ok(run_script(self.installer.host, scripts::RETIRE_DATA, &args, RENAME_DEADLINE).await?.texts("aside"))
     }
 
     async fn enable(&self) -> Result<(), RuntimeError> {
-        self.fixed_membership()
+        match (self.unit(), self.bare()) {
+            (Some(unit), _) => unit.enable().await,
+            (None, Some(bare)) => bare.update().await,
+            (None, None) => self.run(scripts::ENABLE_CONTAINER, &[], start_deadline(START_TIMEOUT)).await.map(drop),
+        }
+    }
+
+    async fn disable(&self) -> Result<(), RuntimeError> {
+        let Some(bare) = self.bare() else { return self.run(scripts::DISABLE_CONTAINER, &[], MARGIN).await.map(drop) };
+        // It may have to be replaced, and is about to be stopped anyway.
+        self.stop(START_TIMEOUT, Room::Whatever).await?;
+        bare.disable().await
     }
 }

@@ -1,7 +1,4 @@
 //! Reads and edits the file that names a member's image: a manifest, a unit or a Compose file.
-//!
-//! The image and the options change in separate operations, in either order. So an edit of the options is planned on a text in which
-//! the image's name is masked, and is translated here to the file as it is at that moment.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -31,6 +28,9 @@ impl<'a> Definition<'a> {
     /// Reads the file, and the records in `store` unless that is empty.
     pub async fn read(host: &'a Host, path: &str, kind: SettingsKind, store: &str) -> Result<Self, RuntimeError> {
         let path = check_path("file", path)?;
+        if let Some(bare) = super::bare::Bare::at(host, &path) {
+            bare.write_definition().await?;
+        }
         let response = run_script(host, scripts::READ_DEFINITION, &[&path, store], MARGIN).await?;
         let text = STANDARD.decode(response.all("text").concat()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
         let text = text.ok_or_else(|| response.malformed("the file is not text", ""))?;
@@ -70,19 +70,10 @@ impl<'a> Definition<'a> {
         apply_edit(self.host, &self.edit_to(text)?, "place", None, None).await.map(drop)
     }
 
-    /// Translates an edit of the masked text. The image is the word whose masking gives one of the edit's digests.
+    /// Translates an edit of the options to the file as it is now.
     pub fn unmasked(&self, edit: &FileEdit) -> Result<FileEdit, RuntimeError> {
-        let text = &self.file.text;
-        for word in self.words().chain([image::MASK]) {
-            let masked = image::mask(text, word);
-            let digest = Sha256::of(masked.as_bytes());
-            if digest == edit.after {
-                return self.edit_to(text);
-            }
-            if let Some(after) = edit.apply(&masked).filter(|_| digest == edit.before) {
-                return self.edit_to(&after.replace(image::MASK, word));
-            }
-        }
-        Err(self.refuse(Refusal::Digest, &format!("{} has changed since the plan was made", self.file.path)))
+        let changed =
+            || self.refuse(Refusal::Digest, &format!("{} has changed since the plan was made", self.file.path));
+        self.edit_to(&crate::formats::definition::edited(&self.file.text, edit).ok_or_else(changed)?)
     }
 }

@@ -11,12 +11,15 @@ use tonic::async_trait;
 use super::definition::Definition;
 use super::installer::StageProgress;
 use super::response::sanitize;
+use super::settings::apply_edit;
 use super::stage::parse_preflight;
 use super::{
     Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, Staged, Swap, SwapBack,
     SwapState, SwapTarget, Trial, TrialOutcome,
 };
 use crate::facts::inventory::Engine;
+use crate::facts::settings::{FileEdit, SettingsKind};
+use crate::formats::compose_image::Project;
 use crate::host::Command;
 use crate::runtime::prelude::*;
 use crate::site::ImageSite;
@@ -124,33 +127,58 @@ impl<'a> ImageInstaller<'a> {
         Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
     }
 
-    /// The file's text with the image of `source`, whose digest is `to`, or `None` if it already has that. Refuses a file that names
-    /// neither that image nor the one with the digest `from`.
-    fn swapped(
+    /// Returns the edits that give the member the image of `source`, whose digest is `to`. Refuses a file that names neither
+    /// that image nor the one with the digest `from`.
+    async fn swap_edits(
         &self,
         definition: &Definition<'_>,
         source: &str,
         (from, to): (Sha256, Sha256),
-    ) -> Result<Option<String>, RuntimeError> {
+    ) -> Result<Vec<FileEdit>, RuntimeError> {
         let new = definition.image_of(source, to)?;
         let recorded = definition.records.iter().filter(|record| record.sha256 == from).map(|record| &record.image);
-        let is_named = |name: &str| definition.words().any(|word| word == name);
-        match self.image.observed.iter().chain(recorded).find(|old| old.as_str() != new && is_named(old)) {
-            Some(old) => Ok(Some(image::replace(&definition.file.text, old, new))),
-            None if is_named(new) => Ok(None),
-            None => {
-                let seen = format!("{} names neither the old image nor {new}", definition.file.path);
-                Err(definition.refuse(Refusal::Digest, &seen))
+        let mut old = self.image.observed.iter().chain(recorded).filter(|old| old.as_str() != new);
+        let refuse =
+            |problem: &str| definition.refuse(Refusal::Digest, &format!("{} {problem} {new}", definition.file.path));
+        let unexpected = || refuse("names neither the old image nor");
+        let Some(service) = self.image.service.as_ref().filter(|_| self.image.file_kind == SettingsKind::Compose)
+        else {
+            let is_named = |name: &str| definition.words().any(|word| word == name);
+            return match old.find(|old| is_named(old)) {
+                Some(old) => Ok(vec![definition.edit_to(&image::replace(&definition.file.text, old, new))?]),
+                None if is_named(new) => Ok(Vec::new()),
+                None => Err(unexpected()),
+            };
+        };
+        let mut files = vec![definition.file.clone()];
+        if let Some(path) = &self.image.env_file {
+            files.push(self.read(path).await?.file);
+        }
+        let project = Project {
+            compose: files[0].text.clone(),
+            env: files.get(1).map(|env| env.text.clone()).unwrap_or_default(),
+        };
+        project.image(service).filter(|now| now == new || old.any(|old| old == now)).ok_or_else(unexpected)?;
+        let mut edits = Vec::new();
+        for state in
+            project.with_image(service, new).ok_or_else(|| refuse("cannot be edited so that only the member gets"))?
+        {
+            for (file, text) in
+                files.iter_mut().zip([state.compose, state.env]).filter(|(file, text)| file.text != *text)
+            {
+                edits.push(FileEdit::between(file, &text).map_err(|why| definition.refuse(Refusal::Failed, &why))?);
+                file.text = text;
             }
         }
+        Ok(edits)
     }
 
     async fn swap(&self, path: &str, source: &str, digests: (Sha256, Sha256)) -> Result<SwapState, RuntimeError> {
-        let definition = self.read(path).await?;
-        match self.swapped(&definition, source, digests)? {
-            Some(text) => definition.write(&text).await.map(|()| SwapState::Swapped),
-            None => Ok(SwapState::Already),
+        let edits = self.swap_edits(&self.read(path).await?, source, digests).await?;
+        for edit in &edits {
+            apply_edit(self.host, edit, "place", None, None).await?;
         }
+        Ok(if edits.is_empty() { SwapState::Already } else { SwapState::Swapped })
     }
 }
 
@@ -202,17 +230,14 @@ impl Installer for ImageInstaller<'_> {
             None => None,
         };
         let definition = self.read(&swap.path).await?;
-        let text = self.swapped(&definition, &swap.source, (swap.old, swap.new))?;
-        if let Some(text) = &text {
-            definition.edit_to(text)?;
-        }
+        let edits = self.swap_edits(&definition, &swap.source, (swap.old, swap.new)).await?;
         pull_image(self.host, self.image.engine, definition.image_of(&swap.source, swap.new)?).await?;
         Ok(PreparedSwap {
             swap: swap.clone(),
             target: SwapTarget::File,
             package: None,
             kept,
-            already: text.is_none(),
+            already: edits.is_empty(),
             old_fingerprint: String::new(),
             new_fingerprint: String::new(),
         })

@@ -5,6 +5,7 @@ use std::time::Duration;
 use tonic::async_trait;
 
 use super::container::ContainerMember;
+use super::external::ExternalMember;
 use super::image::ImageInstaller;
 use super::process::ProcessMember;
 use super::static_pod::PodMember;
@@ -96,6 +97,7 @@ pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn Memb
         Service::Systemd { unit } => Box::new(SystemdMember { host, site, unit }),
         Service::Process { dir } => Box::new(ProcessMember { host, site, dir }),
         Service::StaticPod { image } => Box::new(PodMember { site, installer: ImageInstaller { host, image } }),
+        Service::External => Box::new(ExternalMember { host }),
         Service::Container { container } => {
             Box::new(ContainerMember { site, container, installer: ImageInstaller { host, image: &container.image } })
         }

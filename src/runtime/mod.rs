@@ -8,6 +8,7 @@
 //! This module never decides whether or when to do something, never talks to etcd, never sends SIGKILL, and never
 //! replaces a file or directory that it cannot identify.
 
+mod bare;
 mod binary;
 mod certificates;
 mod compat;
@@ -18,6 +19,7 @@ mod data_swap;
 mod database_file;
 mod definition;
 mod error;
+mod external;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 mod image;

@@ -84,17 +84,25 @@ scripts! {
     STAGE_IMAGE = "stage the image", ["../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];
     SAVE_IMAGE = "record the old image", ["../../observe/probe/image.sh", "lib-image.sh", "lib-save.sh", "save-image.sh"];
     READ_DEFINITION = "read the member's files", ["../../observe/probe/manifest.sh", "read-definition.sh"];
-    STOP_CONTAINER = "stop", ["lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "stop-container.sh"];
-    START_CONTAINER = "start", ["lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "start-container.sh"];
-    NOW_CONTAINER = "check the member", ["lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "status-container.sh"];
-    LOG_CONTAINER = "read the log", ["lib-systemd.sh", "../../observe/probe/compose.sh", "lib-container.sh", "lib-engine.sh", "log-container.sh"];
-    STOP_POD = "stop", ["../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "stop-pod.sh"];
-    START_POD = "start", ["../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "start-pod.sh"];
-    END_ONCE_POD = "remove the temporary manifest", ["../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "end-once-pod.sh"];
-    NOW_POD = "check the member", ["lib-container.sh", "status-pod.sh"];
-    LOG_POD = "read the log", ["../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "log-pod.sh"];
-    CREATE_POD = "create the member", ["../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "create-pod.sh"];
-    RETIRE_POD = "retire the member", ["../../observe/probe/manifest.sh", "lib-container.sh", "lib-pod.sh", "lib-data-swap.sh", "lib-retire.sh", "retire-pod.sh"];
+    STOP_CONTAINER = "stop", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "stop-container.sh"];
+    START_CONTAINER = "start", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "start-container.sh"];
+    NOW_CONTAINER = "check the member", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "status-container.sh"];
+    LOG_CONTAINER = "read the log", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "log-container.sh"];
+    START_ONCE_CONTAINER = "start", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "start-once-container.sh"];
+    END_ONCE_CONTAINER = "stop", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "end-once-container.sh"];
+    DISABLE_CONTAINER = "disable the container", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "disable-container.sh"];
+    ENABLE_CONTAINER = "enable the container", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "enable-container.sh"];
+    CREATE_CONTAINER = "create the member", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "create-container.sh"];
+    RETIRE_DATA = "retire the member", ["lib-data-swap.sh", "lib-retire.sh", "retire-data.sh"];
+    DEFINE_BARE = "describe the container", ["lib-bare.sh", "define-bare.sh"];
+    RECORD_BARE = "record the container", ["lib-bare.sh", "record-bare.sh"];
+    STOP_POD = "stop", ["../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh", "stop-pod.sh"];
+    START_POD = "start", ["../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh", "start-pod.sh"];
+    END_ONCE_POD = "remove the temporary manifest", ["../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh", "end-once-pod.sh"];
+    NOW_POD = "check the member", ["../../observe/probe/contained.sh", "lib-container.sh", "status-pod.sh"];
+    LOG_POD = "read the log", ["../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh", "log-pod.sh"];
+    CREATE_POD = "create the member", ["../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh", "create-pod.sh"];
+    RETIRE_POD = "retire the member", ["../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh", "lib-data-swap.sh", "lib-retire.sh", "retire-pod.sh"];
 }
 
 #[cfg(test)]

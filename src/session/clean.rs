@@ -54,6 +54,7 @@ pub struct Cleaned {
 impl Session {
     /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
+        self.check_hosts_are_ours(super::HostCommand::Clean)?;
         let live = self.observe(Toggle::Off).await?;
         let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
         let mut sites = BTreeMap::new();

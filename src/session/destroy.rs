@@ -7,6 +7,7 @@ use crate::session::prelude::*;
 impl Session {
     /// Observes the cluster, fetches the release for the final backup, and plans.
     pub(crate) async fn plan_destroy(&self, skips_backup: bool, events: Events<'_>) -> Result<Planned, SessionError> {
+        self.check_hosts_are_ours(super::HostCommand::Destroy)?;
         let mut live = self.observe(Toggle::Off).await?;
         let request = Request { skips_backup, begun: self.begun_destruction() };
         let plan = self.decide(&mut live, events, |input, gathered| destroy::decide(input, &request, gathered)).await?;

@@ -32,7 +32,7 @@ impl Session {
         };
         let live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
         let (before, started) = (&live.observation.inventory, Instant::now());
-        if from_backup.is_none() && before.members.iter().all(|view| view.host.known().is_none()) {
+        if from_backup.is_none() && before.members.iter().all(|view| !view.is_reached()) {
             return Err(self.nothing_observed_error(before));
         }
         events(Event::slow_operation(StepId(0), "sampling the members' metrics", Some(window.duration())));
@@ -103,7 +103,12 @@ impl Session {
 }
 
 async fn clocks(live: &Live) -> BTreeMap<MemberName, ClockOffset> {
-    let each = live.hosts.iter().map(async |(name, host)| Some((name.clone(), clock(host.as_ref().ok()?).await?)));
+    let is_own = |name: &MemberName| live.observation.inventory.member(name).is_some_and(|view| !view.is_external);
+    let each = live
+        .hosts
+        .iter()
+        .filter(|(name, _)| is_own(name))
+        .map(async |(name, host)| Some((name.clone(), clock(host.as_ref().ok()?).await?)));
     join_all(each).await.into_iter().flatten().collect()
 }
 

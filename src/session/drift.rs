@@ -138,7 +138,14 @@ impl Session {
     pub(super) fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
         // Strip each member's hints, because the error gives one hint for all of them.
         let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
-        SessionError::NothingSeen { cluster: self.cluster.name.clone(), why: why.collect() }
+        let error = |why| SessionError::NothingSeen { cluster: self.cluster.name.clone(), why };
+        if !self.cluster.runtime.is_external() {
+            return error(why.collect());
+        }
+        let mut advice = crate::plan::survey::Survey::from_inventory(inventory).failure_hints();
+        advice.push("check that the members run, and that their client URLs can be reached".to_owned());
+        let causes: Vec<_> = why.map(|seen| crate::units::Advised { seen, advice: advice.clone() }).collect();
+        SessionError::from_causes(&causes, error)
     }
 
     async fn releases_in_cache(&self, inventory: &Inventory) -> Result<Vec<ReleasePin>, SessionError> {

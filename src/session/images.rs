@@ -4,12 +4,14 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 
-use crate::artifact::{Image, Platform, Release};
+use crate::artifact::{Image, Platform, Release, resolve};
 use crate::facts::inventory::{Engine, HostFacts};
 use crate::host::Host;
+use crate::knowledge::Feature;
 use crate::plan::images_for;
 use crate::runtime::{ImageDownload, RuntimeError, download_programs, pull_image};
 use crate::session::prelude::*;
+use crate::spec::model::ReleaseSource;
 
 /// A reachable host of a declared member.
 struct Target<'a> {
@@ -72,7 +74,10 @@ async fn fetch(
     let image = Image { name, digest: digests[0], version: version.clone(), platform };
 
     let (lookup, place) = (image.clone(), cache.to_owned());
-    if let Ok(Some(release)) = tokio::task::spawn_blocking(move || lookup.cached(&place)).await {
+    let needs_etcdutl = session.modules.knowledge.features(version).has(Feature::Etcdutl);
+    if let Ok(Some(release)) = tokio::task::spawn_blocking(move || lookup.cached(&place)).await
+        && (!needs_etcdutl || release.binaries.contains_key("etcdutl"))
+    {
         return Ok(release);
     }
     let dir = tempfile::tempdir_in(cache).map_err(|error| format!("{}: {error}", cache.display()))?;
@@ -81,6 +86,22 @@ async fn fetch(
     let download =
         ImageDownload { engine: source.engine, image: &image.name, store: &store, version, unsupported_arch };
     download_programs(source.host, &download, dir.path()).await.map_err(describe)?;
+    if needs_etcdutl && !dir.path().join("etcdutl").exists() {
+        add_etcdutl(session, &image, dir.path(), cache).await;
+    }
     let cache = cache.to_owned();
     tokio::task::spawn_blocking(move || image.install(dir.path(), &cache)).await.map_err(|error| error.to_string())?
+}
+
+/// Takes the program from the release archive. Without it, the planner refuses whatever needs it.
+async fn add_etcdutl(session: &Session, image: &Image, dir: &Path, cache: &Path) {
+    let is_archive = |source: &&ReleaseSource| !matches!(source, ReleaseSource::Image(_));
+    let mut sources: Vec<ReleaseSource> = session.cluster.releases.iter().filter(is_archive).cloned().collect();
+    sources.extend(sources.is_empty().then_some(ReleaseSource::Upstream));
+    // The image's programs have the archive's usual place in the cache.
+    let Ok(own_cache) = tempfile::tempdir_in(cache) else { return };
+    match resolve(&sources, &image.version, &image.platform, own_cache.path(), |_| None, &|_| ()).await {
+        Ok(release) => drop(std::fs::copy(release.dir.join("etcdutl"), dir.join("etcdutl"))),
+        Err(error) => tracing::debug!(%error, "cannot fetch etcdutl"),
+    }
 }

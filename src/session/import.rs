@@ -4,10 +4,13 @@ use std::path::Path;
 
 use crate::diagnosis::Cause;
 use crate::drift::Baseline;
+use crate::facts::inventory::MemberView;
+use crate::import::external::{Attempt, Entry, may_fall_back};
 use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, next_request, write_spec};
 use crate::observe::Purpose;
 use crate::session::prelude::*;
 use crate::spec::Inputs;
+use crate::units::Advised;
 
 /// Each round of discovery takes one observation for the units and one for the names. A cluster that is down may need a
 /// round for its `initial-cluster`, and another for its real member list.
@@ -31,10 +34,101 @@ pub struct Imported {
     pub causes: Vec<Cause>,
     /// The initial drift baseline, to be saved in the spec's state.
     pub as_left: Option<Baseline>,
+    /// Why the runtime is "external", if it is.
+    pub note: Option<String>,
 }
 
 /// Observes the cluster and generates a spec for it. Writes only to its own temporary directory.
 pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported, SessionError> {
+    adopt(request, inputs, &mut None).await
+}
+
+/// How to reach the members without their hosts.
+pub(crate) struct Direct {
+    /// TLS files on this machine, as in [`ImportRequest::certificates`].
+    pub certificates: Vec<(&'static str, String)>,
+    /// The user does not want the members adopted.
+    pub is_wanted: bool,
+    /// The user has given SSH options.
+    pub has_ssh: bool,
+}
+
+/// Like [`import`], but writes a spec with runtime "external" if the members cannot be adopted.
+pub(crate) async fn import_any(
+    request: &ImportRequest,
+    direct: &Direct,
+    inputs: &Inputs,
+) -> Result<Imported, SessionError> {
+    let (mut observed, mut failure, mut reason) =
+        (None, None, "the import was given only the way to their API".to_owned());
+    if !direct.is_wanted {
+        match adopt(request, inputs, &mut observed).await {
+            Err(SessionError::Import(error)) if observed.as_ref().is_some_and(|it| may_fall_back(request, it)) => {
+                reason = error.0.first().map(|it| Advised::of(it).seen).unwrap_or_default();
+                failure = Some(error);
+            }
+            result => return result,
+        }
+    }
+    let host = observed.as_ref().and_then(|it: &Inventory| it.members.first()?.host.known());
+    let mut attempts = Vec::from_iter(Attempt::direct(request, &direct.certificates, &reason));
+    let is_direct = !attempts.is_empty();
+    if host.is_some() || (direct.is_wanted && (direct.has_ssh || !is_direct)) {
+        // With SSH options, a URL is meant as the host sees it.
+        let at = if direct.has_ssh { 0 } else { attempts.len() };
+        attempts.splice(at..at, Attempt::on_hosts(request, host, &reason));
+    }
+    let mut errors = Vec::new();
+    for attempt in &attempts {
+        match external(attempt, inputs).await {
+            Err(SessionError::Import(error)) if attempt.http_port.is_none() => errors.push(error.0),
+            Err(SessionError::Import(_)) => {}
+            result => return result,
+        }
+    }
+    let own = errors.into_iter().next().filter(|_| is_direct || failure.is_none()).unwrap_or_default();
+    Err(ImportError([failure.map(|it| it.0).unwrap_or_default(), own].concat()).into())
+}
+
+async fn external(attempt: &Attempt, inputs: &Inputs) -> Result<Imported, SessionError> {
+    let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
+    let observe = async |entries: &[Entry]| {
+        let session = open(scratch.path(), &attempt.spec(&Version::new(0, 0, 0), entries, None), inputs)?;
+        session.observe_once(Purpose::Check, Toggle::Off).await
+    };
+    let seeds = observe(&attempt.seeds()).await?;
+    let choices = attempt.members(&seeds)?;
+    let mut entries: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
+    let (first_choices, advertised) = (entries.clone(), observe(&entries).await?);
+    // An advertised URL may lead to another member, as a loopback address does.
+    let is_reached = |view: &MemberView| {
+        view.etcd
+            .known()
+            .is_some_and(|etcd| etcd.members.iter().any(|it| it.id == etcd.member_id && it.name == view.name.as_str()))
+    };
+    for ((entry, [_, suggested]), view) in entries.iter_mut().zip(choices).zip(&advertised.members) {
+        if !is_reached(view) {
+            *entry = suggested;
+        }
+    }
+    let is_unchanged = entries.iter().zip(&first_choices).all(|(one, other)| one.url == other.url);
+    let members = if is_unchanged { advertised.clone() } else { observe(&entries).await? };
+    let endpoint = attempt.endpoint(&seeds, &advertised, &members);
+    let running = seeds.members.iter().chain(&members.members).filter_map(|view| view.etcd.known());
+    let version = running.map(|etcd| etcd.server_version.clone()).max().unwrap_or(Version::new(0, 0, 0));
+    let text = attempt.spec(&version, if endpoint.is_some() { &first_choices } else { &entries }, endpoint.as_ref());
+    let inventory = open(scratch.path(), &text, inputs)?.observe_once(Purpose::Check, Toggle::Off).await?;
+    let state = scratch.path().join("state").display().to_string();
+    let imported = plan_generated_spec((scratch.path(), inputs), &state, text, &inventory).await?;
+    Ok(Imported { note: Some(attempt.reason.clone()), ..imported })
+}
+
+/// Leaves its last observation in `observed`.
+async fn adopt(
+    request: &ImportRequest,
+    inputs: &Inputs,
+    observed: &mut Option<Inventory>,
+) -> Result<Imported, SessionError> {
     let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
     let mut request = request.clone();
     if request.targets.is_empty()
@@ -46,14 +140,14 @@ pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported
     let given = request.targets.len();
     for _ in 0..MAX_OBSERVATIONS {
         let session = open(scratch.path(), &draft(&request, &state), inputs)?;
-        let inventory = session.observe_once(Purpose::Plan, Toggle::Off).await?;
-        if let Some(next) = next_request(&request, &inventory, given)? {
+        let inventory = &*observed.insert(session.observe_once(Purpose::Plan, Toggle::Off).await?);
+        if let Some(next) = next_request(&request, inventory, given)? {
             request = next;
             continue;
         }
-        let text = write_spec(&request, &inventory, &session.modules.knowledge)?;
-        let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text, &inventory).await?;
-        imported.problems.extend(missing_permissions(&inventory));
+        let text = write_spec(&request, inventory, &session.modules.knowledge)?;
+        let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text, inventory).await?;
+        imported.problems.extend(missing_permissions(inventory));
         return Ok(imported);
     }
     Err(ImportError(vec![format!("the member list is still changing after {MAX_OBSERVATIONS} observations")]).into())
@@ -75,7 +169,7 @@ async fn plan_generated_spec(
     };
     let members = session.cluster.members.iter().map(|member| member.name.to_string()).collect();
     let as_left = session.baseline();
-    Ok(Imported { text, version: session.cluster.version.clone(), members, problems, causes, as_left })
+    Ok(Imported { text, version: session.cluster.version.clone(), members, problems, causes, as_left, note: None })
 }
 
 async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {

@@ -57,9 +57,9 @@ impl Session {
     ) -> Result<(Hosts, HostLocks, Vec<T>), SessionError> {
         let members = || cluster.members.iter();
         let first = members().min_by_key(|member| &member.name).map(|member| &member.connection);
-        // Members that share a connection use the process runtime, and share a lock.
+        // Members that share a connection share a lock.
         let lock_of = |connection: &Connection| {
-            let member = members().find(|member| member.connection == *connection);
+            let member = members().find(|member| member.connection == *connection && !cluster.runtime.is_external());
             member.map(|member| self.cluster.runtime_of(&member.name).lock())
         };
         let take = async |connection: &Connection, host: &Host| {

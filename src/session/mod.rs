@@ -49,6 +49,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::knowledge::{Knowledge, KnowledgeError};
+use crate::plan::external::{HostCommand, check_command};
 use crate::plan::model::Plan;
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, DriftPolicy};
@@ -63,6 +64,7 @@ pub use clean::{Cleaned, Cleaning, Place};
 pub use error::SessionError;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use history::outcome_after;
+pub(crate) use import::{Direct, import_any};
 pub use import::{Imported, import};
 pub use locks::{is_here, run_under_way, this_process};
 pub(crate) use migrate::Migrated;
@@ -139,6 +141,11 @@ impl Session {
     /// Makes subsequent plans stop at this minor version.
     pub fn stop_at_minor(&mut self, minor: Option<Minor>) {
         self.until = minor;
+    }
+
+    /// Refuses a command that needs the hosts of an external cluster.
+    fn check_hosts_are_ours(&self, command: HostCommand) -> Result<(), SessionError> {
+        check_command(&self.cluster, command).map_err(SessionError::Refused)
     }
 
     /// Loads the spec and selects the named cluster, or the only one.

@@ -60,6 +60,16 @@ impl Session {
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
 
+    /// Plans the change that a rehearsal makes. That of an external cluster is never applied, but can be rehearsed.
+    pub(crate) async fn plan_rehearsal(&self, events: Events<'_>) -> Result<Planned, SessionError> {
+        if !self.cluster.runtime.is_external() {
+            return self.plan(events).await;
+        }
+        let mut live = self.observe(Toggle::Off).await?;
+        let plan = self.decide(&mut live, events, |input, _| Ok(crate::plan::external::for_rehearsal(input)?)).await;
+        Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
+    }
+
     /// Observes the cluster, and plans a rolling restart or a defragmentation.
     pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;

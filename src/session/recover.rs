@@ -31,6 +31,7 @@ impl Session {
         has_moved_back: bool,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
+        self.check_hosts_are_ours(super::HostCommand::Recover)?;
         let mut live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
         // Members that crash in a loop would count as running, and so as a quorum that may be serving.
         for _ in 0..CRASH_LOOP_RETRIES {

@@ -46,6 +46,7 @@ impl Session {
         bump_revision: Option<u64>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
+        self.check_hosts_are_ours(super::HostCommand::Restore)?;
         let opened = self.open_source(source, events).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
         let source = |examined: &Examined, proof| RestoreSource {

@@ -28,6 +28,7 @@ impl Session {
         request: &RollbackRequest,
         events: Events<'_>,
     ) -> Result<RollbackPlanned, SessionError> {
+        self.check_hosts_are_ours(super::HostCommand::Rollback)?;
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
         let decided =
             self.decide(&mut live, events, |input, gathered| rollback::decide(input, request, gathered)).await;

@@ -261,6 +261,7 @@ pub fn declared_member(name: MemberName, no: MemberNo) -> Member {
         peer_url: None,
         data_dir: None,
         unit: None,
+        container: None,
     }
 }
 

@@ -64,6 +64,9 @@ pub struct CopiedService {
     pub unit: String,
     /// Drop-ins, environment files and the config file.
     pub files: Vec<CopiedFile>,
+    /// The container that the files start. `unit` is then empty, and the first file names the image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container: Option<crate::facts::inventory::ContainerFacts>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,13 +90,14 @@ impl CreateSpec {
         let layout = layout(&self.runtime);
         let wal_dir = self.settings.get("wal-dir").filter(|dir| !dir.is_empty());
         let wal_dir = wal_dir.map(|dir| absolute(dir, &layout.working_dir(&self.name)));
+        let copied = self.copied.as_ref().filter(|copied| copied.container.is_some());
         layout.site(
             &self.name,
             KnownPaths {
-                binary: None,
+                binary: copied.and_then(|copied| copied.files.first()).map(|file| file.path.as_str()),
                 data_dir: self.data_dir.as_deref(),
                 wal_dir: wal_dir.as_deref(),
-                container: None,
+                container: copied.and_then(|copied| copied.container.as_ref()),
             },
         )
     }

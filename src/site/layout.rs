@@ -4,7 +4,7 @@ use super::{ContainerSite, ImageSite, Service, Site, SiteError, check_path, chec
 use crate::facts::inventory::{ContainerFacts, Engine};
 use crate::facts::settings::SettingsKind;
 use crate::spec::capabilities::DEFAULT_DATA_DIR;
-use crate::spec::model::{Container, Process, Runtime, StaticPod, Systemd};
+use crate::spec::model::{Container, External, Process, Runtime, StaticPod, Systemd};
 use crate::units::MemberName;
 
 /// The paths of a member that were observed or declared. The runtime supplies defaults for the others.
@@ -43,6 +43,7 @@ pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
         Runtime::Process(process) => process,
         Runtime::StaticPod(pod) => pod,
         Runtime::Container(container) => container,
+        Runtime::External(external) => external,
     }
 }
 
@@ -88,7 +89,7 @@ impl Layout for StaticPod {
         let store = Layout::store_dir(self)?;
         let image = match known.container {
             Some(facts) => ImageSite::new(store, facts),
-            None => ImageSite { engine: Engine::Kubelet, store, file_kind: SettingsKind::Manifest, observed: None },
+            None => ImageSite::unobserved(store, Engine::Kubelet, SettingsKind::Manifest),
         };
         known.site(Service::StaticPod { image }, ("manifest", &self.manifest), DEFAULT_DATA_DIR)
     }
@@ -103,18 +104,30 @@ impl Layout for Container {
         let store = Layout::store_dir(self)?;
         let image = match known.container {
             Some(facts) => ImageSite::new(store, facts),
-            None => ImageSite { engine: Engine::Docker, store, file_kind: SettingsKind::ContainerUnit, observed: None },
+            None => ImageSite::unobserved(store, Engine::Docker, SettingsKind::ContainerUnit),
         };
         let container = ContainerSite {
             image,
             unit: self.unit.as_deref().map(check_unit).transpose()?.map(str::to_owned),
             compose_file: self.compose_file.as_deref().map(|file| check_path("compose_file", file)).transpose()?,
-            name: known.container.and_then(|facts| facts.name.clone()).or_else(|| self.service.clone()),
+            name: known.container.and_then(|facts| facts.name.clone()).or(self.service.clone()).or(self.name.clone()),
+            facts: known.container.cloned(),
         };
         known.site(
             Service::Container { container },
             ("file", known.binary.unwrap_or(&self.definition_path())),
             DEFAULT_DATA_DIR,
         )
+    }
+}
+
+/// Nothing is ever read or written at these paths.
+impl Layout for External {
+    fn store_dir(&self) -> Result<String, SiteError> {
+        Ok(crate::spec::model::store_dir())
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+        known.site(Service::External, ("binary", "/etcd"), DEFAULT_DATA_DIR)
     }
 }

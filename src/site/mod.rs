@@ -62,6 +62,8 @@ pub enum Service {
     StaticPod { image: ImageSite },
     /// Docker or podman.
     Container { container: ContainerSite },
+    /// Another tool.
+    External,
 }
 
 /// Returns the path at which a release's program is staged: `STORE/VERSION/etcd`.
@@ -151,11 +153,19 @@ pub struct ImageSite {
     pub(crate) file_kind: SettingsKind,
     /// The image that the member's file named when it was observed.
     pub(crate) observed: Option<String>,
+    /// The service whose image it is, and the file with the project's variables, if the file is a Compose file.
+    pub(crate) service: Option<String>,
+    pub(crate) env_file: Option<String>,
 }
 
 impl ImageSite {
     pub(crate) fn new(store: String, facts: &ContainerFacts) -> Self {
-        Self { engine: facts.engine, store, file_kind: facts.file_kind, observed: Some(facts.image.clone()) }
+        let ContainerFacts { engine, file_kind, image, name: service, env_file, .. } = facts.clone();
+        Self { engine, store, file_kind, observed: Some(image), service, env_file }
+    }
+
+    fn unobserved(store: String, engine: Engine, file_kind: SettingsKind) -> Self {
+        Self { engine, store, file_kind, observed: None, service: None, env_file: None }
     }
 }
 
@@ -167,6 +177,7 @@ pub struct ContainerSite {
     pub(crate) compose_file: Option<String>,
     /// The container's name, or its Compose service.
     pub(crate) name: Option<String>,
+    pub(crate) facts: Option<ContainerFacts>,
 }
 
 /// The disk space that etcd allocates at its first start, whatever the data: the current WAL file and the next one.

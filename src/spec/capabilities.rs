@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::model::{Ownership, Process, Runtime};
+use super::model::{Ownership, Process, Runtime, store_dir};
 use crate::units::MemberName;
 
 /// The data directory of a new systemd member, unless the spec sets one.
@@ -16,6 +16,7 @@ impl Runtime {
             Self::Systemd(systemd) => systemd.store_dir.clone(),
             Self::StaticPod(pod) => pod.store_dir.clone(),
             Self::Container(container) => container.store_dir.clone(),
+            Self::External(_) => store_dir(),
             Self::Process(Process { dir }) => format!("{}/.quorate", dir.trim_end_matches('/')),
         }
     }
@@ -26,9 +27,10 @@ impl Runtime {
     pub fn lock(&self) -> (String, String) {
         match self {
             Self::Systemd(systemd) => ("/run/quorate".to_owned(), systemd.unit.clone()),
-            Self::Process(_) => (self.store(), "members".to_owned()),
+            Self::Process(_) | Self::External(_) => (self.store(), "members".to_owned()),
             Self::Container(container) => {
-                ("/run/quorate".to_owned(), container.unit.clone().unwrap_or_else(|| "compose".to_owned()))
+                let other = if container.compose_file.is_some() { "compose" } else { "containers" };
+                ("/run/quorate".to_owned(), container.unit.clone().unwrap_or_else(|| other.to_owned()))
             }
             Self::StaticPod(pod) => {
                 let name = pod.manifest.rsplit('/').next().unwrap_or_default();
@@ -42,7 +44,7 @@ impl Runtime {
         match self {
             Self::Systemd(systemd) => systemd.ownership == Ownership::Managed,
             Self::Process(_) => true,
-            Self::StaticPod(_) | Self::Container(_) => false,
+            Self::StaticPod(_) | Self::Container(_) | Self::External(_) => false,
         }
     }
 
@@ -50,7 +52,7 @@ impl Runtime {
     pub(crate) fn edits_without_restart(&self) -> bool {
         match self {
             Self::Systemd(_) | Self::Process(_) | Self::Container(_) => true,
-            Self::StaticPod(_) => false,
+            Self::StaticPod(_) | Self::External(_) => false,
         }
     }
 
@@ -58,7 +60,7 @@ impl Runtime {
     pub(crate) fn has_dedicated_hosts(&self) -> bool {
         match self {
             Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) => true,
-            Self::Process(_) => false,
+            Self::Process(_) | Self::External(_) => false,
         }
     }
 
@@ -66,14 +68,16 @@ impl Runtime {
     pub(crate) fn service_account(&self) -> Option<&str> {
         match self {
             Self::Systemd(systemd) => Some(&systemd.user),
-            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) => None,
+            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => None,
         }
     }
 
     /// The data directory of a created member whose block does not set one.
     pub(crate) fn default_data_dir(&self, member: &MemberName) -> String {
         match self {
-            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) => DEFAULT_DATA_DIR.to_owned(),
+            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => {
+                DEFAULT_DATA_DIR.to_owned()
+            }
             Self::Process(process) => format!("{}/{member}/data", process.dir.trim_end_matches('/')),
         }
     }
@@ -84,24 +88,26 @@ impl Runtime {
             Self::Systemd(systemd) => {
                 self.is_managed().then(|| format!("{}/etcd", systemd.bin_dir.trim_end_matches('/')))
             }
-            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) => None,
+            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => None,
         }
     }
 
     /// Whether a member runs from an image instead of a binary on its host.
     pub(crate) fn uses_images(&self) -> bool {
         match self {
-            Self::Systemd(_) | Self::Process(_) => false,
+            Self::Systemd(_) | Self::Process(_) | Self::External(_) => false,
             Self::StaticPod(_) | Self::Container(_) => true,
         }
     }
 
-    /// Whether members can be added, removed and started with other bootstrap options.
-    pub(crate) fn changes_membership(&self) -> bool {
-        match self {
-            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) => true,
-            Self::Container(_) => false,
-        }
+    /// Whether another tool runs the members, so that quorate neither observes nor changes their hosts.
+    pub(crate) fn is_external(&self) -> bool {
+        matches!(self, Self::External(_))
+    }
+
+    /// Whether an engine starts the members from files of the user, so that one start cannot be given more arguments.
+    pub(crate) fn has_fixed_command(&self) -> bool {
+        matches!(self, Self::Container(_))
     }
 
     /// Whether the members are on the nodes of a Kubernetes control plane.
@@ -115,14 +121,14 @@ impl Runtime {
             Self::Systemd(_) => true,
             // Each member has its own copy.
             Self::Process(_) => false,
-            Self::StaticPod(_) | Self::Container(_) => false,
+            Self::StaticPod(_) | Self::Container(_) | Self::External(_) => false,
         }
     }
 
     /// Whether an etcd that runs `exe` may belong to a cluster that keeps its releases in the same [`store`](Self::store).
     pub(crate) fn may_share_store_with(&self, exe: &Path) -> bool {
         match self {
-            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) => true,
+            Self::Systemd(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => true,
             // A binary that runs from the store itself is already known to be in use.
             Self::Process(process) => exe.starts_with(&process.dir) && !exe.starts_with(self.store()),
         }

@@ -32,6 +32,7 @@ mod number;
 mod parse;
 mod prelude;
 mod rule;
+mod runtimes;
 mod scan;
 pub mod schemes;
 mod section;

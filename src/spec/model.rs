@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use super::location::{S3Location, SharedState};
+pub use super::runtimes::{Container, External, Ownership, Process, Runtime, StaticPod, Systemd, store_dir};
 use crate::units::{Age, Bytes, ClusterName, MemberName, Minor, Sha256, Span, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
@@ -93,6 +94,26 @@ pub struct Member {
     /// The member's systemd unit, if it differs from the runtime's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit: Option<String>,
+    /// The member's Compose service or container name, if it differs from the runtime's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container: Option<String>,
+}
+
+impl Member {
+    /// Returns the cluster's runtime with this member's overrides.
+    pub(crate) fn runtime_under(&self, runtime: &Runtime) -> Runtime {
+        let mut runtime = runtime.clone();
+        match &mut runtime {
+            Runtime::Systemd(systemd) => systemd.unit = self.unit.clone().unwrap_or(systemd.unit.clone()),
+            Runtime::Container(container) => {
+                container.unit = self.unit.clone().or(container.unit.take());
+                let own = if container.compose_file.is_some() { &mut container.service } else { &mut container.name };
+                *own = self.container.clone().or(own.take());
+            }
+            Runtime::Process(_) | Runtime::StaticPod(_) | Runtime::External(_) => {}
+        }
+        runtime
+    }
 }
 
 /// How to connect to a member's host.
@@ -134,98 +155,6 @@ pub struct Ssh {
 pub enum Become {
     No,
     Sudo,
-}
-
-/// How members are run on their hosts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(tag = "type", rename_all = "kebab-case")]
-pub enum Runtime {
-    Systemd(Systemd),
-    Process(Process),
-    StaticPod(StaticPod),
-    Container(Container),
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Systemd {
-    /// The unit name, including `.service`. Defaults to `etcd.service`. A member can override it.
-    pub unit: String,
-    pub ownership: Ownership,
-    /// The directory for the binaries of a new member. An adopted member keeps its existing path.
-    pub bin_dir: String,
-    /// The account that a new member runs as.
-    pub user: String,
-    /// The directory for staged releases and old binaries.
-    #[serde(default = "store_dir")]
-    pub store_dir: String,
-}
-
-/// Returns the default store directory, `/usr/local/lib/quorate`.
-pub fn store_dir() -> String {
-    "/usr/local/lib/quorate".to_owned()
-}
-
-/// Who owns the unit file and the flags.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(rename_all = "kebab-case")]
-pub enum Ownership {
-    /// The user or another tool owns them, and quorate changes only what the spec declares (`adopt = true`).
-    Adopted,
-    /// Quorate generates them from the runtime's template.
-    Managed,
-}
-
-/// Plain processes that quorate itself starts and stops, without root.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Process {
-    /// An absolute path. Each member has a subdirectory with its binary, arguments, log and data.
-    pub dir: String,
-}
-
-/// A pod that the kubelet runs from a manifest on each host, as kubeadm sets it up.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct StaticPod {
-    /// The path of the manifest.
-    pub manifest: String,
-    /// The directory for the programs of staged and old images.
-    pub store_dir: String,
-}
-
-impl StaticPod {
-    pub(crate) const KUBEADM_MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
-}
-
-/// A container of Docker or podman on each host. At least one of `unit` and `compose_file` is set.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Container {
-    /// The unit that starts the container. A member can override it.
-    pub unit: Option<String>,
-    /// The Compose file that defines the container.
-    pub compose_file: Option<String>,
-    /// The service in that file. Defaults to the only one that runs etcd.
-    pub service: Option<String>,
-    /// The directory for the programs of staged and old images.
-    pub store_dir: String,
-}
-
-impl Container {
-    /// The unit as an adopted one, so that it gets the same checks.
-    pub(crate) fn as_systemd(&self) -> Option<Systemd> {
-        let (unit, store_dir) = (self.unit.clone()?, self.store_dir.clone());
-        Some(Systemd { unit, ownership: Ownership::Adopted, bin_dir: String::new(), user: String::new(), store_dir })
-    }
-
-    /// The file that is expected to define the container, before its host is observed.
-    pub(crate) fn definition_path(&self) -> String {
-        let unit = || format!("/etc/systemd/system/{}", self.unit.as_deref().unwrap_or_default());
-        self.compose_file.clone().unwrap_or_else(unit)
-    }
 }
 
 /// A declared image. `version` is a placeholder in its name, as in [`UrlSource::url`].
@@ -318,21 +247,8 @@ impl Cluster {
     /// Returns the cluster's runtime with the member's overrides applied. Use this instead of `runtime` for anything
     /// that concerns a single member.
     pub fn runtime_of(&self, name: &MemberName) -> Runtime {
-        let own_unit = self
-            .members
-            .iter()
-            .chain(&self.absent)
-            .find(|member| member.name == *name)
-            .and_then(|member| member.unit.as_ref());
-        match (&self.runtime, own_unit) {
-            (Runtime::Systemd(systemd), Some(unit)) => {
-                Runtime::Systemd(Systemd { unit: unit.clone(), ..systemd.clone() })
-            }
-            (Runtime::Container(container), Some(unit)) => {
-                Runtime::Container(Container { unit: Some(unit.clone()), ..container.clone() })
-            }
-            (runtime, _) => runtime.clone(),
-        }
+        let member = self.members.iter().chain(&self.absent).find(|member| member.name == *name);
+        member.map_or_else(|| self.runtime.clone(), |member| member.runtime_under(&self.runtime))
     }
 
     /// Returns the cluster with its absent members among the others.
@@ -342,7 +258,8 @@ impl Cluster {
 
     /// Returns a member's client URL based on the spec alone.
     pub fn client_url(&self, member: &Member) -> String {
-        let scheme = if self.settings.contains_key("cert-file") { "https" } else { "http" };
+        let has_ca = self.runtime.is_external() && self.client.ca.is_some();
+        let scheme = if self.settings.contains_key("cert-file") || has_ca { "https" } else { "http" };
         member.client_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2379", bracketed(&member.address)))
     }
 

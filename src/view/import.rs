@@ -18,6 +18,7 @@ pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
         members: &imported.members,
         problems: &imported.problems,
         causes: &imported.causes,
+        external: imported.note.as_deref(),
     }
     .to_value()
 }
@@ -46,6 +47,11 @@ pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, 
         listed(&imported.members)
     );
     page.text(0, Tone::Strong, &what);
+    if let Some(reason) = &imported.note {
+        let text =
+            format!("Its runtime is \"external\", so quorate never stops or starts a member. The reason: {reason}.");
+        page.text(0, Tone::Plain, &text);
+    }
     if imported.problems.is_empty() {
         page.text(0, Tone::Good, &format!("`{plan}` reports no changes."));
     } else if !imported.causes.is_empty() {

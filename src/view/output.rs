@@ -95,6 +95,9 @@ pub(crate) enum Output<'a> {
         problems: &'a [String],
         /// What is wrong with the cluster, as `status` reports it.
         causes: &'a [Cause],
+        /// Why the runtime is `external`, if it is.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        external: Option<&'a str>,
     },
     /// The values of the spec's `output` blocks by name: `output` without a name.
     Outputs { outputs: std::collections::BTreeMap<&'a str, OutputEntry> },

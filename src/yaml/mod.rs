@@ -68,8 +68,31 @@ pub(crate) struct Error {
 impl Node {
     /// Reads the first document for editing. Aliases are not followed, because an edit must affect only one place.
     pub fn parse(text: &str) -> Result<Self, Error> {
+        Self::with_spans(text, false)
+    }
+
+    /// Like [`Self::parse`], but an alias is the node of its anchor, with the spans that it has there.
+    pub fn parse_expanded(text: &str) -> Result<Self, Error> {
+        Self::with_spans(text, true)
+    }
+
+    fn with_spans(text: &str, follows_aliases: bool) -> Result<Self, Error> {
         let offsets: Vec<usize> = text.char_indices().map(|(at, _)| at).collect();
-        Ok(read(text, Some(&offsets))?.map_or_else(|| MISSING.clone(), Arc::unwrap_or_clone))
+        Ok(read(text, Some(&offsets), follows_aliases)?.map_or_else(|| MISSING.clone(), Arc::unwrap_or_clone))
+    }
+
+    /// Like [`Self::get`], but also searches the maps that `<<` merges into this one.
+    pub fn inherited(&self, key: &str) -> &Self {
+        if self.get(key).is_known() || !self.get("<<").is_known() {
+            return self.get(key);
+        }
+        let merged = self.get("<<");
+        [merged]
+            .into_iter()
+            .chain(merged.items())
+            .map(|map| map.inherited(key))
+            .find(|it| it.is_known())
+            .unwrap_or(&MISSING)
     }
 
     pub fn is_known(&self) -> bool {
@@ -137,7 +160,7 @@ impl Open {
 
 /// Reads the only document, with its aliases expanded. Returns `None` if the text has none.
 pub(crate) fn parse(text: &str) -> Result<Option<Arc<Node>>, Error> {
-    read(text.trim_start_matches('\u{feff}'), None)
+    read(text.trim_start_matches('\u{feff}'), None, true)
 }
 
 /// Returns where a scalar is written. The parser's span of a quoted one may include what follows it on the line.
@@ -149,7 +172,7 @@ fn byte_span(text: &str, offsets: &[usize], value: &str, chars: &Range<usize>) -
 }
 
 /// `offsets` has the byte offset of each character, if the document is read for editing.
-fn read(content: &str, offsets: Option<&[usize]>) -> Result<Option<Arc<Node>>, Error> {
+fn read(content: &str, offsets: Option<&[usize]>, follows_aliases: bool) -> Result<Option<Arc<Node>>, Error> {
     let (mut open, mut anchors, mut root) = (Vec::<Open>::new(), BTreeMap::new(), None);
     let tag_of = |tag: &saphyr_parser::Tag| {
         if tag.is_yaml_core_schema() { Tag::Core(tag.suffix.clone()) } else { Tag::Custom(tag.suffix.clone()) }
@@ -178,7 +201,7 @@ fn read(content: &str, offsets: Option<&[usize]>) -> Result<Option<Arc<Node>>, E
                     Kind::Scalar(Scalar { text: text.into_owned(), is_plain: style == ScalarStyle::Plain, span });
                 (anchor, Arc::new(Node { kind, tag: tag.as_deref().map(tag_of), line, chars, size, depth: 0 }))
             }
-            Event::Alias(_) if offsets.is_some() => (0, Arc::new(Node { line, chars, ..MISSING.clone() })),
+            Event::Alias(_) if !follows_aliases => (0, Arc::new(Node { line, chars, ..MISSING.clone() })),
             Event::Alias(anchor) => {
                 (0, anchors.get(&anchor).cloned().ok_or_else(|| error("an alias is inside its own anchor"))?)
             }

@@ -98,6 +98,13 @@ lab_start_engine() {
   lab_load_images "$host" "$engine" "${files[@]}"
 }
 
+# Prints a script that installs Compose on a host.
+lab_compose_script() {
+  local bin plugins=/usr/local/lib/docker/cli-plugins
+  bin=$("$fixtures_here/conda" "docker-compose=$fixtures_compose")
+  echo "mkdir -p $plugins && ln -sf $(lab_fixture_path "$bin")/docker-compose $plugins/"
+}
+
 # lab_save_store HOST ENGINE "FILE..." DIR: loads the images, and saves the parts of the store that hold them.
 lab_save_store() {
   lab_ssh "$1" systemctl start "$2"

@@ -50,8 +50,9 @@ take_step() {
     add-member) add_to_spec "$(jq -r '"member \"\(.member)\" {\\n\([.attributes | to_entries[] | "\(.key) = \"\(.value)\"\\n"] | add)}"' <<<"$1")" ;;
     set-address) move_member "$member" "$(spare_for "$member")" ;;
     free-disk-space) clear_disk_full "$(jq -r '.members[0]' <<<"$1")" ;;
-    start) for member in $(jq -r '.members[]' <<<"$1"); do at "$member" systemctl --no-block start etcd; done ;;
+    start) for member in $(jq -r '.members[]' <<<"$1"); do start_member "$member"; done ;;
     *) fail "this fault should not need: $1" ;;
   esac
 }
 spare_for() { echo "${SPARES[${1#h} - 1]}"; }
+start_member() { at "$1" systemctl --no-block start etcd || for_containers "$1" start; }

@@ -19,7 +19,7 @@ inject_fault() {
   fi
 }
 clear_fault() { "clear_$(name_of_fault)" "${VICTIMS[@]}"; }
-can_clear_fault() { declare -F "clear_$(name_of_fault)" >/dev/null; }
+can_clear_fault() { [[ $LAYOUT != external ]] && declare -F "clear_$(name_of_fault)" >/dev/null; }
 loses_quorum() { [[ $FAULT == *-majority ]]; }
 name_of_fault() {
   local name=${FAULT%-majority}

@@ -31,6 +31,11 @@ layout_systemd_219() { layout_env && OLD_SYSTEMD=yes; }
 layout_non_root() { layout_env && ACCOUNT=etcd; }
 layout_mount() { layout_flags && DISK=$DATA; }
 layout_static_pod() { :; }
+# The kinds of tests/lab/install-containers.
+layout_container_unit() { KINDS=podman,docker,docker; }
+layout_compose() { KINDS=compose-env; }
+layout_bare() { KINDS=bare-podman,bare-docker,bare-docker; }
+layout_external() { layout_env; }
 
 systemd_boot() { start_lab $((${#MEMBERS[@]} + ${#SPARES[@]})) --tls; }
 
@@ -133,3 +138,44 @@ pods_stop() {
 pods_log() { at "$1" 'cat /var/log/pods/*etcd*/etcd/*.log'; }
 pods_definition() { at "$1" "tail -v -n +1 $MANIFEST $PARKED; true" 2>/dev/null; }
 pods_is_enabled() { at "$1" test -f "$MANIFEST"; }
+
+containers_boot() {
+  start_lab $((${#MEMBERS[@]} + ${#SPARES[@]})) --tls --containers
+  install_engines --podman h1 "$@"
+}
+
+containers_prepare() {
+  tar -cf - -C "$LAB_DIR/pki" ca.crt -C "$1" . | at "$1" 'mkdir -p /etc/ssl/etcd/ssl && tar -C /etc/ssl/etcd/ssl -xf -'
+}
+
+containers_install() {
+  local setting options=(--keep-images --hosts "${MEMBERS[*]}" --data "$DATA")
+  [[ $TLS != tls ]] || options+=(--tls)
+  for setting in "${SETTINGS[@]}"; do options+=(--set "$setting"); done
+  DATA=$DATA lab_install containers "$VERSION" "$KINDS" "${options[@]}"
+}
+
+# for_containers HOST COMMAND...: runs an engine's command on each of its containers.
+for_containers() {
+  at "$1" "for engine in docker $([[ $1 != h1 ]] || echo podman); do \$engine ps -aq | xargs -rn 1 \$engine ${*:2}; done 2>&1"
+}
+
+containers_reset() {
+  at "$1" 'systemctl --no-block stop etcd 2>/dev/null; pkill -KILL -x etcd; true'
+  for_containers "$1" rm -f >/dev/null || true
+  systemd_reset "$1"
+  at "$1" 'rm -rf /opt/etcd /etc/ssl/etcd'
+}
+
+containers_pid() { at "$1" pidof etcd; }
+containers_stop() {
+  at "$1" 'systemctl stop etcd 2>/dev/null' || for_containers "$1" stop -t 0 >/dev/null
+}
+containers_log() { systemd_log "$1" && for_containers "$1" logs; }
+containers_definition() {
+  at "$1" 'systemctl cat etcd; systemctl is-enabled etcd; cat /opt/etcd/compose.yaml; true' 2>/dev/null
+  [[ $LAYOUT == container-unit ]] || for_containers "$1" inspect --format "'{{.Name}} {{.Config.Cmd}} {{.HostConfig.RestartPolicy.Name}}'"
+}
+containers_is_enabled() {
+  if [[ $LAYOUT == container-unit ]]; then systemd_is_enabled "$1"; else containers_definition "$1" | grep -E '] (always|unless-stopped)$' >/dev/null; fi
+}

@@ -24,7 +24,7 @@ boot_lab() {
   local host
   "$1_boot" "${@:2}"
   for host in "${MEMBERS[@]}" "${SPARES[@]}"; do on_exit disconnect "$host"; done
-  [[ $1 == pods ]] || "$TESTS/fixtures/release-dir" "$RELEASES" "${@:2}"
+  [[ $1 != systemd ]] || "$TESTS/fixtures/release-dir" "$RELEASES" "${@:2}"
 }
 
 # Checks for three healthy voters on the right hosts, each with the seeded keys, and an empty plan.

@@ -8,9 +8,10 @@ declare -A HOST_OF=([h1]=h1 [h2]=h2 [h3]=h3)
 # import_spec STATUS HOST...
 import_spec() {
   local options=("-ssh-config=$LAB_DIR/ssh_config")
+  [[ $LAYOUT != external ]] || options=(-external "${CURL_TLS[@]}")
   SPEC=$WORK/spec
   mkdir "$SPEC"
-  [[ $RUNTIME == pods ]] || options+=("-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz")
+  [[ $RUNTIME != systemd ]] || options+=("-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz")
   [[ $AUTH != auth ]] || options+=(-etcd-user=root)
   run_quorate "$1" import "${options[@]}" "${@:2}"
   grep -q '^  rollout {$' "$SPEC/cluster.hcl" || add_to_spec 'rollout {\n  }'

@@ -7,16 +7,12 @@ IMAGE=10.77.0.1:5000/etcd
 with_engine='engine=$(systemctl -q is-active docker && echo docker || echo podman);'
 
 refuses_early() {
-  log "a missing tag and a change of members are refused while all members run"
+  log "a missing tag is refused while all members run"
   local pids
   pids=$(etcd_pids)
   declare_version 3.6.13
   plan_refused "$IMAGE:3.6.13-0"
   declare_version 3.5.33
-  run_expect 1 quorate apply -auto-approve -replace=h2
-  assert_contains "$OUT$ERR" container-membership
-  run_expect 1 quorate recover -auto-approve
-  assert_contains "$OUT$ERR" container-membership
   assert_eq "$(etcd_pids)" "$pids" "etcd's processes"
 }
 
@@ -99,6 +95,44 @@ restores() {
   assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the restored value"
 }
 
+member_id() { lab_etcdctl member list | awk -F', ' -v name="$1" '$3 == name { print $1 }'; }
+crash_for_good() {
+  # shellcheck disable=SC2016 # the host expands these
+  on_host "$1" 'pid=$(pgrep -f ^/usr/local/bin/etcd) && kill -STOP $pid &&
+    truncate -s 16384 "$(find /proc/$pid/fd -lname "*/snap/db" | head -n 1)" && kill -9 $pid'
+}
+
+changes_members() {
+  log "each member is replaced"
+  local host id
+  for host in h1 h2 h3; do
+    id=$(member_id "$host")
+    run_expect 0 quorate apply -auto-approve "-replace=$host"
+    [[ $(member_id "$host") != "$id" ]] || fail "$host has kept its ID"
+  done
+  run_expect 0 quorate drift
+
+  log "recover"
+  crash_for_good h1
+  crash_for_good h3
+  run_expect 0 quorate recover -auto-approve
+  run_expect 0 quorate plan -detailed-exitcode
+  run_expect 0 lab_etcdctl endpoint health
+  assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the recovered value"
+}
+
+removes_a_member() {
+  log "a removed member stays stopped after a reboot"
+  sed -i 's/^  member "h3" {$/&\n    state = "absent"/' "$SPEC/cluster.hcl"
+  apply_spec
+  "$TESTS/lab/power" h3 off
+  "$TESTS/lab/power" h3 on
+  wait_for 60 "h3 has booted" on_host h3 'systemctl is-system-running | grep -xE "running|degraded"'
+  assert_eq "$(on_host h3 'systemctl is-enabled etcd 2>/dev/null | grep -x enabled; ! systemctl -q is-active docker ||
+    docker ps --no-trunc --format {{.Image}} | grep etcd; true')" "" "what starts etcd on h3"
+  assert_eq "$(member_id h3)" "" "the ID of h3"
+}
+
 container_life() {
   each_lab_host save_definitions
   run_expect 0 quorate status
@@ -110,4 +144,5 @@ container_life() {
   rolls_back
   maintains
   restores
+  changes_members
 }

@@ -14,6 +14,7 @@ import_lab() {
 # add_to_cluster LINE: adds a line at the end of the cluster block.
 add_to_cluster() { sed -i "0,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
 
+allow_downtime() { sed -i 's/^  rollout {$/&\n    allow_downtime = true/' "$SPEC/cluster.hcl"; }
 declare_version() { sed -i "s/^\( *version *= *\)\"[^\"]*\"/\1\"$1\"/" "$SPEC/cluster.hcl"; }
 
 # Applies the spec, which must leave no changes pending. Leaves the output of apply in $APPLIED.
@@ -51,3 +52,6 @@ assert_same_definitions() { assert_eq "$(changed_lines "$1")" "" "changes on $1"
 lab_etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
 etcd_pids() { each_lab_host on_host_first 'pgrep -f ^/usr/local/bin/etcd'; }
 on_host_first() { on_host "$2" "$1"; }
+
+# On a busy machine, doctor may find a slow disk.
+doctor_reports() { assert_contains "$(quorate doctor 2>&1 || true)" "no access to the hosts"; }

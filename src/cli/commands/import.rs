@@ -5,11 +5,12 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use crate::cli::context::environment;
+use crate::cli::etcdctl::{Etcdctl, EtcdctlOptions};
 use crate::cli::inventory::{self, SshOptions};
 use crate::cli::prelude::*;
 use crate::cli::specs::absolute;
 use crate::import::{BecomeSudo, ImportRequest, PASSWORD, Reach, RunBy, Target};
-use crate::session::{CommandRule, import};
+use crate::session::{CommandRule, Direct, import_any};
 use crate::spec::{Inputs, Severity, cluster_names, default_state_dir};
 use crate::state::State;
 use crate::units::ClusterName;
@@ -60,6 +61,8 @@ pub(in crate::cli) struct ImportArgs {
     /// The CA that signed the members' certificates, if it differs from their `trusted-ca-file`.
     #[arg(long, value_name = "PATH")]
     client_ca: Option<String>,
+    #[command(flatten)]
+    etcdctl: EtcdctlOptions,
     /// The release URL to write into the spec, with ${version} and ${arch} placeholders.
     #[arg(long, value_name = "URL")]
     release: Option<String>,
@@ -71,6 +74,7 @@ impl Command for ImportArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate import -user=deploy -sudo 10.0.0.11", "Import through one host, and discover its peers."),
         example("quorate import m1=10.0.0.11 m2=10.0.0.12 m3=admin@10.0.0.13:2222", "List each host explicitly."),
+        example("quorate import -cacert=ca.crt -cert=c.crt -key=c.key https://10.0.0.11:2379", "Use only etcd's API."),
         example("quorate import -inventory=hosts.ini -group=etcd", "Take the hosts from an Ansible inventory."),
         example("quorate import -local -name=prod -out=prod.hcl", "Import the member on this machine."),
     ];
@@ -86,15 +90,22 @@ fn run(
     screen: &Screen,
     environment: &[(String, String)],
 ) -> Result<Exit, Failure> {
-    let asked = request(args, screen)?;
-    require_password(args, environment)?;
+    let etcdctl = args.etcdctl.resolve(
+        environment,
+        args.inventory.is_none() && !args.local && args.process.is_none() && args.hosts.is_empty(),
+    )?;
+    let environment = &[environment, &etcdctl.password].concat();
+    let asked = request(args, &etcdctl, screen)?;
+    require_password(asked.etcd_user.is_some(), environment)?;
     // Check this before contacting any host, which takes time.
     let to_stdout = args.out.as_os_str() == "-";
     if !to_stdout && args.out.symlink_metadata().is_ok() {
         return Err(already_exists(&args.out));
     }
     let inputs = Inputs { env: environment.to_vec(), ..Inputs::default() };
-    let mut imported = runtime()?.block_on(import(&asked, &inputs)).map_err(failure_of)?;
+    let direct =
+        Direct { certificates: etcdctl.certificates, is_wanted: etcdctl.is_external, has_ssh: has_ssh_options(args) };
+    let mut imported = runtime()?.block_on(import_any(&asked, &direct, &inputs)).map_err(failure_of)?;
     if to_stdout {
         screen.out.write(&imported.text);
         screen.warn(|style| causes_text(&imported.causes, style));
@@ -165,26 +176,32 @@ fn plan_command(args: &ImportArgs, chdir: Option<&Path>, request: &ImportRequest
 }
 
 /// Checks that the password is set in the variable that the generated spec will also read.
-fn require_password(args: &ImportArgs, environment: &[(String, String)]) -> Result<(), Failure> {
+fn require_password(has_user: bool, environment: &[(String, String)]) -> Result<(), Failure> {
     let variable = format!("QUORATE_VAR_{PASSWORD}");
-    if args.etcd_user.is_none() || environment.iter().any(|(name, _)| *name == variable) {
+    if !has_user || environment.iter().any(|(name, _)| *name == variable) {
         return Ok(());
     }
     Err(Failure::Usage(format!("-etcd-user requires the user's password in the environment variable {variable}")))
 }
 
-fn request(args: &ImportArgs, screen: &Screen) -> Result<ImportRequest, Failure> {
-    let has_ssh_options = args.ssh.user.is_some()
-        || args.ssh.sudo
-        || args.ssh.ssh_config.is_some()
-        || args.ssh.identity.is_some()
-        || args.inventory.is_some();
+fn has_ssh_options(args: &ImportArgs) -> bool {
+    let ssh = &args.ssh;
+    ssh.user.is_some() || ssh.sudo || ssh.ssh_config.is_some() || ssh.identity.is_some() || args.inventory.is_some()
+}
+
+fn request(args: &ImportArgs, etcdctl: &Etcdctl, screen: &Screen) -> Result<ImportRequest, Failure> {
+    let has_ssh_options = has_ssh_options(args);
+    let mut hosts = [args.hosts.as_slice(), &etcdctl.endpoints].concat();
+    if args.etcdctl.has_files() && hosts.iter().any(|host| host.url.is_none()) {
+        let message = "-cacert, -cert and -key go with endpoint URLs, such as https://10.0.0.11:2379. For files on the hosts, use \
+                       -client-ca, -client-cert and -client-key";
+        return Err(Failure::Usage(message.to_owned()));
+    }
     // A local endpoint identifies the etcd to import, and needs no SSH.
     let is_local_endpoint = |target: &Target| target.is_local() && target.client_port.is_some();
     let is_local = args.local
         || !has_ssh_options
-            && (args.process.is_some() && args.hosts.is_empty()
-                || !args.hosts.is_empty() && args.hosts.iter().all(is_local_endpoint));
+            && (args.process.is_some() && hosts.is_empty() || !hosts.is_empty() && hosts.iter().all(is_local_endpoint));
     let run_by = match &args.process {
         Some(dir) if is_local || dir.is_absolute() => RunBy::Folder(absolute(dir)?),
         Some(dir) => {
@@ -193,7 +210,6 @@ fn request(args: &ImportArgs, screen: &Screen) -> Result<ImportRequest, Failure>
         }
         None => RunBy::Unit(args.unit.clone()),
     };
-    let mut hosts = args.hosts.clone();
     let reach = if let Some(file) = &args.inventory {
         let reach;
         (reach, hosts) = inventory::read(file, &args.group, &args.ssh, screen)?;
@@ -229,7 +245,10 @@ fn request(args: &ImportArgs, screen: &Screen) -> Result<ImportRequest, Failure>
         run_by,
         targets,
         release_url: args.release.clone(),
-        etcd_user: args.etcd_user.clone(),
+        etcd_user: args
+            .etcd_user
+            .clone()
+            .or(etcdctl.user.clone().filter(|_| hosts.iter().all(|host| host.url.is_some()) && !hosts.is_empty())),
         certificates: [("ca", &args.client_ca), ("cert", &args.client_cert), ("key", &args.client_key)]
             .into_iter()
             .filter_map(|(name, path)| Some((name, path.clone()?)))

@@ -70,7 +70,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
     let screen = &context.screen;
     let (is_human, style) = (screen.format == Format::Human, screen.style());
     let (plan, result) = runtime()?.block_on(async {
-        let Planned { plan, live } = session::plan_with_progress(context, &session, &[]).await?;
+        let Planned { plan, live } = session::plan_rehearsal(context, &session).await?;
         if screen.verbose {
             screen.show_plan(&plan);
         }

@@ -14,7 +14,7 @@ use crate::backup::{
 };
 use crate::execute::environment::{Backups, OpenBackup, StoredBackup};
 use crate::execute::prelude::*;
-use crate::execute::world::{RestoreWorld, World, pin};
+use crate::execute::world::{RestoreWorld, World};
 use crate::knowledge::Feature;
 use crate::observe::login;
 use crate::plan::layout;
@@ -35,7 +35,10 @@ impl Backups for World {
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError> {
         let member = self.member(&action.member)?;
-        let pin = pin(plan, &action.tools, &member.arch)?;
+        let release = match action.verify {
+            Verify::Hash if self.cluster.runtime.is_external() => Path::new(""),
+            _ => local_release(self, &action.tools, &member.arch)?,
+        };
         let host_etcdctl = layout::staged(&self.cluster.runtime, &action.tools, "etcdctl");
         let request = Request {
             cluster: &self.cluster.name,
@@ -59,7 +62,7 @@ impl Backups for World {
             tools: Tools {
                 version: &action.tools,
                 host_etcdctl: action.v2.is_some().then_some(host_etcdctl.as_str()),
-                local_release_dir: local_release(self, &action.tools, &pin.arch)?,
+                local_release_dir: release,
                 listens_on: listens_on(self, &action.tools),
                 login: login(&self.cluster.client),
             },

@@ -7,6 +7,7 @@ use crate::units::{Sha256, is_below};
 
 /// What holds a host's images and runs its containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Engine {
     /// Whichever container runtime the kubelet uses.
@@ -28,6 +29,7 @@ impl Engine {
 
 /// A path of the host that is visible in the container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Mount {
     pub inner: String,
     pub host: String,
@@ -36,6 +38,7 @@ pub struct Mount {
 /// A member's container. The path in its [`BinaryFacts`](super::BinaryFacts) is that of the file that names the image, and the
 /// digest and version are those of the etcd in the image.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ContainerFacts {
     pub engine: Engine,
     /// The image of the next start.
@@ -49,9 +52,21 @@ pub struct ContainerFacts {
     /// `None` if the container uses the host's network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ports: Option<Vec<super::PublishedPort>>,
+    /// The name of its Compose project.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub project: Option<String>,
+    /// The file with that project's variables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub env_file: Option<String>,
 }
 
 impl ContainerFacts {
+    /// Whether it has a network of its own, and does not publish the port of this URL.
+    pub(crate) fn hides(&self, url: &str) -> bool {
+        let port = url.trim_end_matches('/').rsplit(':').next().and_then(|port| port.parse::<u16>().ok());
+        self.ports.as_ref().is_some_and(|ports| ports.iter().all(|published| Some(published.port) != port))
+    }
+
     /// Maps an absolute path in the container to the host. Returns `None` for a path that only the container has.
     pub(crate) fn host_path(&self, path: &str) -> Option<String> {
         let containing = self.mounts.iter().filter(|mount| path == mount.inner || is_below(path, &mount.inner));
@@ -74,6 +89,9 @@ pub struct PodFacts {
     pub by_kubeadm: bool,
     #[serde(default)]
     pub ca_key: CaKeyState,
+    /// The version of the host's kubeadm. Only observed for a plan, and not stored.
+    #[serde(skip)]
+    pub kubeadm: Option<crate::units::Version>,
 }
 
 /// Whether kubeadm's `etcd/ca.key` is the key of the first certificate in `etcd/ca.crt`.

@@ -25,6 +25,8 @@ pub enum FailureKind {
     Denied { error: String },
     /// The member's port is open, but the TLS handshake failed.
     Tls,
+    /// The cluster's only endpoint leads to another member.
+    BehindEndpoint,
 }
 
 impl FailureKind {

@@ -2,10 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Engine;
+use crate::facts::settings::SettingsFile;
 use crate::units::Hinted;
 
 /// A container's port, and where the host forwards to it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PublishedPort {
     pub inner: u16,
     /// Empty for all addresses of the host.
@@ -18,10 +21,24 @@ pub struct PublishedPort {
 pub struct LaunchFacts {
     /// What has started each etcd that runs in one of their containers.
     pub(crate) launchers: Vec<Launcher>,
-    /// The Compose service that the spec names.
+    /// The Compose service or the bare container that the spec names.
     pub(crate) compose: Option<ComposeFacts>,
     /// Why the declared member cannot be changed.
     pub(crate) problem: Option<LaunchProblem>,
+    /// The other Compose services whose image has the same definition.
+    pub(crate) shares_image_with: Vec<String>,
+    /// Every file that another host needs to start the member, as it is. Empty if one was not read in full.
+    pub(crate) files: Vec<SettingsFile>,
+    pub(crate) start_script: Option<StartScript>,
+}
+
+/// Bitnami's start script, which acts on the member's data and the member list before it starts etcd.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct StartScript {
+    /// With peers, it starts a temporary etcd, and deletes the data if they reject that.
+    pub has_peers: bool,
+    /// With peers and `ETCD_DISASTER_RECOVERY`, it deletes the data whenever too few of them respond.
+    pub recovers: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,13 +47,21 @@ pub(crate) struct Launcher {
     pub unit: Option<String>,
     /// The first Compose file, and the service.
     pub compose: Option<(String, String)>,
+    pub name: String,
+    /// The ports of the host that lead to it.
+    pub published: Vec<u16>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ComposeFacts {
-    pub file: String,
-    /// `None` if the file has no service that could be the member.
+    pub engine: Engine,
+    /// `None` for a bare container.
+    pub file: Option<String>,
+    /// The service or the container. `None` if there is none that could be the member.
     pub service: Option<String>,
+    /// Its container exists, with a restart policy.
+    pub is_enabled: bool,
+    pub is_restarting: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -55,9 +80,17 @@ pub(crate) enum LaunchProblem {
     NoService { file: String, service: String },
     #[error("{file} does not have exactly one service that runs etcd")]
     UnclearService { file: String },
-    #[error("{file} does not contain {image} as one word, with its tag")]
+    #[error("{file} does not name {image} in a way that quorate can edit")]
     ImageNotLiteral { file: String, image: String },
-    #[error("the service {other} also runs {image}, and would change with the member")]
+    #[error("{file} also uses the variable {variable} for something other than the member's image")]
+    VariableShared { file: String, variable: String },
+    #[error("neither Docker nor podman has a container {name}")]
+    NoContainer { name: String },
+    #[error("{name} was started with --rm, so a stop would delete it")]
+    RemovedAtStop { name: String },
+    #[error("podman does not know the command that created {name}")]
+    NoCreateCommand { name: String },
+    #[error("the service {other} also gets its image from the definition of {image}, and would change with the member")]
     ImageShared { image: String, other: String },
     #[error("the next start would mount {next} at {inner}, but the running container has {running} there")]
     MountChanged { inner: String, running: String, next: String },
@@ -79,8 +112,13 @@ impl Hinted for LaunchProblem {
             Self::NoService { .. } | Self::UnclearService { .. } => {
                 "set `service` in the runtime block to the member's service".to_owned()
             }
-            Self::ImageNotLiteral { .. } => "write the image's full name and tag there, without variables".to_owned(),
-            Self::ImageShared { other, .. } => format!("move {other} to another Compose file, or give it another image"),
+            Self::ImageNotLiteral { .. } => "write the image's full name and tag there, without variables. A Compose file may have them, if .env or a default sets them".to_owned(),
+            Self::VariableShared { .. } => "give the member's image a variable of its own".to_owned(),
+            Self::NoContainer { .. } => "set `name` in the runtime block, or `container` in the member's block".to_owned(),
+            Self::RemovedAtStop { .. } | Self::NoCreateCommand { .. } => {
+                "create the container again with a run command that has --restart=always and no --rm".to_owned()
+            }
+            Self::ImageShared { other, .. } => format!("give {other} an `image` line of its own, without that anchor or variable"),
             Self::MountChanged { running, inner, .. } => format!("mount {running} at {inner} again"),
             Self::Supervised { unit } => format!("set unit = \"{unit}\" in the runtime block, next to compose_file"),
         }]

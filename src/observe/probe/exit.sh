@@ -7,7 +7,7 @@ report_exit() {
         systemd) report_unit_exit ;;
         process) report_process_exit ;;
         pod) report_pod_exit ;;
-        container) [ "$name" = - ] || report_unit_exit ;;
+        container) if [ "$name" = - ]; then report_container_exit; else report_unit_exit; fi ;;
     esac
 }
 

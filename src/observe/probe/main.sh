@@ -121,7 +121,7 @@ main() {
     export PATH
     IFS=$nl
     set -f
-    nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' brief='' own_uid=''
+    nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' container='' brief='' own_uid=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     reported_pids='' running='' running_words='' spaces=''
@@ -137,6 +137,7 @@ main() {
             data=/* | binary=/* | config=/* | cert=/* | key=/* | secret=/* | env=/* | image=?*) want "${item%%=*}" "${item#*=}" ;;
             brief) brief=yes ;;
             lock=/*) lock=${item#*=} ;;
+            container=?*) container=${item#*=} ;;
             digest-of=?*) known_digests=$known_digests${item#*=}$nl ;;
             version-of=?*) known_versions=$known_versions${item#*=}$nl ;;
         esac

@@ -124,6 +124,7 @@ report_process() {
             fi
             ;;
     esac
+    case $exe in /opt/bitnami/*) ! is_temporary "$pid" || return 0 ;; esac
     # One record for the process and one for its executable.
     fact_of "/proc/$pid"
     emit process "$pid" "$started" "${found%%|*}"

@@ -11,7 +11,7 @@ pub(super) use static_pod::records::PodRecords;
 pub(super) use systemd::records::Unit;
 
 use crate::observe::prelude::*;
-use crate::spec::model::Runtime;
+use crate::spec::model::{External, Runtime};
 
 /// Asks the probe about a member and interprets its answer.
 pub(super) trait RuntimeObserver {
@@ -34,6 +34,7 @@ pub(super) fn observer(runtime: &Runtime) -> &dyn RuntimeObserver {
         Runtime::Process(process) => process,
         Runtime::StaticPod(pod) => pod,
         Runtime::Container(container) => container,
+        Runtime::External(external) => external,
     }
 }
 
@@ -43,10 +44,29 @@ pub(super) struct ProbeTarget {
     pub name: String,
     pub object: Option<String>,
     pub dir: Option<String>,
+    /// A Compose service, or the name of a bare container.
+    pub container: Option<String>,
 }
 
 /// Returns `None` for a file that is not text.
 pub(super) fn text_file(path: &str, kind: SettingsKind, bytes: &[u8]) -> Option<SettingsFile> {
     let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'))?.to_owned();
     Some(SettingsFile { path: path.to_owned(), kind, text })
+}
+
+/// The host of an external member is not probed.
+impl RuntimeObserver for External {
+    fn probe_target(&self, _member: &MemberName) -> ProbeTarget {
+        ProbeTarget { mode: "look", name: "-".to_owned(), object: None, dir: None, container: None }
+    }
+
+    fn find_member(&self, _answer: &ProbeOutput) -> Setup {
+        Setup::default()
+    }
+
+    fn settings_files(&self, _output: &ProbeOutput, _setup: &Setup) -> Vec<SettingsFile> {
+        Vec::new()
+    }
+
+    fn record_service(&self, _answer: &ProbeOutput, _setup: &Setup, _host: &mut HostFacts) {}
 }

@@ -107,6 +107,7 @@ fn m1() -> Member {
         peer_url: None,
         data_dir: None,
         unit: None,
+        container: None,
     }
 }
 

@@ -190,6 +190,7 @@ fn member(name: &str) -> Member {
         peer_url: None,
         data_dir: None,
         unit: None,
+        container: None,
     }
 }
 

@@ -6,8 +6,8 @@ use crate::facts::inventory::{Alarm, FailureKind, RollbackPointFacts};
 use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{advice, member_list, quota};
 use crate::plan::create::conflicts;
-use crate::plan::links;
 use crate::plan::prelude::*;
+use crate::plan::{external, links};
 use crate::units::{ClusterId, MemberId};
 
 /// A database at this percentage of its quota is too close to a NOSPACE alarm to start a run.
@@ -56,7 +56,10 @@ fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
 
 pub fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
-        if let MemberState::HostUnknown { why } = member.status {
+        let MemberState::HostUnknown { why } = member.status else { continue };
+        if member.view.is_external {
+            external::refuse_unobserved(member, why, findings);
+        } else {
             findings.rule(PlanRule::HostReachable).member(member.view).refuse(Finding { observed: why,
 expected: "every host of the cluster must be reachable, because a gate cannot pass for a host that \
                            cannot be observed",

@@ -24,7 +24,7 @@ pub fn check(
     findings: &mut Findings,
 ) {
     let before = findings.refusals.len();
-    let has_own_units = cluster.members.iter().any(|member| member.unit.is_some());
+    let has_own_units = cluster.members.iter().any(|member| member.unit.is_some() || member.container.is_some());
     for member in &survey.members {
         // A member that is already upgraded is not touched again.
         if path.left.contains(&member.view.name) {
@@ -154,7 +154,7 @@ fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
 
 /// Refuses if a running member's binary is missing from disk, because the member could not restart.
 fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
-    let (MemberState::Serving { facts, .. } | MemberState::Silent { facts, .. }) = member.status else {
+    let (MemberState::Serving { facts: Some(facts), .. } | MemberState::Silent { facts, .. }) = member.status else {
         return;
     };
     if facts.binary.size.is_some() {

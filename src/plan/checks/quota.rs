@@ -25,7 +25,9 @@ fn effective(value: Option<&str>, version: &Version, knowledge: &Knowledge) -> O
 
 /// Returns the quota that a serving member runs with.
 pub fn running(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
-    effective(configured(member.facts()?), &member.etcd()?.server_version, knowledge)
+    let etcd = member.etcd()?;
+    let Some(facts) = member.facts() else { return etcd.metrics.as_ref()?.quota };
+    effective(configured(facts), &etcd.server_version, knowledge)
 }
 
 /// Returns each member's quota once it has started with the declared settings.

@@ -26,7 +26,8 @@ pub fn edits(
     let list = entries.iter().map(String::as_str).collect::<Vec<_>>().join(",");
 
     let keeps_unit = changes.joining().filter(|it| joiners.get(it.name()).is_some_and(|it| it.create.is_none()));
-    let mut edits = Vec::new();
+    let keeps_unit = keeps_unit.filter(|_| !input.cluster.runtime.has_fixed_command());
+    let mut edits: Vec<_> = joiners.iter().filter_map(|(name, it)| Some((name.clone(), it.edit.clone()?))).collect();
     for member in changes.kept.iter().chain(keeps_unit.map(|change| &change.member)) {
         let Some(facts) = member.facts().map(at_start).filter(|facts| is_outdated(facts, &entries)) else { continue };
         let name = &member.view.name;
@@ -62,6 +63,16 @@ fn edit(input: &Input<'_>, changes: &Changes<'_>, facts: &MemberFacts, list: &st
     if !cluster.runtime.is_managed() && cluster.rollout.settings == SettingsPolicy::Keep {
         return Err("the `rollout` block does not have settings = \"rewrite\"".to_owned());
     }
+    set_list(input, changes, facts, list)?.ok_or_else(|| "it did not find the file that sets them".to_owned())
+}
+
+/// Returns the edit that makes a member without data join the members in `list`, unless it already would.
+pub(super) fn set_list(
+    input: &Input<'_>,
+    changes: &Changes<'_>,
+    facts: &MemberFacts,
+    list: &str,
+) -> Result<Option<SettingsChange>, String> {
     let declared = BOOTSTRAP_OPTIONS.into_iter().zip([list, "existing"]);
     let declared = declared.map(|(option, value)| (option.to_owned(), value.to_owned())).collect();
     let version = facts.binary.version.as_ref().unwrap_or(&changes.version);
@@ -69,6 +80,6 @@ fn edit(input: &Input<'_>, changes: &Changes<'_>, facts: &MemberFacts, list: &st
     let rewritten = rewrite(facts, (Some(version), version), &wanted, input.knowledge);
     match rewritten.unfit.into_iter().find(|unfit| BOOTSTRAP_OPTIONS.contains(&unfit.option.as_str())) {
         Some(unfit) => Err(unfit.why),
-        None => rewritten.change.ok_or_else(|| "it did not find the file that sets them".to_owned()),
+        None => Ok(rewritten.change),
     }
 }

@@ -55,21 +55,6 @@ pub fn absent_voters_down(cluster: &Cluster, survey: &Survey<'_>) -> Vec<Refusal
     findings.refusals
 }
 
-/// Refuses every change, for a runtime that cannot make any. A member whose container was not recognized only seems to be new.
-pub fn refuse_fixed_membership(changes: &Changes<'_>, findings: &mut Findings) {
-    for change in &changes.all {
-        if crate::plan::runtimes::refuse_launch_problem(&change.member, findings) {
-            continue;
-        }
-        findings.rule(PlanRule::ContainerMembership).member(change.member.view).refuse(Finding {
-            observed: format!("{} would be added, removed or replaced", change.name()),
-            expected: "quorate does not change the member list of a cluster in Docker or podman containers",
-            hint: "use `etcdctl member add` or `etcdctl member remove`, start or stop the container yourself, and make \
-                   the `member` blocks match",
-        });
-    }
-}
-
 /// Runs all checks. `cluster` and `kept` describe only the members that do not change.
 pub fn check(
     cluster: &Cluster,

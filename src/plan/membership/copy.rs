@@ -15,7 +15,7 @@ use crate::units::without_secrets;
 const UNIT_DIR: &str = "/etc/systemd/system";
 
 /// The maximum size of all files, because they are sent to the host as the arguments of one script.
-const MAX_BYTES: usize = 48 * 1024;
+pub(super) const MAX_BYTES: usize = 48 * 1024;
 
 /// The unit settings that refer to programs, units or accounts that the new host may lack.
 const DEPENDENCIES: [&str; 9] = [
@@ -81,7 +81,12 @@ pub fn copy_service(
         };
         Some(CopiedFile { path, text: adapted(file) })
     });
-    let copied = CopiedService { from: model.declared.name.clone(), unit: adapted(unit), files: files.collect() };
+    let copied = CopiedService {
+        from: model.declared.name.clone(),
+        unit: adapted(unit),
+        files: files.collect(),
+        container: None,
+    };
     let texts = || copied.files.iter().map(|file| &file.text).chain([&copied.unit]);
     if texts().any(|text| without_secrets(text) != text.as_str()) {
         return Err(Obstacle::Unread);
@@ -161,7 +166,7 @@ fn editable(facts: &MemberFacts) -> MemberFacts {
 }
 
 /// Returns the options in which the new member differs from the model.
-fn changed_options(model: &MemberFacts, spec: &CreateSpec) -> BTreeMap<String, String> {
+pub(super) fn changed_options(model: &MemberFacts, spec: &CreateSpec) -> BTreeMap<String, String> {
     let args = member_args(spec).unwrap_or_default();
     let all = args.iter().filter_map(|arg| arg.strip_prefix("--")?.split_once('='));
     let differs = |(name, value): &(&str, &str)| match model.option(name) {
@@ -174,7 +179,7 @@ fn changed_options(model: &MemberFacts, spec: &CreateSpec) -> BTreeMap<String, S
 
 /// Adapts the lines that mention the model but set no option that was changed, such as a description or the path of a
 /// config file. A line that another member has too is kept.
-fn adapt_other_lines(model: &Model<'_>, new: &Member, file: &SettingsFile) -> String {
+pub(super) fn adapt_other_lines(model: &Model<'_>, new: &Member, file: &SettingsFile) -> String {
     let has = |facts: &MemberFacts, line: &str| facts.files.iter().any(|file| file.text.lines().any(|own| own == line));
     let adapt = |line: &str| match model.other {
         _ if !has(model.facts, line) => line.to_owned(),
@@ -186,7 +191,7 @@ fn adapt_other_lines(model: &Model<'_>, new: &Member, file: &SettingsFile) -> St
     file.text.split('\n').map(adapt).collect::<Vec<_>>().join("\n")
 }
 
-fn adapt_path(model: &Model<'_>, new: &Member, path: &str) -> String {
+pub(super) fn adapt_path(model: &Model<'_>, new: &Member, path: &str) -> String {
     let is_shared = match model.other {
         Some(other) => other.files.iter().any(|file| file.path == path),
         // The unit either names the path, or builds it from a specifier such as %i.

@@ -92,7 +92,12 @@ pub(crate) fn derived_cluster(
     for (name, value) in flags(facts, version, knowledge) {
         if !NOT_COPIED.contains(&name) && !name.starts_with("discovery") {
             let others = other.map(|other| other.option(name).map_or("", |option| option.value.as_str()));
-            settings.insert(name.to_owned(), adapt(value, others));
+            let container = facts.container.as_ref().filter(|container| container.file_kind.starts_container());
+            let value = adapt(value, others);
+            settings.insert(
+                name.to_owned(),
+                container.map_or(value.clone(), |it| super::trial::with_host_paths(&value, it)),
+            );
         }
     }
     for (name, own_url) in [("listen-client-urls", &new.client_url), ("listen-peer-urls", &new.peer_url)] {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::changes::{Change, Changes};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
-use super::{Purpose, trial};
+use super::{Purpose, bootstrap, container, trial};
 use crate::facts::inventory::OptionSource;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{disk_space, safe_start};
@@ -30,6 +30,10 @@ pub struct Joiner {
     pub create: Option<CreateAction>,
     /// See [`crate::plan::model::Joining::first_start`].
     pub first_start: Vec<String>,
+    /// The edit that gives a container those options.
+    pub edit: Option<SettingsChange>,
+    /// Its peer URL leads into a network of containers, which its host is not part of.
+    pub is_hidden: bool,
     pub on_failure: Retirement,
 }
 
@@ -67,10 +71,13 @@ pub fn prepare(
             (_, Some(facts)) if !input.cluster.runtime.is_managed() => {
                 Some(with_own_unit(input, changes, (change, &at_start(facts)), &peers, findings))
             }
+            (Some(_), _) if !container::can_create(input, change, findings) => None,
             (Some(host), _) => created(input, changes, (change, host), (&peers, pins), findings),
         };
         let Some(mut joiner) = joiner else { continue };
-        joiner.trial.contact = trial::contact(change.name(), &serving);
+        if !joiner.is_hidden {
+            joiner.trial.contact = trial::contact(change.name(), &serving);
+        }
         if let Some((other, url)) = peers.iter().find(|(_, url)| joiner.peer_urls.contains(url)) {
             refuse(change, format!("{other} already has the peer URL {url}"), "set another `peer_url`", findings);
         }
@@ -131,6 +138,9 @@ fn created(
         check_instance(whole, change, host, findings);
     }
     let trial_of_copy = if copies { copy_files(whole, change.declared, &mut action, findings) } else { None };
+    if whole.cluster.runtime.has_fixed_command() {
+        container::copy_files(whole, change, &mut action, findings);
+    }
     let wal_dir = action.spec.locate().ok().and_then(|site| site.wal_dir);
     let urls = |option: &str, default: &Vec<String>| {
         cluster.settings.get(option).map_or_else(|| default.clone(), |it| split(it))
@@ -141,6 +151,8 @@ fn created(
         trial: trial::of_new_member(&action),
         trial_of_copy,
         first_start: Vec::new(),
+        edit: None,
+        is_hidden: false,
         on_failure: Retirement { data_dir: action.data_dir.clone(), wal_dir, keeps_service: false },
         create: Some(action),
     })
@@ -251,7 +263,19 @@ fn with_own_unit(
     let all = peers.iter().map(|(name, url)| (name, url)).chain(peer_urls.iter().map(|url| (name, url)));
     let all: Vec<String> = all.map(|(name, url)| format!("{name}={url}")).collect();
 
-    let mut first_start = instead_of_config_file(facts, version, input.knowledge);
+    let (mut first_start, mut edit) = (Vec::new(), None);
+    if input.cluster.runtime.has_fixed_command() {
+        match bootstrap::set_list(input, changes, facts, &all.join(",")) {
+            Ok(change) => edit = change,
+            Err(why) => refuse(
+                format!("its initial-cluster cannot be set: {why}"),
+                "set it in the member's own service or file",
+            ),
+        }
+        crate::plan::runtimes::refuse_launch_problem(&change.member, findings);
+    } else {
+        first_start = instead_of_config_file(facts, version, input.knowledge);
+    }
     first_start.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
     check_no_secret(change, &first_start, findings);
     safe_start::check_force_new_cluster(&change.member, findings);
@@ -263,7 +287,18 @@ fn with_own_unit(
     let arch = change.member.host().map_or("", |host| host.arch.as_str());
     let trial = trial::Existing { facts, version, arch, knowledge: input.knowledge }.of_join(name, &first_start);
     let client_urls = value("advertise-client-urls").map(split).unwrap_or_default();
-    Joiner { peer_urls, client_urls, trial, trial_of_copy: None, create: None, first_start, on_failure }
+    let is_hidden = facts.container.as_ref().is_some_and(|container| peer_urls.iter().all(|url| container.hides(url)));
+    Joiner {
+        peer_urls,
+        client_urls,
+        trial,
+        trial_of_copy: None,
+        create: None,
+        first_start,
+        edit,
+        is_hidden,
+        on_failure,
+    }
 }
 
 fn split(urls: &str) -> Vec<String> {
@@ -284,9 +319,14 @@ pub fn instead_of_config_file(facts: &MemberFacts, version: &Version, knowledge:
     if !reads_config_file(facts) {
         return Vec::new();
     }
+    [all_as_flags(facts, version, knowledge), vec!["--config-file=".to_owned()]].concat()
+}
+
+/// Returns the options of the member's next start, wherever they are set.
+pub fn all_as_flags(facts: &MemberFacts, version: &Version, knowledge: &Knowledge) -> Vec<String> {
     let facts = at_start(facts);
     let options = flags(&facts, version, knowledge).into_iter().filter(|(name, _)| *name != "config-file");
-    options.map(|(name, value)| format!("--{name}={value}")).chain(["--config-file=".to_owned()]).collect()
+    options.map(|(name, value)| format!("--{name}={value}")).collect()
 }
 
 /// Refuses arguments with a value that was redacted when it was observed.

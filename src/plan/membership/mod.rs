@@ -10,6 +10,7 @@ mod bootstrap;
 mod changes;
 mod checks;
 mod clients;
+mod container;
 mod copy;
 mod derive;
 mod history;
@@ -71,10 +72,8 @@ enum Purpose<'a> {
 
 fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
-    if !input.cluster.runtime.changes_membership() {
-        checks::refuse_fixed_membership(changes, &mut findings);
-        return Err(findings.refusals);
-    }
+    crate::plan::runtimes::check_start_scripts(&Survey::from_inventory(input.inventory), false, &mut findings);
+    findings.stop_if_refused()?;
     let (kept_cluster, kept_inventory) = projection::kept(input, changes);
     let kept = Survey::from_inventory(&kept_inventory);
     checks::check(&kept_cluster, &kept, changes, purpose, input.knowledge, &mut findings);

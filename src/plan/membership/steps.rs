@@ -152,7 +152,7 @@ impl<'a> Builder<'a> {
         for (name, joiner) in joiners {
             self.trial(name, joiner.trial.clone());
         }
-        for (name, joiner) in joiners {
+        for (name, joiner) in joiners.iter().filter(|(_, joiner)| !joiner.is_hidden) {
             let peers = self.changes.kept.iter().map(|member| member.view.name.clone()).collect();
             let check = MembershipChange::CheckPeers { peer_urls: joiner.peer_urls.clone(), peers };
             let why = "finds a wrong address or a firewall before the member list changes";

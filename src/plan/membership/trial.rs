@@ -25,7 +25,12 @@ pub struct Existing<'a> {
 impl Existing<'_> {
     /// Returns the trial of a member that joins with the extra arguments `first_start`.
     pub fn of_join(self, name: &MemberName, first_start: &[String]) -> Trial {
-        self.trial(first_start, false, |options| alone(name, options))
+        let has_own_network = self.facts.container.as_ref().is_some_and(|container| container.ports.is_some());
+        self.trial(
+            first_start,
+            false,
+            |options| if has_own_network { on_loopback(name, options) } else { alone(name, options) },
+        )
     }
 
     /// Returns the trial of a survivor that is forced with the extra `arguments`.
@@ -95,6 +100,17 @@ fn options_of(create: &CreateAction) -> Options<'_> {
     create.args.iter().filter_map(|argument| argument.strip_prefix("--")?.split_once('=')).collect()
 }
 
+/// Like [`alone`], for a container whose addresses and names its host does not have.
+fn on_loopback(name: &MemberName, options: &Options<'_>) -> Vec<String> {
+    const URL: &str = "http://127.0.0.1:2380";
+    let own = [
+        format!("--initial-advertise-peer-urls={URL}"),
+        format!("--initial-cluster={name}={URL}"),
+        "--initial-cluster-state=new".to_owned(),
+    ];
+    own.into_iter().chain(apart(options, |_| "127.0.0.1".to_owned())).collect()
+}
+
 /// Returns the arguments that make an empty member a cluster of one. It binds its real addresses, which shows that the host has them.
 fn alone(name: &MemberName, options: &Options<'_>) -> Vec<String> {
     let own = options.get("initial-advertise-peer-urls").into_iter().flat_map(|urls| urls.split(','));
@@ -144,7 +160,7 @@ fn with_log_files(options: &Options<'_>) -> Option<String> {
 }
 
 /// Maps the container's paths in an argument to the host, also in a list such as that of `auth-token`.
-fn with_host_paths(argument: &str, container: &ContainerFacts) -> String {
+pub(super) fn with_host_paths(argument: &str, container: &ContainerFacts) -> String {
     let mapped = argument.split_inclusive(['=', ',']).map(|part| {
         let path = part.trim_end_matches(['=', ',']);
         container.host_path(path).map_or_else(|| part.to_owned(), |host| host + &part[path.len()..])

@@ -146,7 +146,34 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
         };
         plan.releases.push(pin.clone());
     }
+    let is_tested = |pin: &&ReleasePin| {
+        let tests = |step: &Step| matches!(&step.action, Action::Backup(it) if it.verify == Verify::Restore && it.tools == pin.version);
+        pin.arch == arch && plan.steps().any(tests)
+    };
+    check_restore_tool(input, plan.releases.iter().filter(is_tested), &mut findings);
     findings.stop_if_refused()
+}
+
+/// Refuses an image that cannot restore a snapshot, if its release archive is not available either.
+pub(in crate::plan) fn check_restore_tool<'p>(
+    input: &Input<'_>,
+    pins: impl Iterator<Item = &'p ReleasePin>,
+    findings: &mut Findings,
+) {
+    let lacks_tool = |pin: &&ReleasePin| {
+        !pin.binaries.contains_key("etcdutl") && input.knowledge.features(&pin.version).has(Feature::Etcdutl)
+    };
+    for (pin, image) in pins.filter(lacks_tool).filter_map(|pin| Some((pin, pin.image()?))) {
+        findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+            observed: format!(
+                "{image} has no etcdutl, and the release archive of etcd {} could not be fetched",
+                pin.version
+            ),
+            expected: "etcdutl must be available, because it restores snapshots",
+            hint: "give this machine access to the upstream releases, or add a source for the archive: release { url = \
+                   \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }",
+        });
+    }
 }
 
 /// Warns if the hosts are to get a release that no known checksum has verified.

@@ -82,6 +82,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let pins = pins(input, &survey, &mut findings);
     crate::plan::path::releases::warn_unverified(&pins, &mut findings);
     hosts_ready(input, &survey, &mut findings);
+    crate::plan::runtimes::check_start_scripts(&survey, true, &mut findings);
     survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
     for member in &survey.members {
         crate::plan::checks::architecture::check_restore(
@@ -104,6 +105,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         let extra_space = room_for_restore(backup.size());
         disk_space::check_restore(input, &survey, (release, extra_space), &binaries, &mut findings);
     }
+    crate::plan::path::releases::check_restore_tool(input, pins.values().copied(), &mut findings);
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };
     warn_data_loss(from, &survey, under_way.is_some(), &mut findings);
     members::warn_undeclared(input, &survey, &mut findings);

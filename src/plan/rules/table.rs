@@ -563,13 +563,20 @@ plan_rules! {
         "Writes made after the newest rollback point are lost.",
         "All members return to the data that they had at that time.",
         "Nothing is deleted. The replaced data is kept next to the data directory.";
+    RuntimeExternal: "runtime-external",
+        "A cluster with runtime \"external\" is only used through its API.",
+        "Another tool runs its members, so quorate can neither stop nor start one, nor read its files.",
+        "Make the change with that tool, and then update the spec.";
     ContainerMembership: "container-membership",
-        "The member list of a cluster in Docker or podman containers is not changed.",
-        "A new member needs its own unit or Compose file, volumes and ports, which quorate does not write.",
-        "Change the member list with etcdctl, start or stop the container yourself, and then update the `member` \
-         blocks.";
+        "A new container is made from the unit or Compose file of a member on another host, or already exists.",
+        "Quorate copies those files, but does not invent services, volumes or ports.",
+        "Define the new container yourself and create it without starting it. Then apply again.";
+    StartScript: "start-script",
+        "No operation is planned in which an image's start script could delete data or change the member list.",
+        "With peers, Bitnami's script starts a temporary etcd, and deletes the data directory if the peers reject it.",
+        "Have the containers run etcd itself, or make the change by hand.";
     ContainerReplaceable: "container-replaceable",
-        "One file must name the member's image in full, and a new container must get the mounts of the old one.",
+        "Quorate must be able to change the member's image alone, and a new container must get the mounts of the old one.",
         "Quorate changes the version by replacing that name, and the unit or Compose then creates a new container.",
         "Change the unit, script or Compose file as the refusal describes.";
     KubeadmCaKey: "kubeadm-ca-key",

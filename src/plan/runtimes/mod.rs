@@ -5,11 +5,11 @@ mod process;
 pub(super) mod static_pod;
 mod systemd;
 
-pub(super) use container::refuse_launch_problem;
+pub(super) use container::{check_start_scripts, refuse_launch_problem};
 
 use crate::plan::prelude::*;
 use crate::site::{CreateSpec, SiteError};
-use crate::spec::model::Runtime;
+use crate::spec::model::{External, Runtime};
 
 pub(super) trait RuntimePlanner {
     /// Checks that this runtime runs the member, and can stop and start it safely.
@@ -36,5 +36,16 @@ pub(super) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
         Runtime::Process(process) => process,
         Runtime::StaticPod(pod) => pod,
         Runtime::Container(container) => container,
+        Runtime::External(external) => external,
+    }
+}
+
+impl RuntimePlanner for External {
+    fn check_member(&self, _: &Cluster, member: &SurveyedMember<'_>, _: &Knowledge, findings: &mut Findings) {
+        findings.refusals.push(super::external::refusal(format!("{} would be restarted", member.view.name)));
+    }
+
+    fn read_only_store_hint(&self, _store: &str, _host: &HostFacts) -> String {
+        super::external::HINT.to_owned()
     }
 }

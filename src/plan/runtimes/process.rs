@@ -13,7 +13,7 @@ impl RuntimePlanner for Process {
         _knowledge: &Knowledge,
         findings: &mut Findings,
     ) {
-        if let MemberState::Serving { facts, running: None, .. } = member.status {
+        if let MemberState::Serving { facts: Some(facts), running: None, .. } = member.status {
             findings.rule(PlanRule::MemberInFolder).member(member.view).refuse(Finding { observed: format!("{} \
                  responds, but no process is running {}", member.view.name, facts.binary.path),
 expected: "the member must be run from its directory, because quorate stops it by stopping that process",

@@ -28,7 +28,7 @@ impl RuntimePlanner for StaticPod {
         if changes_version || changes_options {
             check_probes(cluster, (member, facts), knowledge, findings);
             if pod.by_kubeadm {
-                warn_of_kubeadm(cluster, facts, findings);
+                warn_of_kubeadm(cluster, (pod, facts), findings);
             }
         }
     }
@@ -108,11 +108,34 @@ fn check_probes(
     });
 }
 
+/// Returns what kubeadm would write that `etcd` does not work with, whatever the image's tag. Its source is
+/// `cmd/kubeadm/app/phases/etcd/local.go` of each release.
+fn kubeadm_conflict(kubeadm: &Version, etcd: &Version) -> Option<&'static str> {
+    let is_before = |version: &Version, major, minor, patch| *version < Version::new(major, minor, patch);
+    if is_before(kubeadm, 1, 34, 0) && !is_before(etcd, 3, 7, 0) {
+        Some("--experimental-initial-corrupt-check")
+    } else if !is_before(kubeadm, 1, 36, 0) && is_before(etcd, 3, 6, 0) {
+        Some("--feature-gates")
+    } else {
+        (!is_before(kubeadm, 1, 31, 0) && is_before(etcd, 3, 5, 11)).then_some("probes of /livez and /readyz")
+    }
+}
+
 /// Warns once for all members.
-fn warn_of_kubeadm(cluster: &Cluster, facts: &MemberFacts, findings: &mut Findings) {
+fn warn_of_kubeadm(cluster: &Cluster, (pod, facts): (&PodFacts, &MemberFacts), findings: &mut Findings) {
     let Some(own) = facts.container.as_ref().map(|container| container.image.as_str()) else { return };
     if findings.warnings.iter().any(|warning| warning.is(PlanRule::KubeadmConfig)) {
         return;
+    }
+    if let Some((kubeadm, conflict)) =
+        pod.kubeadm.as_ref().and_then(|it| Some((it, kubeadm_conflict(it, &cluster.version)?)))
+    {
+        let text = format!(
+            "kubeadm {kubeadm} writes {conflict} to {}, whatever etcd.local.imageTag is, and etcd {} does not work with that. \
+             Run `kubeadm upgrade` with --etcd-upgrade=false, and do not add a control-plane node with this kubeadm",
+            facts.binary.path, cluster.version
+        );
+        return findings.rule(PlanRule::KubeadmConfig).warn(text);
     }
     let mut settings = Vec::new();
     if facts.binary.version.as_ref() != Some(&cluster.version) {
@@ -131,4 +154,22 @@ fn warn_of_kubeadm(cluster: &Cluster, facts: &MemberFacts, findings: &mut Findin
         settings.join(", and ")
     );
     findings.rule(PlanRule::KubeadmConfig).warn(text);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_image_tag_is_advised_only_if_the_manifest_of_that_kubeadm_would_work() {
+        let works =
+            |kubeadm: &str, etcd: &str| kubeadm_conflict(&kubeadm.parse().unwrap(), &etcd.parse().unwrap()).is_none();
+        assert!(
+            works("1.33.4", "3.6.14")
+                && works("1.34.3", "3.7.1")
+                && works("1.35.0", "3.5.33")
+                && works("1.30.2", "3.4.45")
+        );
+        assert!(!works("1.33.4", "3.7.1") && !works("1.36.0", "3.5.33") && !works("1.34.3", "3.4.45"));
+    }
 }

@@ -23,7 +23,7 @@ pub struct PlannedBackup {
 /// Returns the backup action that uses the tools of release `tools`, or `None` if no member is serving.
 pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, tools: &Version) -> Option<BackupAction> {
     let source = source(survey)?;
-    let (etcd, facts) = (source.etcd()?, source.facts()?);
+    let etcd = source.etcd()?;
     let features = knowledge.features(&etcd.server_version);
     let rules: Vec<_> = knowledge.backup_rules(&etcd.server_version).collect();
     let v3 = rules.iter().any(|rule| rule.saves == KeySpace::V3).then(|| V3Backup {
@@ -32,7 +32,8 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     });
     // A version without v3 has only v2 keys, so they are backed up even if there are none.
     let holds_v2 = v3.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
-    let v2 = (holds_v2 && rules.iter().any(|rule| rule.saves == KeySpace::V2)).then(|| V2Backup {
+    let saves_v2 = holds_v2 && rules.iter().any(|rule| rule.saves == KeySpace::V2);
+    let v2 = source.facts().filter(|_| saves_v2).map(|facts| V2Backup {
         data_dir: facts.data_dir.path.clone(),
         wal_dir: facts.data_dir.wal_dir.clone(),
         size: settle::v2_size(facts, Some(etcd)),
@@ -57,6 +58,7 @@ pub fn host_program(action: &BackupAction) -> Option<String> {
 /// Checks that the backup is possible. Refuses if the cluster has v2 keys that quorate cannot back up.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     check_test_restore_auth(cluster, survey, findings);
+    check_v2_has_host(survey, findings);
     let lost = |etcd: &EtcdFacts| {
         let saved = knowledge.backup_rules(&etcd.server_version).any(|rule| rule.saves == KeySpace::V2);
         etcd.v2_keys.unwrap_or_default() > 0 && !saved
@@ -74,6 +76,18 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         expected: "all of the cluster's data must be backed up before any member is stopped",
         hint: "migrate or remove the v2 keys first; quorate knows no way to back them up on this version",
     });
+}
+
+/// Only the data directory has the v2 store.
+fn check_v2_has_host(survey: &Survey<'_>, findings: &mut Findings) {
+    let needs_host = |etcd: &EtcdFacts| etcd.db_size.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
+    if let Some((view, _)) = survey.serving().find(|(view, etcd)| view.is_external && needs_host(etcd)) {
+        findings.rule(PlanRule::V2BackupPossible).refuse(Finding {
+            observed: format!("{} has v2 data, which cannot be backed up without access to its host", view.name),
+            expected: "a backup must have all of the cluster's data",
+            hint: "migrate or remove the v2 keys, or declare the runtime that starts the members",
+        });
+    }
 }
 
 /// Checks that the test restore can authenticate. The restored copy has the live cluster's users but no TLS, so
@@ -125,6 +139,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
         return Err(findings.refusals);
     }
     check_test_restore_auth(input.cluster, &survey, &mut findings);
+    check_v2_has_host(&survey, &mut findings);
     // Members of other clusters are ignored, unless the declared cluster cannot be identified.
     if survey.cluster_id().is_none() {
         health::one_cluster(&survey, &mut findings);
@@ -147,9 +162,9 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     }
     disk_space::check_controller(input, &survey, &action, &mut findings);
     findings.stop_if_refused()?;
-    let arch = source.host().map(|host| host.arch.clone()).unwrap_or_default();
-    let wanted = BTreeSet::from([(tools, arch)]);
-    let plan = (!input.releases.is_empty()).then(|| assemble(input, &survey, action, &live));
+    // For an external member, only the test restore needs a release.
+    let wanted = BTreeSet::from_iter(source.host().map(|host| (tools, host.arch.clone())));
+    let plan = (wanted.is_empty() || !input.releases.is_empty()).then(|| assemble(input, &survey, action, &live));
     Ok(PlannedBackup { wanted, plan })
 }
 

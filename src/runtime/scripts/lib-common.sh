@@ -7,7 +7,7 @@
 set -uf
 LC_ALL=C
 export LC_ALL
-PATH=${PATH:-/usr/bin:/bin}:/usr/sbin:/sbin:/usr/bin:/bin
+PATH=${PATH:-/usr/bin:/bin}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin:/usr/bin:/bin
 export PATH
 umask 077
 unset CDPATH

@@ -36,3 +36,12 @@ report_container_exit() {
 
 # Compose deletes a container's log when it replaces the container. The newest lines are saved under this prefix and the container's ID.
 saved_log=/run/quorate/compose.$name.log
+
+# The label of the container that stands in for the member during one start.
+once_label=quorate.once=$unit$compose_file$name
+
+# Succeeds if $container has no restart policy, as after disable-container.sh.
+never_restarts() {
+    case $("$engine" container inspect --format '{{.HostConfig.RestartPolicy.Name}}' -- "$container" 2>/dev/null) in '' | no) return 0 ;; esac
+    return 1
+}

@@ -36,6 +36,6 @@ verify_program() { # IMAGE PROGRAM DIGEST
 
 # Records which image a binary in the store came from. A swap to that binary selects that image.
 record_image() { # BINARY DIGEST IMAGE
-    output=$({ printf '%s %s\n' "$2" "$3" >"$1.image.part" && flush "$1.image.part" && mv -f -- "$1.image.part" "$1.image"; } 2>&1) ||
+    output=$({ printf '%s %s\n' "$2" "$3" >"$1.image.$$" && flush "$1.image.$$" && mv -f -- "$1.image.$$" "$1.image"; } 2>&1) ||
         refuse_failed "writing $1.image" "$output"
 }

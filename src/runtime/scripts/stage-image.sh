@@ -9,6 +9,11 @@ main() {
     esac
     make_store_dir "$store/$version"
     while [ $# -ge 2 ]; do
+        # The controller sends the etcdutl of an image that has none.
+        if [ "$1" = etcdutl ] && [ ! -f "$work/$1" ]; then
+            shift 2
+            continue
+        fi
         verify_program "$image" "$1" "$2"
         file=$store/$version/$1
         digest "$file"

@@ -4,7 +4,11 @@ main() {
     now
     start_time=$now
     if [ -n "$compose_file" ] && find_container; then save_log; fi
-    if [ -n "$unit" ]; then start_by_unit; else start_by_compose; fi
+    case $unit:$compose_file in
+        :) start_by_engine ;;
+        :*) start_by_compose ;;
+        *) start_by_unit ;;
+    esac
     until find_container_process "$data"; do
         now
         if [ "$code" != 0 ] || [ "$((now - start_time))" -ge "$((seconds * 100))" ] || ! is_starting; then report_death; fi
@@ -33,11 +37,17 @@ start_by_unit() {
     unit_props "$unit"
 }
 
-# Compose creates a new container if the image or an option has changed. The host already has the image.
+start_by_engine() {
+    output=$("$engine" start -- "$name" 2>&1 >/dev/null)
+    code=$?
+}
+
+# Compose creates a new container if the image or an option has changed, but not if it has lost its restart policy. The host already has the image.
 start_by_compose() {
     [ -n "$name" ] || refuse missing "the member's service in $compose_file is unknown"
-    code=0 output=''
-    find_container_process "$data" || output=$(compose "$seconds" up --detach --no-deps --no-build --pull never "$name" 2>&1) || code=$?
+    code=0 output='' recreate=''
+    if find_container && never_restarts; then recreate=--force-recreate; fi
+    find_container_process "$data" || output=$(compose "$seconds" up --detach $recreate --no-deps --no-build --pull never "$name" 2>&1) || code=$?
     [ "$code" != 0 ] || output=
 }
 
@@ -59,7 +69,7 @@ report_death() {
     emit died 0
     printf '%s\n' "$output" | tail -n 3 | emit_lines said
     [ -z "$unit" ] || report_unit
-    if [ -z "$compose_file" ] && [ "$prop_sub" != exited ]; then
+    if [ -n "$unit" ] && [ -z "$compose_file" ] && [ "$prop_sub" != exited ]; then
         sync_journal
         journalctl -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null
     elif find_container && inspect_container; then

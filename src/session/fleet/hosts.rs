@@ -14,6 +14,9 @@ const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 impl Session {
     /// Returns every identity of the hosts: as declared, and as they report it, which sees through aliases.
     pub(crate) async fn host_ids(&self, live: &Live) -> BTreeSet<HostId> {
+        if self.cluster.runtime.is_external() {
+            return BTreeSet::new();
+        }
         let declared = self.cluster.members.iter().chain(&self.cluster.absent).map(|member| match &member.connection {
             Connection::Local { .. } => HostId::Local,
             Connection::Ssh(ssh) => HostId::Ssh {

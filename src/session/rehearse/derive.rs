@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::pki::{self, Names};
-use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::knowledge::Knowledge;
 use crate::session::prelude::*;
 use crate::spec::model::{
@@ -103,6 +103,19 @@ fn any_member(inventory: &Inventory) -> Option<&MemberFacts> {
         .find_map(|view| member_facts(inventory, &view.name))
 }
 
+/// The options of an external member are unknown, apart from its quota. The clone starts with the declared ones.
+fn assumed_options(
+    declared: &Cluster,
+    (inventory, from): (&Inventory, &Version),
+    knowledge: &Knowledge,
+) -> Vec<OptionFact> {
+    let quota = inventory.members.iter().find_map(|view| view.etcd.known()?.metrics.as_ref()?.quota);
+    let mut options = BTreeMap::from_iter(quota.map(|quota| ("quota-backend-bytes".to_owned(), quota.0.to_string())));
+    options.extend(declared.settings.clone().into_iter().filter(|(name, _)| knowledge.has_flag(name, from)));
+    let fact = |(name, value)| OptionFact { name, value, source: OptionSource::Argument, effective: true };
+    options.into_iter().map(fact).collect()
+}
+
 /// Returns `None` if no member serves.
 pub(super) fn blueprint(
     (declared, plan): (&Cluster, &Plan),
@@ -110,8 +123,11 @@ pub(super) fn blueprint(
     knowledge: &Knowledge,
     dir: &Path,
 ) -> Option<Blueprint> {
-    let model = any_member(inventory)?;
-    let is_set = |name: &str| model.option(name).is_some_and(|option| !["", "false"].contains(&option.value.as_str()));
+    let assumed = declared.runtime.is_external().then(|| assumed_options(declared, (inventory, from), knowledge));
+    let model = assumed.as_deref().or_else(|| Some(any_member(inventory)?.options.as_slice()))?;
+    let is_set = |name: &str| {
+        model.iter().any(|it| it.effective && it.name == name && !["", "false"].contains(&it.value.as_str()))
+    };
     let scheme = |side: &str| {
         if is_set(&format!("{side}cert-file")) || is_set(&format!("{side}auto-tls")) { "https" } else { "http" }
     };
@@ -124,6 +140,7 @@ pub(super) fn blueprint(
         peer_url: Some(format!("{}://{LOOPBACK}:{}", scheme("peer-"), FIRST_PORT + 2 * index + 1)),
         data_dir: None,
         unit: None,
+        container: None,
     };
     let all: Vec<Member> = all.iter().enumerate().map(place).collect();
     let (present, absent) = all.split_at(declared.members.len());
@@ -134,8 +151,8 @@ pub(super) fn blueprint(
     let mut options = BTreeMap::new();
     for member in &live {
         let mut own = Options::default();
-        let facts = member_facts(inventory, &member.name).unwrap_or(model);
-        for option in facts.options.iter().filter(|option| option.effective) {
+        let set = member_facts(inventory, &member.name).map_or(model, |facts| &facts.options);
+        for option in set.iter().filter(|option| option.effective) {
             let flag = knowledge.flag(&option.name);
             // Not every variable that starts with ETCD_ is an option.
             if flag.is_none() && option.source != OptionSource::Argument {
@@ -154,7 +171,7 @@ pub(super) fn blueprint(
         settings.extend(substitute(dir, (name, value), &mut omitted).map(|value| (name.clone(), value)));
     }
     // Before its members exist, the spec must show how to connect to them.
-    let files = model.options.iter().filter(|option| option.effective && !option.value.is_empty());
+    let files = model.iter().filter(|option| option.effective && !option.value.is_empty());
     let files = files.filter_map(|option| match fate(&option.name, &option.value) {
         Fate::File(file) => Some((option.name.clone(), path_in(dir, file))),
         _ => None,

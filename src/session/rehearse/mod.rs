@@ -166,6 +166,7 @@ impl Session {
             write_private(&dir.join(name), text.as_bytes())?;
         }
         let versions = [from, &plan.summary.to].into_iter().chain(plan.later.iter().map(|later| &later.to));
+        let versions = versions.chain(plan.declared.via.values().filter(|_| self.cluster.runtime.is_external()));
         self.link_releases(&live, (from, versions.cloned().collect()), dir, &events).await?;
         live.close().await;
 

@@ -12,7 +12,16 @@ fn rewritten(args: &[&str], environment: &[(&str, &str)], files: &[(SettingsKind
     let file_kind = files[files.len() - 1].0;
     let files = files.iter().map(|&(kind, text)| file(&format!("/etc/{kind:?}"), kind, text)).collect();
     let (image, name) = ("a/etcd:1".to_owned(), Some("db".to_owned()));
-    let container = ContainerFacts { engine: Engine::Docker, image, file_kind, mounts: Vec::new(), name, ports: None };
+    let container = ContainerFacts {
+        engine: Engine::Docker,
+        image,
+        file_kind,
+        mounts: Vec::new(),
+        name,
+        ports: None,
+        project: None,
+        env_file: None,
+    };
     let facts = MemberFacts { container: Some(container), ..facts(args, environment, files) };
     let declared = [("max-wals".to_owned(), "7".to_owned())].into();
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };

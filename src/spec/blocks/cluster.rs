@@ -63,8 +63,10 @@ fn read_body(
     let version = version(section, rollout.pre_releases, cx);
     let via = via(section, rollout.pre_releases, cx);
     let errors = cx.reports.count();
+    let is_external = |block: &&Block| block.labels.first().is_some_and(|kind| kind.as_str() == "external");
     let base = match section.block("connection", cx) {
         Some(block) => connection::read(file, block, cx),
+        None if section.blocks("runtime").iter().any(is_external) => ConnectionConfig::local(),
         None => ConnectionConfig::default(),
     };
     let members = members(section, &base, cx);
@@ -81,6 +83,11 @@ fn read_body(
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
     let mut settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     let certificates = section.block("certificates", cx).map(|block| certificates::read(file, block, cx));
+    if runtime.is_external() && certificates.is_some() {
+        let detail =
+            "Quorate cannot replace the certificates of members that another tool runs. Remove the certificates block.";
+        cx.reports.error(SpecRule::NoEffect, section.site, "Certificates require another runtime", detail);
+    }
     if runtime.is_managed() {
         let settings_unknown = section.has("settings") && settings.is_empty();
         if let Some(policy) = &certificates {
@@ -199,6 +206,7 @@ fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<membe
     }
     check_unique_names(&names, cx);
     if members.len() > 1
+        && members.iter().all(|decoded| decoded.container_site.is_none())
         && let Some(site) = base.host_site()
     {
         let detail = "host names a single host. With several members, set it in each member's own connection block.";
@@ -240,7 +248,8 @@ fn check_unique_names(names: &[Placed<MemberName>], cx: &mut Cx) {
 /// Checks that no two members share an endpoint or a systemd host.
 fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mut Cx) {
     let mut endpoints: BTreeMap<&str, &member::DecodedMember> = BTreeMap::new();
-    for decoded in members {
+    // External members may share an address, and their peer URLs are not used.
+    for decoded in members.iter().filter(|_| !runtime.is_external()) {
         let mut reported = None;
         for (name, endpoint, site) in [
             ("client_url", &decoded.client_endpoint, decoded.client_site),
@@ -263,7 +272,23 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
         Runtime::Process(process) if process.dir.is_empty() => {}
         Runtime::Process(_) => reject_units(members, "process", cx),
         Runtime::StaticPod(_) => reject_units(members, "static_pod", cx),
+        Runtime::External(_) => reject_units(members, "external", cx),
+        Runtime::Container(container) if container.unit.is_none() => {
+            // Each service or container name counts as a set of hosts of its own.
+            let mut by_name: BTreeMap<Option<&String>, Vec<&member::DecodedMember>> = BTreeMap::new();
+            for decoded in members {
+                let name = decoded.member.container.as_ref().or(container.service.as_ref()).or(container.name.as_ref());
+                by_name.entry(name).or_default().push(decoded);
+            }
+            by_name.into_values().for_each(|same| check_one_member_per_host(same, None, "container", cx));
+            return;
+        }
         Runtime::Container(container) => check_one_member_per_host(members, container.unit.as_deref(), "container", cx),
+    }
+    let has_services = matches!(runtime, Runtime::Container(container) if container.compose_file.is_some());
+    if let Some(site) = members.iter().find_map(|decoded| decoded.container_site).filter(|_| !has_services) {
+        let detail = "container overrides service or name of runtime \"container\", which this cluster does not set.";
+        cx.reports.error(SpecRule::NoEffect, site, "Container name without effect", detail);
     }
 }
 
@@ -361,7 +386,12 @@ fn reject_units(members: &[member::DecodedMember], runtime: &str, cx: &mut Cx) {
 
 /// Checks that each systemd host has only one member, regardless of unit names. Locks, the release store and the search
 /// for other etcd instances rely on this.
-fn check_one_member_per_host(members: &[member::DecodedMember], unit: Option<&str>, runtime: &str, cx: &mut Cx) {
+fn check_one_member_per_host<'m>(
+    members: impl IntoIterator<Item = &'m member::DecodedMember>,
+    unit: Option<&str>,
+    runtime: &str,
+    cx: &mut Cx,
+) {
     let mut hosts: BTreeMap<String, &member::DecodedMember> = BTreeMap::new();
     for decoded in members {
         let host = match &decoded.member.connection {
@@ -382,10 +412,11 @@ fn check_one_member_per_host(members: &[member::DecodedMember], unit: Option<&st
                 (Some(own), Some(others)) => format!("run as units {others} and {own}"),
                 _ => "both run".to_owned(),
             };
-            let detail = format!(
-                "Members {other_name} and {name} would {units_phrase} on {host}. The {runtime} runtime supports only \
-                     one member per host."
-            );
+            let rule = match unit {
+                Some(_) => format!("The {runtime} runtime supports only one member per host."),
+                None => "Set container in each member block to its own Compose service or container.".to_owned(),
+            };
+            let detail = format!("Members {other_name} and {name} would {units_phrase} on {host}. {rule}");
             cx.reports.error(SpecRule::Hosts, decoded.address_site, "Two members on one host", detail);
         }
     }

@@ -67,6 +67,10 @@ impl Default for ConnectionConfig {
 }
 
 impl ConnectionConfig {
+    pub fn local() -> Self {
+        Self { kind: Kind::Local, ..Self::default() }
+    }
+
     /// Returns the location of `host`, which names a single host and so can apply to only one member.
     pub fn host_site(&self) -> Option<Site> {
         self.host.as_ref().map(|host| host.site)

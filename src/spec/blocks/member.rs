@@ -7,12 +7,12 @@ use super::super::section::sentence;
 use super::address::{self, EndpointUrl};
 use super::connection::{self, ConnectionConfig};
 use super::for_each::{self, Repeated};
-use super::{paths, runtime};
+use super::{container, paths, runtime};
 use crate::spec::prelude::*;
 use crate::units::MemberName;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit", "state"],
+    attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit", "container", "state"],
     blocks: &["connection"],
 };
 /// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
@@ -28,6 +28,7 @@ pub struct DecodedMember {
     pub peer_site: Site,
     /// The location of `unit`, if it is set.
     pub unit_site: Option<Site>,
+    pub container_site: Option<Site>,
     /// The `host:port` of the client and peer URLs, declared or default.
     pub client_endpoint: String,
     pub peer_endpoint: String,
@@ -103,6 +104,7 @@ fn member(
     let peer = url(section, "peer_url", cx);
     let data_dir = paths::on_host(section, "data_dir", cx);
     let unit = runtime::unit(section, cx);
+    let container = container::plain_name(section, "container", cx);
     let is_absent = is_absent(section, cx);
     let connection = match section.block("connection", cx) {
         Some(block) => connection::read(section.file, block, cx).merged_over(base),
@@ -121,6 +123,7 @@ fn member(
         is_local: connection.is_local(),
         is_absent,
         unit_site: unit.as_ref().map(|unit| unit.site),
+        container_site: container.as_ref().map(|container| container.site),
         member: Member {
             name: name.value,
             connection: connection.into_connection(&address.value),
@@ -129,6 +132,7 @@ fn member(
             peer_url: peer.map(|url| url.value.text),
             data_dir,
             unit: unit.map(|unit| unit.value),
+            container: container.map(|container| container.value),
         },
         address_site: address.site,
         client_site,
@@ -169,7 +173,7 @@ fn is_null(section: &Section, name: &str, cx: &mut Cx) -> bool {
     section.expression(name).is_none_or(|expression| cx.eval(section.file, expression) == Ok(Value::Null))
 }
 
-fn url(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<EndpointUrl>> {
+pub(super) fn url(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<EndpointUrl>> {
     let Placed { value, site } = section.text(name, cx)?;
     match address::endpoint_url(&value, if name == "peer_url" { 2380 } else { 2379 }) {
         Ok(value) => Some(Placed { value, site }),

@@ -8,6 +8,7 @@ mod cluster_group;
 mod connection;
 mod container;
 mod drift;
+mod external;
 pub mod for_each;
 mod image;
 mod member;

@@ -1,7 +1,7 @@
 //! The `runtime` block: how members are run on their hosts.
 
 use super::super::model::{Ownership, Process, Systemd, store_dir};
-use super::{container, paths, static_pod};
+use super::{container, external, paths, static_pod};
 use crate::spec::prelude::*;
 
 pub const SYSTEMD: Schema = Schema { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
@@ -37,14 +37,16 @@ pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtim
         [kind] if kind.as_str() == "process" => process(&section, all_local, cx),
         [kind] if kind.as_str() == "static_pod" => static_pod::read(&section, cx),
         [kind] if kind.as_str() == "container" => container::read(&section, cx),
+        [kind] if kind.as_str() == "external" => external::read(&section, cx),
         [kind] => {
             let detail = format!(
-                "The runtime type {} is not supported. Use \"systemd\", \"process\", \"static_pod\" or \"container\".",
+                "The runtime type {} is not supported. Use \"systemd\", \"process\", \"static_pod\", \"container\" or \"external\".",
                 text::quoted(kind.as_str())
             );
             cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported runtime type", detail);
             // Check the body too, because it may have more errors.
-            match text::did_you_mean(kind.as_str(), ["systemd", "process", "static_pod", "container"]) {
+            match text::did_you_mean(kind.as_str(), ["systemd", "process", "static_pod", "container", "external"]) {
+                Some("external") => external::read(&section, cx),
                 Some("container") => container::read(&section, cx),
                 Some("static_pod") => static_pod::read(&section, cx),
                 Some("systemd") => systemd(&section, cx),

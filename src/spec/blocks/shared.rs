@@ -30,20 +30,18 @@ impl UsedEndpoint {
             }
             Runtime::Process(_) => (String::new(), false),
             Runtime::StaticPod(pod) => (pod.manifest.clone(), true),
-            Runtime::Container(container) => (
-                read.member
-                    .unit
-                    .as_ref()
-                    .or(container.unit.as_ref())
-                    .cloned()
-                    .unwrap_or_else(|| container.definition_path()),
-                true,
-            ),
+            Runtime::Container(container) => {
+                let unit = read.member.unit.as_ref().or(container.unit.as_ref()).cloned();
+                let name = read.member.container.as_ref().or(container.name.as_ref()).cloned();
+                (unit.unwrap_or_else(|| container.compose_file.iter().cloned().chain(name).collect()), true)
+            }
+            // Clusters behind different endpoints may use the same addresses.
+            Runtime::External(external) => (external.endpoint.clone().unwrap_or_default(), true),
         };
         Self {
             member: read.member.name.clone(),
             endpoint: read.client_endpoint.clone(),
-            port_is_known: read.member.client_url.is_some() || !is_adopted,
+            port_is_known: !runtime.is_external() && (read.member.client_url.is_some() || !is_adopted),
             unit,
             connection: read.member.connection.clone(),
             site: read.client_site,

@@ -73,7 +73,9 @@ fn write_row(page: &mut Page, label: &str, text: &str) {
 pub(in crate::view) fn members_up(status: &Status) -> String {
     let up = status.members.iter().filter(|member| is_up(member)).count();
     let leader = status.leader.as_ref().map(|leader| format!(", leader {leader}")).unwrap_or_default();
-    format!("{up} of {} up{leader}", count(status.members.len(), "member", "members"))
+    let hidden = status.members.iter().filter(|member| member.role == Role::BehindEndpoint).count();
+    let hidden = if hidden == 0 { String::new() } else { format!(", {hidden} not checked behind the one endpoint") };
+    format!("{up} of {} up{hidden}{leader}", count(status.members.len(), "member", "members"))
 }
 
 pub(super) fn headline(status: &Status) -> (Tone, String) {
@@ -164,7 +166,14 @@ fn role(member: &MemberStatus) -> Option<&'static str> {
         Role::Leader => Some("leader"),
         Role::Follower => Some("follower"),
         Role::Learner => Some("learner"),
-        Role::Stranger | Role::Silent | Role::Unasked | Role::Down | Role::NotFound | Role::Unseen => None,
+        Role::Stranger
+        | Role::Silent
+        | Role::Unasked
+        | Role::Down
+        | Role::NotFound
+        | Role::Unseen
+        | Role::Unreachable
+        | Role::BehindEndpoint => None,
     }
 }
 
@@ -176,6 +185,9 @@ fn health(status: &Status, member: &MemberStatus) -> (Tone, String) {
         Role::Down => "down",
         Role::NotFound => "not found",
         Role::Unseen => "host unreachable",
+        Role::Unreachable => "unreachable",
+        Role::BehindEndpoint if member.unwell.is_some() => "disconnected",
+        Role::BehindEndpoint => return (Tone::Faint, "not checked".to_owned()),
         // The members belong to different clusters, and it is not known which is the declared one.
         Role::Leader | Role::Follower | Role::Learner if status.quorum.is_none() => "cluster unclear",
         Role::Leader | Role::Follower | Role::Learner if member.unwell.is_some() => "unhealthy",

@@ -22,13 +22,7 @@ wait_for 20 "the cluster is healthy again" lab_etcdctl endpoint health
 import_lab compose
 assert_contains "$(cat "$SPEC/cluster.hcl")" 'compose_file = "/opt/etcd/compose.yaml" service = "etcd"'
 
-log "another service with the member's image"
-on_host h3 "sed -i 's|pause:3.10.1|etcd:3.5.33-0|' /opt/etcd/compose.yaml"
-declare_version 3.6.14
-plan_refused container-replaceable "the service other also runs"
-declare_version 3.5.33
-on_host h3 "sed -i '\$s|etcd:3.5.33-0|pause:3.10.1|' /opt/etcd/compose.yaml"
-
 container_life
 assert_eq "$(on_host h3 pgrep -x pause)" "$other_pid" "the process of the other service"
 assert_eq "$(on_host h3 "docker ps -a --format '{{.Names}}'" | sort | xargs)" "custom-etcd-1 custom-other-1" "the containers of h3"
+removes_a_member

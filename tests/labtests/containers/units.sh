@@ -33,3 +33,4 @@ refused_after_edit /usr/local/bin/etcd '/-v .var.lib.etcd/d' "a restart would lo
 refused_after_edit /usr/local/bin/etcd 's/etcd:3.5.33-0/etcd:$TAG/; 1a TAG=3.5.33-0' container-replaceable "without variables"
 
 container_life
+removes_a_member

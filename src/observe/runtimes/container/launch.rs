@@ -4,6 +4,8 @@ use serde_json::Value;
 
 use super::records::{Inspected, LaunchRecords};
 use crate::facts::inventory::{Engine, LaunchProblem, PublishedPort};
+use crate::formats::bare_container::{self, Definition};
+use crate::formats::compose_image::Project;
 use crate::formats::environment_file;
 use crate::formats::run_command::{DeclaredMount, RunCommand, etcd_arguments_at};
 use crate::formats::shell_script::{self, is_resolved};
@@ -32,8 +34,8 @@ pub(super) struct Launch {
     pub next: Option<Sources>,
     pub environment_files: Vec<String>,
     pub working_dir: Option<String>,
-    /// Another Compose service with the same image.
-    pub twin: Option<String>,
+    /// The files in which a Compose service, or a bare container, gets its image. The first is the one in `files`.
+    pub project: Option<(String, Project)>,
 }
 
 impl Launch {
@@ -103,7 +105,7 @@ impl Launch {
             next: next.filter(is_literal),
             environment_files,
             working_dir: run.value(&["w", "workdir"]).map(str::to_owned),
-            twin: None,
+            project: None,
         })
     }
 
@@ -124,9 +126,7 @@ impl Launch {
         // Compose prints a file that it could read again, in which a dollar sign is doubled.
         let unescaped = |value: &Value| value.as_str().map(|text| text.replace("$$", "$"));
         let words = |key: &str| items(&service[key]).iter().filter_map(unescaped).collect::<Vec<_>>();
-        let (entrypoint, command) = (words("entrypoint"), words("command"));
-        let args = etcd_arguments_at(entrypoint.first().map(String::as_str), &command)
-            .map(|at| entrypoint.iter().skip(1).chain(&command[at..]).cloned().collect());
+        let args = arguments(&words("entrypoint"), &words("command"));
         let variables = service["environment"].as_object().into_iter().flatten();
         let variables: Variables =
             variables.filter_map(|(name, value)| Some((name.clone(), unescaped(value)?))).collect();
@@ -164,12 +164,61 @@ impl Launch {
             next: args.map(|args| sources(args, variables)),
             environment_files: environment_files.map(|path| absolute(path, &records.compose_dir)).collect(),
             working_dir: service["working_dir"].as_str().map(str::to_owned),
-            twin: services
-                .iter()
-                .find(|(other, it)| *other != name && it["image"] == image)
-                .map(|(other, _)| other.clone()),
+            project: project_of(records, name, image),
         })
     }
+
+    /// Reads a container that only its engine starts. Edits that no start has used yet are in its file.
+    pub fn of_bare(records: &LaunchRecords, name: &str, store: &str) -> Result<Self, LaunchProblem> {
+        let (engine, bare) =
+            records.bare.as_ref().ok_or_else(|| LaunchProblem::NoContainer { name: name.to_owned() })?;
+        if bare.is_removed_at_stop() {
+            return Err(LaunchProblem::RemovedAtStop { name: name.to_owned() });
+        }
+        if *engine == Engine::Podman && !bare.has_create_command() {
+            return Err(LaunchProblem::NoCreateCommand { name: name.to_owned() });
+        }
+        let path = bare_container::definition_path(store, *engine, name);
+        let edited = records.text(&path).filter(|_| records.bare_state.contains(bare.id()));
+        let edited = edited.and_then(|text| Some((text.to_owned(), Definition::parse(text, name)?)));
+        let (compose, Definition { image, entrypoint, command, environment }) =
+            edited.unwrap_or_else(|| (bare.definition().render(name), bare.definition()));
+        let variables = environment
+            .iter()
+            .filter_map(|it| it.split_once('='))
+            .map(|(name, value)| (name.to_owned(), value.to_owned()));
+        Ok(Self {
+            engine: *engine,
+            image,
+            name: Some(name.to_owned()),
+            command_file: Some(path.clone()),
+            files: vec![(path.clone(), SettingsKind::Compose)],
+            mounts: bare.mounts(),
+            ports: bare.ports(),
+            next: arguments(&entrypoint, &command).map(|args| sources(args, variables.collect())),
+            environment_files: Vec::new(),
+            working_dir: bare.working_dir().map(str::to_owned),
+            project: Some((path, Project { compose, env: String::new() })),
+        })
+    }
+}
+
+/// Returns etcd's arguments, or `None` if the container starts another program.
+fn arguments(entrypoint: &[String], command: &[String]) -> Option<Vec<String>> {
+    let at = etcd_arguments_at(entrypoint.first().map(String::as_str), command)?;
+    Some(entrypoint.iter().skip(1).chain(&command[at..]).cloned().collect())
+}
+
+/// The last file that gives the service an image decides it.
+fn project_of(records: &LaunchRecords, service: &str, image: &str) -> Option<(String, Project)> {
+    let env = records.env_file.as_ref().map(|(_, text)| text.clone()).unwrap_or_default();
+    let mut projects = records
+        .files
+        .iter()
+        .rev()
+        .map(|(path, text)| (path.clone(), Project { compose: text.clone(), env: env.clone() }));
+    let found = projects.find(|(_, project)| project.image(service).is_some())?;
+    (found.1.image(service)? == image).then_some(found)
 }
 
 /// Returns the commands that a unit runs to start, and the script that contains them, if there is one.

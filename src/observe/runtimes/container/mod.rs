@@ -1,11 +1,13 @@
-//! Observes a member that Docker or podman runs, for a unit or for Compose.
+//! Observes a member that Docker or podman runs, for a unit, for Compose, or by its own restart policy.
 
+mod additions;
 mod launch;
 pub(super) mod records;
 
 use super::{RuntimeObserver, text_file};
-use crate::facts::inventory::{ComposeFacts, ContainerFacts, LaunchProblem, Mount};
-use crate::formats::systemd;
+use crate::facts::inventory::{ComposeFacts, ContainerFacts, Engine, LaunchProblem, Mount};
+use crate::formats::compose_image::Sharing;
+use crate::formats::{compose, systemd};
 use crate::observe::container::{self, Definition};
 use crate::observe::prelude::*;
 use crate::spec::model::Container;
@@ -20,6 +22,7 @@ impl RuntimeObserver for Container {
             name: self.unit.clone().unwrap_or_else(|| "-".to_owned()),
             object: self.unit.as_deref().map(systemd::object_path),
             dir: self.compose_file.clone(),
+            container: self.service.clone().or(self.name.clone()),
         }
     }
 
@@ -39,8 +42,11 @@ impl RuntimeObserver for Container {
         mounts.splice(..0, declared_mounts(answer, &launch));
         mounts.sort_by(|one, other| one.inner.cmp(&other.inner));
         mounts.dedup_by(|later, earlier| later.inner == earlier.inner);
-        let Launch { engine, image, name, ports, next, environment_files, working_dir, .. } = launch;
-        let container = ContainerFacts { engine, image, file_kind, mounts, name, ports };
+        let next = additions::next_start(&launch, running);
+        let Launch { engine, image, name, ports, environment_files, working_dir, .. } = launch;
+        let project = answer.launch.compose_config["name"].as_str().map(str::to_owned);
+        let env_file = answer.launch.env_file.as_ref().map(|(path, _)| path.clone());
+        let container = ContainerFacts { engine, image, file_kind, mounts, name, ports, project, env_file };
         let working_dir = working_dir.unwrap_or_else(|| "/".to_owned());
         let process = running.map(|(process, _)| process);
         let mut setup = container::setup(Definition { file, container, next, working_dir, runs_image: None }, process);
@@ -58,14 +64,18 @@ impl RuntimeObserver for Container {
 
     fn settings_files(&self, output: &ProbeOutput, setup: &Setup) -> Vec<SettingsFile> {
         let Ok(launch) = launch(self, output) else { return Vec::new() };
-        let whole =
-            |path: &String| text_file(path, SettingsKind::Environment, output.file("env", path)?.whole.as_ref()?);
         let command = launch.files.iter().find(|(path, _)| Some(path) == launch.command_file.as_ref());
         let command = command.and_then(|(path, kind)| {
-            text_file(path, *kind, image::mask(output.launch.text(path)?, &launch.image).as_bytes())
+            let own =
+                launch.project.as_ref().filter(|(own, _)| own == path).map(|(_, project)| project.compose.as_str());
+            let text = own.or(output.launch.text(path))?;
+            let section = launch.name.as_ref().filter(|_| !has_file_to_itself(&output.launch, &launch));
+            let text = section
+                .map_or_else(|| Some(image::mask(text, &launch.image)), |service| compose::section(text, service));
+            text_file(path, *kind, text?.as_bytes())
         });
         // The command's own variables override those of the files.
-        setup.environment_files.iter().filter_map(whole).chain(command).collect()
+        setup.environment_files.iter().filter_map(|path| environment_file(output, path)).chain(command).collect()
     }
 
     fn record_service(&self, answer: &ProbeOutput, _setup: &Setup, host: &mut HostFacts) {
@@ -78,17 +88,66 @@ impl RuntimeObserver for Container {
             process.unit = Some(unit.name.clone());
         }
         let launch = launch(self, answer);
-        let service = launch.as_ref().ok().and_then(|launch| launch.name.clone());
-        host.launch.compose = self.compose_file.clone().map(|file| ComposeFacts { file, service });
+        if self.compose_file.is_some() || self.name.is_some() {
+            let (status, policy) = answer.launch.state.clone().unwrap_or_default();
+            host.launch.compose = Some(ComposeFacts {
+                engine: launch.as_ref().map_or(Engine::Docker, |launch| launch.engine),
+                file: self.compose_file.clone(),
+                service: launch.as_ref().ok().and_then(|launch| launch.name.clone()),
+                is_enabled: !["", "no"].contains(&policy.as_str()),
+                is_restarting: status == "restarting",
+            });
+        }
+        if let Ok(launch) = &launch {
+            host.launch.shares_image_with = sharing(launch).services;
+            host.launch.files = all_files(answer, launch).unwrap_or_default();
+            host.launch.start_script = additions::start_script(launch);
+        }
         host.launch.problem = launch.and_then(|launch| check(self, answer, &launch)).err();
     }
 }
 
 fn launch(declared: &Container, output: &ProbeOutput) -> Result<Launch, LaunchProblem> {
-    match &declared.compose_file {
-        Some(file) => Launch::of_compose(&output.launch, file, declared.service.as_deref()),
-        None => Launch::of_unit(output, declared.unit.as_deref().unwrap_or_default()),
+    match (&declared.compose_file, &declared.name) {
+        (Some(file), _) => Launch::of_compose(&output.launch, file, declared.service.as_deref()),
+        (None, Some(name)) => Launch::of_bare(&output.launch, name, &declared.store_dir),
+        (None, None) => Launch::of_unit(output, declared.unit.as_deref().unwrap_or_default()),
     }
+}
+
+fn environment_file(output: &ProbeOutput, path: &str) -> Option<SettingsFile> {
+    text_file(path, SettingsKind::Environment, output.file("env", path)?.whole.as_ref()?)
+}
+
+fn sharing(launch: &Launch) -> Sharing {
+    launch
+        .project
+        .as_ref()
+        .zip(launch.name.as_ref())
+        .map(|((_, project), service)| project.sharing(service))
+        .unwrap_or_default()
+}
+
+/// Whether only this member's steps change the file, and masking the image's name hides the change of its version.
+fn has_file_to_itself(records: &LaunchRecords, launch: &Launch) -> bool {
+    let Some(((_, project), service)) = launch.project.as_ref().zip(launch.name.as_ref()) else { return true };
+    let images =
+        records.compose_config["services"].as_object().into_iter().flatten().filter_map(|(_, it)| it["image"].as_str());
+    project.is_literal(service)
+        && images.filter(|it| image::repository(it) == image::repository(&launch.image)).count() < 2
+}
+
+fn all_files(output: &ProbeOutput, launch: &Launch) -> Option<Vec<SettingsFile>> {
+    let records = &output.launch;
+    let own = launch.files.iter().rev().map(|(path, kind)| text_file(path, *kind, records.text(path)?.as_bytes()));
+    let variables =
+        records.env_file.iter().map(|(path, text)| text_file(path, SettingsKind::Environment, text.as_bytes()));
+    let mut paths = output.unit.as_ref().map(|unit| unit.properties.environment_files()).unwrap_or_default();
+    paths.retain(|path| {
+        !launch.environment_files.contains(path) && output.file("env", path).is_none_or(|file| !file.missing)
+    });
+    let environment = paths.iter().chain(&launch.environment_files).map(|path| environment_file(output, path));
+    own.chain(variables).chain(environment).collect()
 }
 
 /// The member's process and its container.
@@ -102,11 +161,15 @@ fn running<'o>(declared: &Container, output: &'o ProbeOutput, launch: &Launch) -
     };
     let processes = output.processes.iter().filter(|process| process.looks_like_etcd());
     let mut all = processes.filter_map(|process| Some((process, output.launch.containers.get(&process.pid)?)));
-    all.find(|(_, container)| is_member(container))
+    let once: String = [&declared.unit, &declared.compose_file, &launch.name].into_iter().flatten().cloned().collect();
+    all.find(|(_, container)| is_member(container) || container.once() == once)
 }
 
 /// The file in which the image can be replaced. A name without a tag or a registry would also match unrelated words.
 fn image_file<'l>(records: &LaunchRecords, launch: &'l Launch) -> Option<&'l (String, SettingsKind)> {
+    if launch.files.iter().any(|(_, kind)| *kind == SettingsKind::Compose) {
+        return launch.files.iter().find(|(path, _)| launch.project.as_ref().is_some_and(|(own, _)| own == path));
+    }
     let names_image = |text: &str| launch.image.contains([':', '/']) && image::mask(text, &launch.image) != text;
     launch.files.iter().find(|(path, _)| records.text(path).is_some_and(names_image))
 }
@@ -126,8 +189,8 @@ fn check(declared: &Container, output: &ProbeOutput, launch: &Launch) -> Result<
         let file = launch.command_file.clone().unwrap_or_else(|| declared.definition_path());
         return Err(LaunchProblem::ImageNotLiteral { file, image });
     }
-    if let Some(other) = launch.twin.clone() {
-        return Err(LaunchProblem::ImageShared { image, other });
+    if let Some(variable) = sharing(launch).variable {
+        return Err(LaunchProblem::VariableShared { file: declared.definition_path(), variable });
     }
     let Some((_, container)) = running(declared, output, launch) else { return Ok(()) };
     if let (None, Some(unit)) = (&declared.unit, container.unit()) {

@@ -54,11 +54,21 @@ report_containers() {
         [ "${#cgroup_container}" = 64 ] || continue
         inspected=$(timeout 10 "$cgroup_engine" container inspect --format "name={{.Name}}
 image={{.Config.Image}}
+image-id={{.Image}}
+command={{json .Config.Cmd}}
+{{range .Config.Env}}env={{json .}}{{println}}{{end}}ports={{json .NetworkSettings.Ports}}
+once={{index .Config.Labels \"quorate.once\"}}
 mounts={{json .Mounts}}
 unit={{index .Config.Labels \"PODMAN_SYSTEMD_UNIT\"}}
 compose-files={{index .Config.Labels \"$compose_label.project.config_files\"}}
 compose-dir={{index .Config.Labels \"$compose_label.project.working_dir\"}}
 compose-service={{index .Config.Labels \"$compose_label.service\"}}" "$cgroup_container" 2>/dev/null) || continue
+        if [ "$mode" = container ]; then
+            inspected_value image-id
+            inspected=$inspected$nl$(timeout 10 "$cgroup_engine" image inspect --format \
+                '{{range .Config.Env}}image-env={{json .}}{{println}}{{end}}image-command={{json .Config.Cmd}}' "$found" 2>/dev/null)
+        fi
+        inspected=$(printf '%s\n' "$inspected" | awk '!/^(image-)?env=/ || (/^[a-z-]*="ETCD_/ && toupper($0) !~ /^[^=]*=[^=]*(PASSWORD|SECRET)/)')
         if [ "$cgroup_engine" = docker ]; then find_attached_unit; fi
         emit_text "launch-container $pid" "$inspected"
     done
@@ -89,6 +99,12 @@ report_compose() { # FILE
     fi
     for file in $(printf '%s\n' "$compose_files" | tr , '\n'); do report_launch_file "$file"; done
     emit launch-compose-dir "$compose_dir"
+    file=${compose_env##*,}
+    file=${file:-${compose_dir%/}/.env}
+    [ ! -f "$file" ] || head -c "$max" "$file" 2>/dev/null | encode "launch-env-file $file"
+    [ -z "$compose_project" ] || report_container_state docker "$(docker ps -a --format '{{.ID}} {{.Image}}' \
+        --filter "label=$compose_label.project=$compose_project" --filter "label=$compose_label.service${container:+=$container}" \
+        --filter "label=$compose_label.oneoff=False" 2>/dev/null | awk -v named="$container" 'named != "" || /etcd/ { print $1; exit }')"
     # Warnings, such as of an obsolete `version`, go to standard error even on success.
     if config=$(compose 20 --profile '*' config --format json 2>/dev/null); then
         printf '%s\n' "$config" | head -c "$((4 * max))" | encode launch-compose
@@ -98,9 +114,55 @@ report_compose() { # FILE
     fi
 }
 
+# Reports the state and the restart policy of the member's container, and remembers them for report_container_exit.
+report_container_state() { # ENGINE CONTAINER
+    own_engine=$1 own_container=$2
+    own_state=$(timeout 10 "$1" container inspect --format \
+        '{{.State.Status}} {{.State.OOMKilled}} {{.State.ExitCode}} {{.HostConfig.RestartPolicy.Name}}' -- "$2" 2>/dev/null) || return 0
+    emit launch-state "${own_state%% *}" "${own_state##* }"
+}
+
+report_container_exit() {
+    split "$own_state"
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    set -- $words
+    case ${1:-created}:${2-}:${3-} in
+        created:* | running:* | *:0) ;;
+        *:true:*) emit ended memory ;;
+        *:137 | *:143) emit ended signal "$(($3 - 128))" ;;
+        *)
+            emit ended status "$3"
+            timeout 5 "$own_engine" logs --tail 3000 -- "$own_container" 2>&1 | report_exit_reason yes
+            ;;
+    esac
+}
+
+# Reports a container that only its engine starts. Its successor has the second name until the old one has given up the first.
+report_bare() {
+    for engine_name in docker podman; do
+        command -v "$engine_name" >/dev/null 2>&1 || continue
+        for own_name in "$container" "$container.quorate-new"; do
+            inspected=$(timeout 10 "$engine_name" container inspect -- "$own_name" 2>/dev/null) || continue
+            printf '%s\n' "$inspected" | encode "launch-bare $engine_name"
+            timeout 10 "$engine_name" image inspect -- "$("$engine_name" container inspect --format '{{.Image}}' -- "$own_name")" 2>/dev/null |
+                encode launch-bare-image
+            file=$store/containers/$container.$engine_name.quorate-container
+            report_launch_file "$file"
+            [ ! -r "$file.state" ] || encode launch-bare-state <"$file.state"
+            report_volumes "$engine_name"
+            report_container_state "$engine_name" "$own_name"
+            return 0
+        done
+    done
+}
+
 # The container runtime. $name is the unit and $dir is the Compose file. Either may be a dash.
 report_launch() {
-    launch_files=
+    launch_files='' own_state=''
+    if [ "$name$dir" = -- ]; then
+        report_bare
+        return 0
+    fi
     [ "$name" = - ] || report_unit
     if [ "$dir" != - ]; then
         report_compose "$dir"

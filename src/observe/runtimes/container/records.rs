@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::facts::inventory::{Engine, Launcher, Mount};
+use crate::formats::bare_container::Inspection;
 use crate::formats::run_command::DeclaredMount;
 use crate::formats::shell_script::is_resolved;
 use crate::formats::systemd::Properties;
@@ -22,6 +23,13 @@ pub struct LaunchRecords {
     pub(super) compose_dir: String,
     pub(super) compose_config: Value,
     pub(super) compose_error: String,
+    /// The path and the text of the file with the Compose project's variables.
+    pub(super) env_file: Option<(String, String)>,
+    pub(super) bare: Option<(Engine, Inspection)>,
+    /// Names the containers that the file of a bare container was written for.
+    pub(super) bare_state: String,
+    /// The status and the restart policy of the member's container.
+    pub(super) state: Option<(String, String)>,
 }
 
 /// What its engine reports of a container.
@@ -49,6 +57,17 @@ impl LaunchRecords {
                     }
                 }
             }
+            "launch-env-file" => self.env_file = Some((record.text.clone(), body().into_owned())),
+            "launch-bare" => {
+                let engine = if record.text == Engine::Podman.word() { Engine::Podman } else { Engine::Docker };
+                self.bare = Inspection::parse(&record.blob).map(|inspection| (engine, inspection));
+            }
+            "launch-bare-image" => self.bare.iter_mut().for_each(|(_, bare)| bare.set_image(&record.blob)),
+            "launch-bare-state" => self.bare_state = body().into_owned(),
+            "launch-state" => {
+                let (status, policy) = record.text.split_once(' ').unwrap_or((&record.text, ""));
+                self.state = Some((status.to_owned(), policy.to_owned()));
+            }
             "launch-compose-dir" => self.compose_dir.clone_from(&record.text),
             "launch-compose" => self.compose_config = serde_json::from_slice(&record.blob).unwrap_or_default(),
             "launch-compose-error" => self.compose_error = host_text::sanitize(record.blob.trim_ascii()),
@@ -65,6 +84,8 @@ impl LaunchRecords {
             pid,
             unit: container.unit().map(str::to_owned),
             compose: container.compose().map(|(files, service)| (files[0].to_owned(), service.to_owned())),
+            name: container.name().to_owned(),
+            published: container.published(),
         };
         self.containers.iter().map(launcher).collect()
     }
@@ -93,11 +114,33 @@ impl Inspected {
     }
 
     pub fn mounts(&self) -> Vec<DeclaredMount> {
-        let mounts: Vec<Value> = serde_json::from_str(self.0.get("mounts")).unwrap_or_default();
-        let mount = |mount: &Value| {
-            let source = mount[if mount["Type"] == "volume" { "Name" } else { "Source" }].as_str()?.to_owned();
-            Some(DeclaredMount { source, inner: mount["Destination"].as_str()?.to_owned() })
-        };
-        mounts.iter().filter_map(mount).collect()
+        DeclaredMount::of_inspection(&self.json("mounts"))
+    }
+
+    fn json(&self, key: &str) -> Value {
+        serde_json::from_str(self.0.get(key)).unwrap_or_default()
+    }
+
+    fn published(&self) -> Vec<u16> {
+        let ports = self.json("ports");
+        let bindings =
+            ports.as_object().into_iter().flatten().filter_map(|(_, bindings)| bindings.as_array()).flatten();
+        bindings.filter_map(|binding| binding["HostPort"].as_str()?.parse().ok()).collect()
+    }
+
+    /// The label of the container that stands in for a member during one start (see `runtime/scripts/lib-engine.sh`).
+    pub fn once(&self) -> &str {
+        self.0.get("once")
+    }
+
+    /// The value of a variable of etcd that the container was given, as opposed to one from its image.
+    pub fn given(&self, name: &str) -> Option<String> {
+        let own = self.0.all("env").iter().filter(|variable| !self.0.all("image-env").contains(variable));
+        let mut own = own.filter_map(|variable| serde_json::from_str::<String>(variable).ok());
+        own.find_map(|variable| Some(variable.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+    }
+
+    pub fn runs_command_of_image(&self) -> bool {
+        !self.0.get("image-command").is_empty() && self.0.get("command") == self.0.get("image-command")
     }
 }

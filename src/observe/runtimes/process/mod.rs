@@ -11,7 +11,7 @@ use crate::spec::model;
 impl RuntimeObserver for model::Process {
     fn probe_target(&self, member: &MemberName) -> ProbeTarget {
         let dir = self.dir.trim_end_matches('/').to_owned();
-        ProbeTarget { mode: "process", name: member.to_string(), object: None, dir: Some(dir) }
+        ProbeTarget { mode: "process", name: member.to_string(), object: None, dir: Some(dir), container: None }
     }
 
     fn find_member(&self, answer: &ProbeOutput) -> Setup {

@@ -15,7 +15,7 @@ const IDENTITY: [&str; 4] = ["name", "data-dir", "config-file", "listen-peer-url
 
 impl RuntimeObserver for StaticPod {
     fn probe_target(&self, _member: &MemberName) -> ProbeTarget {
-        ProbeTarget { mode: "pod", name: self.manifest.clone(), object: None, dir: None }
+        ProbeTarget { mode: "pod", name: self.manifest.clone(), object: None, dir: None, container: None }
     }
 
     fn find_member(&self, answer: &ProbeOutput) -> Setup {
@@ -60,6 +60,8 @@ fn find_pod(output: &ProbeOutput, path: &str) -> Result<Setup, String> {
         file_kind: SettingsKind::Manifest,
         mounts: manifest.mounts(),
         name: None,
+        project: None,
+        env_file: None,
         ports: None,
     };
     // The kubelet applies every change at once, so the process has the values that only the kubelet knows.

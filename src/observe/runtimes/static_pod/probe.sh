@@ -8,6 +8,7 @@ report_pod() {
     [ -f "$definition" ] || return 0
     [ -r "$definition" ] || { emit manifest-unreadable; return 0; }
     head -c "$max" "$definition" 2>/dev/null | encode manifest
+    [ -n "$brief" ] || emit manifest-kubeadm "$(timeout 5 kubeadm version -o short 2>/dev/null)"
     pod=$(pod_name "$definition")
     for file in $(stray_manifests "$name" "$pod"); do emit manifest-stray "$file"; done
 }

@@ -21,6 +21,7 @@ impl PodRecords {
             }
             "manifest-path" => self.facts.manifest.clone_from(&record.text),
             "manifest-kubelet" => self.facts.kubelet_runs = true,
+            "manifest-kubeadm" => self.facts.kubeadm = record.text.trim_start_matches('v').parse().ok(),
             "manifest-parked" => self.facts.parked = Some(record.text.clone()),
             "manifest-stray" => self.facts.strays.push(record.text.clone()),
             "manifest-unreadable" => self.is_unreadable = true,

@@ -17,6 +17,7 @@ impl RuntimeObserver for Systemd {
             name: self.unit.clone(),
             object: Some(systemd::object_path(&self.unit)),
             dir: None,
+            container: None,
         }
     }
 

@@ -52,16 +52,9 @@ pub(crate) struct Request {
 pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
     let request = &Request { verdicts: gathered.verdicts.clone(), ..request.clone() };
     let mut findings = Findings::default();
-    if !input.cluster.runtime.changes_membership() {
-        findings.rule(PlanRule::ContainerMembership).refuse(Finding {
-            observed: "the members run in Docker or podman containers",
-            expected: "a recovery adds members again, which quorate does not do with such containers",
-            hint: "restore a backup with `quorate restore BACKUP`",
-        });
-        return Err(findings.refusals.into());
-    }
     data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
+    crate::plan::runtimes::check_start_scripts(&survey, false, &mut findings);
     crate::plan::checks::hosts::check_data_not_elsewhere(input.cluster, &survey, &mut findings);
     findings.stop_if_refused()?;
     let recovered = request.forced.as_ref().and_then(|name| survey.member(name)).and_then(|member| {

@@ -2,7 +2,7 @@
 
 use super::Request;
 use crate::facts::inventory::{Alarm, ListedMember};
-use crate::plan::membership::joining::instead_of_config_file;
+use crate::plan::membership::joining::{all_as_flags, instead_of_config_file};
 use crate::plan::prelude::*;
 use crate::spec::model::Member;
 use crate::units::{ClusterId, MemberId, RaftIndex};
@@ -63,7 +63,11 @@ impl<'a> Survivor<'a> {
 
     /// Returns the extra arguments of its forced start.
     pub fn forced_arguments(&self, knowledge: &Knowledge) -> Vec<String> {
-        let mut arguments = instead_of_config_file(self.facts, self.version, knowledge);
+        let mut arguments =
+            match self.facts.container.as_ref().filter(|container| container.file_kind.starts_container()) {
+                Some(_) => all_as_flags(self.facts, self.version, knowledge),
+                None => instead_of_config_file(self.facts, self.version, knowledge),
+            };
         if !knowledge.features(self.version).has(Feature::ForcedStartKeepsApplied) {
             // The database may contain entries that the log loses, so members that replay the log would differ from the
             // survivor. After a raft snapshot and a restart, they get its database instead.

@@ -1,0 +1,32 @@
+# Writes the files of a new member, and has its unit or Compose read them. Further arguments: PROJECT (PATH TEXT)...
+main() {
+    project=$1
+    shift
+    command -v "$engine" >/dev/null 2>&1 || refuse missing "$engine is not installed"
+    [ ! -d "$data/member" ] || refuse exists "$data already contains a member's data"
+    while [ $# -ge 2 ]; do
+        write_file "$1" "$2"
+        shift 2
+    done
+    if [ -n "$compose_file" ]; then
+        find_compose_project "$compose_file" "$name" || refuse failed "$compose_error"
+        compose_project=$project
+        output=$(compose 90 up --no-start --no-deps --no-build --pull never "$name" 2>&1) || refuse failed "$output"
+    fi
+    output=$({ (umask 022 && mkdir -p -- "${data%/*}/") && mkdir -p -- "$data"; } 2>&1) || refuse_failed "creating $data" "$output"
+    if [ -n "$unit" ]; then
+        output=$({ systemctl daemon-reload && { systemctl --quiet is-enabled -- "$unit" || systemctl enable -- "$unit"; }; } 2>&1) ||
+            refuse failed "enabling $unit: $output"
+    fi
+    finish ok
+}
+
+write_file() { # PATH TEXT
+    if [ -e "$1" ]; then
+        [ "$(cat -- "$1")" = "$2" ] || refuse exists "$1 already exists"
+        return 0
+    fi
+    case $2 in '#!'*) mode=755 ;; *) mode=644 ;; esac
+    output=$({ (umask 022 && mkdir -p -- "${1%/*}/") && printf '%s\n' "$2" >"$1.part" && chmod "$mode" -- "$1.part" &&
+        flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || refuse_failed "writing $1" "$output"
+}

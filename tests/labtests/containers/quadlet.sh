@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Imports, upgrades and restarts a member whose unit Quadlet generates.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/containers.sh
+. "$TESTS/specs/containers.sh"
+
+start_lab 1 --containers
+lab_install containers 3.5.33 quadlet --preload 3.6.14 --set enable-v2=false
+import_lab quadlet
+allow_downtime
+lab_etcdctl put fruit apple >/dev/null
+change_version 3.6.14
+lab_at_version 3.6.14
+assert_eq "$(on_host h1 "grep -E '^Image=|V2' /etc/containers/systemd/etcd.container")" Image=10.77.0.1:5000/etcd:3.6.14-0 "the file"
+run_expect 0 quorate restart -auto-approve
+run_expect 0 quorate drift
+assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the key"
