@@ -18,7 +18,7 @@ pub(super) struct EtcdctlOptions {
     #[arg(long, value_name = "FILE", requires = "key")]
     cert: Option<PathBuf>,
     /// The key of that certificate. Defaults to ETCDCTL_KEY.
-    #[arg(long, value_name = "FILE", requires = "cert")]
+    #[arg(long, value_name = "KEY_PEM", requires = "cert")]
     key: Option<PathBuf>,
 }
 

@@ -61,8 +61,8 @@ kinds! {
     OutOfMemory: Down, "NAMES ran out of memory", "NAMES ran out of memory";
     TooManyFiles: Down, "NAMES ran out of file descriptors", "NAMES ran out of file descriptors";
     PortInUse: Down, "another process has a port of NAMES", "other processes have ports of NAMES";
-    AddressChanged: Down, "NAMES listens on an address that its host does not have",
-        "NAMES listen on addresses that their hosts do not have";
+    AddressChanged: Down, "NAMES is configured for an address that its host does not have",
+        "NAMES are configured for addresses that their hosts do not have";
     PermissionDenied: Down, "NAMES is denied access to a file or port", "NAMES are denied access to files or ports";
     CertificateUnusable: Down, "NAMES cannot load a certificate", "NAMES cannot load their certificates";
     OptionsRejected: Down, "etcd rejects the options of NAMES", "etcd rejects the options of NAMES";

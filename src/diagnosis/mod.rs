@@ -3,6 +3,7 @@
 //! `status`, `drift`, `import`, `doctor`, refused plans and failed runs all take their advice from here. The checks of
 //! `plan` and `drift` report symptoms, and [`cause_of`] finds the cause of each.
 
+mod addresses;
 mod ailment;
 mod cause;
 pub(crate) mod crash_loop;
@@ -57,11 +58,16 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
         return vec![cause];
     }
     let mut causes = Vec::from_iter(network::expired_certificates(input, &survey));
-    if causes.is_empty() {
+    let moved = addresses::moved(input, &survey);
+    if causes.is_empty() && moved.is_none() {
         causes.extend(network::broken_links(&survey));
     }
-    let is_cut_off = !causes.is_empty();
-    causes.extend(outage::causes(input, &survey, is_cut_off));
+    let mut outages =
+        outage::causes(input, &survey, !causes.is_empty() || moved.as_ref().is_some_and(|it| it.affects_others));
+    let is_moved = |name: &MemberName| moved.as_ref().is_some_and(|it| it.members.contains(name));
+    let follows = |kind| matches!(kind, CauseKind::AddressChanged | CauseKind::Stopped | CauseKind::Unresponsive);
+    outages.retain(|cause| !(follows(cause.kind) && cause.members.iter().all(is_moved)));
+    causes.extend(moved.into_iter().chain(outages));
     causes.extend(data::inconsistency(&survey));
     causes.extend(data::quota(input, &survey));
     // Any of the causes above brings elections with it.

@@ -135,10 +135,14 @@ impl<'a> Outage<'a> {
             (CauseKind::Crashed | CauseKind::DiskFailing, Quorum::Revivable) => {
                 cures.push(self.recovery().when("if too few members can be started"));
             }
-            (CauseKind::AddressChanged, Quorum::Held) => {
-                let text = format!("put the new address in the spec and in the configuration of {them}");
-                let edit = Step::on_hosts(HostAction::FixOptions, members, text);
-                cures.push(Cure::of([edit, replace()]).when("to keep the new address"));
+            (CauseKind::AddressChanged, _) => {
+                let edit = |name| {
+                    let text = format!("set the new `address` and `peer_url` of {name}");
+                    Step::edit(SpecEdit::SetAddress, Some(name), &[], text)
+                };
+                let then =
+                    if self.quorum == Quorum::Held || members.len() == 1 { Step::apply([]) } else { Step::recover([]) };
+                cures.push(Cure::of(members.iter().map(edit).chain([then])).when("to keep the new address"));
             }
             _ => {}
         }

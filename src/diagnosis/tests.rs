@@ -109,7 +109,7 @@ fn one_member_that_is_down() {
         (Crash::DiskFull, Kind::Stopped, "apply"),
         (Crash::DiskFailing, Kind::DiskFailing, "RepairDisk, apply | apply -replace=m1"),
         (Crash::PortInUse, Kind::PortInUse, "FreePort, apply"),
-        (Crash::AddressMissing, Kind::AddressChanged, "RestoreAddress, apply | FixOptions, apply -replace=m1"),
+        (Crash::AddressMissing, Kind::AddressChanged, "RestoreAddress, apply | SetAddress, apply"),
         (Crash::PermissionDenied, Kind::PermissionDenied, "FixPermissions, apply"),
         (Crash::CertificateUnusable, Kind::CertificateUnusable, "FixCertificates, apply"),
         (Crash::OptionsRejected, Kind::OptionsRejected, "FixOptions, apply"),

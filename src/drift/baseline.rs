@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::drift::prelude::*;
-use crate::facts::inventory::{BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
+use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
+use crate::plan::urls::list;
+use crate::spec::model::Cluster;
 use crate::units::Sha256;
 use crate::units::whole_second;
 
@@ -18,6 +20,9 @@ pub struct Baseline {
     /// The latest run at the time the baseline was accepted. The baseline includes that run's changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     after_run: Option<String>,
+    /// Each declared address that a member's peer URL has had. None is dropped, because a rollback may bring one back.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    addresses: BTreeMap<MemberName, BTreeSet<String>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,6 +91,28 @@ impl Baseline {
         self.members.iter().filter_map(|(name, it)| Some((name.clone(), it.peer_urls.first()?.clone()))).collect()
     }
 
+    pub(crate) fn addresses(&self) -> BTreeMap<MemberName, Addresses> {
+        self.addresses
+            .iter()
+            .map(|(name, own)| (name.clone(), Addresses { own: own.clone(), has_host_moved: false }))
+            .collect()
+    }
+
+    /// Records the declared addresses that are in the members' peer URLs.
+    pub(crate) fn with_addresses(mut self, cluster: &Cluster, inventory: &Inventory) -> Self {
+        for member in &cluster.members {
+            let facts = inventory.member(&member.name).and_then(|view| view.host.known()?.member.as_ref());
+            let accepted = || self.members.get(&member.name).map(|it| it.peer_urls.clone()).unwrap_or_default();
+            if list::has_host(
+                &facts.map_or_else(accepted, |facts| list::urls(facts, list::ADVERTISE_PEER)),
+                &member.address,
+            ) {
+                self.addresses.entry(member.name.clone()).or_default().insert(member.address.clone());
+            }
+        }
+        self
+    }
+
     /// Returns a baseline of the current observation. Members that cannot be observed keep their old entries.
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let survey = Survey::from_inventory(inventory);
@@ -97,7 +124,7 @@ impl Baseline {
         });
         let mut members = self.members.clone();
         members.extend(observed);
-        Self { members, after_run: self.after_run.clone() }
+        Self { members, ..self.clone() }
     }
 
     /// Records that the baseline was accepted after `run`.
@@ -115,8 +142,7 @@ impl Baseline {
     pub fn with_new_members(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let mut next = Self::default().renewed(inventory, knowledge);
         next.members.extend(self.members.clone());
-        next.after_run.clone_from(&self.after_run);
-        next
+        Self { members: next.members, ..self.clone() }
     }
 
     /// Returns the members whose entries differ in `next`.

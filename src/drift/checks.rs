@@ -47,6 +47,8 @@ checks! {
     RunFinished: "run-finished", Warning, Undeclared;
     BackupRecent: "backup-recent", Warning, Undeclared;
     LogCurrent: "log-current", Warning, Undeclared;
+    AuthAsDeclared: "auth-as-declared", Warning, Undeclared;
+    AuthUndeclared: "auth-undeclared", Warning, Undeclared;
     // Checks of each member.
     HostReachable: "host-reachable", Critical, Unwell;
     MemberFound: "member-found", Critical, Unwell;
@@ -59,6 +61,8 @@ checks! {
     MemberNamed: "member-named", Warning, Undeclared;
     MemberListed: "member-listed", Critical, Unwell;
     PeerUrlsUnchanged: "peer-urls-unchanged", Warning, Undeclared;
+    PeerUrlListed: "peer-url-listed", Warning, Undeclared;
+    UrlsAsDeclared: "urls-as-declared", Warning, Undeclared;
     QuotaRoom: "quota-room", Critical, Unwell;
     Fragmentation: "fragmentation", Warning, Undeclared;
     DiskData: "disk-data", Critical, Unwell;
@@ -203,6 +207,10 @@ macro_rules! described {
 
 /// The rules of the drift-only checks, sorted by name. The other checks use the planner's rules.
 pub const RULES: &[Rule] = described! {
+    "auth-undeclared",
+        "Every user and role is in the `auth` block.",
+        "An undeclared one keeps its access, because quorate leaves it alone.",
+        "Declare it. To delete it, declare it with state = \"absent\".";
     "backup-recent",
         "The latest backup is no older than `backup` in the `drift` block allows.",
         "If the cluster is lost, so is everything written since that backup.",
@@ -263,8 +271,7 @@ pub const RULES: &[Rule] = described! {
         "Each member has the same peer URLs in the member list as at the end of the last `apply`, or at the first \
          check.",
         "At another URL, its peers may reach nothing or the wrong server. That only shows when they next connect.",
-        "Revert the change with `etcdctl member update ID --peer-urls=…`, or run `quorate apply` to accept it if it \
-         is intended.";
+        "Run `quorate apply`. It accepts a URL that is also in the member's options, and otherwise reverts the change.";
     "run-finished",
         "The last run that set out to change the cluster succeeded, or the cluster matches the spec anyway.",
         "A paused, interrupted or failed run leaves the cluster in an intermediate state.",

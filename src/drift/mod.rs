@@ -6,6 +6,7 @@
 //! and no clock. Decisions about changing a cluster belong to [`crate::plan`]. A check that exists in both modules uses
 //! the planner's rule name.
 
+mod auth;
 mod baseline;
 pub mod change;
 mod checks;
@@ -23,6 +24,7 @@ pub(crate) mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod trouble;
+mod urls;
 
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -228,8 +230,10 @@ pub fn find(input: &Input<'_>) -> Drift {
     let mut judge = Judge::new(&input.policy.ignore);
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
+    auth::check(input, &mut judge);
     for member in &survey.members {
         host::check(input, &survey, member, &mut judge);
+        urls::check(input, member, &mut judge);
         blockers.report(&survey, member, &mut judge);
     }
     let (checks, mut findings) = judge.finish();

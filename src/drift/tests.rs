@@ -219,7 +219,8 @@ fn a_changed_peer_url_is_reported() {
         etcd.members.iter_mut().find(|one| one.name == "m2").unwrap().peer_urls =
             vec!["http://10.0.0.99:2380".to_owned()];
     });
-    let found = DriftScenario { situation: now, ..before }.assert_findings(&[Check::PeerUrlsUnchanged]);
+    let found =
+        DriftScenario { situation: now, ..before }.assert_findings(&[Check::PeerUrlsUnchanged, Check::PeerUrlListed]);
     assert_eq!((found[0].member.clone(), found[0].found.as_str()), (Some(name("m2")), "http://10.0.0.99:2380"));
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt as _};
 
 use super::{
-    Alarm, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest, StatusAnswer, V2Content,
-    V2Tree, VersionAnswer,
+    Accounts, Alarm, AuthRequest, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,
+    StatusAnswer, V2Content, V2Tree, VersionAnswer,
 };
 use crate::units::{MemberId, Minor, Revision, interface};
 
@@ -40,7 +40,7 @@ interface! {
             match request {
                 MemberRequest::Add { peer_urls, as_learner: false } => self.v2_add_member(peer_urls).await,
                 MemberRequest::Remove(id) => self.v2_remove_member(id).await,
-                MemberRequest::Add { .. } | MemberRequest::Promote(_) => self.change_members(request).await,
+                MemberRequest::Add { .. } | MemberRequest::Promote(_) | MemberRequest::Update { .. } => self.change_members(request).await,
             }
         };
         async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> => Client::move_leader(self, to).await;
@@ -78,6 +78,11 @@ interface! {
         async fn v2_delete_hidden(&self, paths: &[String]) -> Result<u64, EtcdError>
             => Client::v2_delete_hidden(self, paths).await;
         async fn v2_delete_accounts(&self) -> Result<(), EtcdError> => Client::v2_delete_accounts(self).await;
+        async fn accounts(&self) -> Result<Accounts, EtcdError> => Client::accounts(self).await;
+        async fn change_accounts(&self, request: AuthRequest<'_>) -> Result<(), EtcdError>
+            => Client::change_accounts(self, request).await;
+        async fn accepts_password(&self, user: &str, password: &str) -> Result<bool, EtcdError>
+            => Client::accepts_password(self, user, password).await;
         async fn change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError>
             => Client::change_members(self, request).await;
     }

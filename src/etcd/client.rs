@@ -83,6 +83,18 @@ impl Client {
         Self::build(self.inner.endpoint.clone().with_tls(change), self.inner.is_grpc_only)
     }
 
+    /// Returns a client for the same member with changed dialers. `change` gets the index of an HTTP port, or `None` for the gRPC port.
+    pub(crate) fn with_dialers(&self, change: impl Fn(Option<usize>, super::Dialer) -> super::Dialer) -> Self {
+        let mut endpoint = self.inner.endpoint.clone();
+        endpoint.dial = change(None, endpoint.dial);
+        endpoint
+            .http
+            .iter_mut()
+            .enumerate()
+            .for_each(|(index, port)| port.dial = change(Some(index), port.dial.clone()));
+        Self::build(endpoint, self.inner.is_grpc_only)
+    }
+
     /// Returns the timeout for a response, or for the next part of one.
     pub fn deadline(&self) -> std::time::Duration {
         self.inner.endpoint.deadline

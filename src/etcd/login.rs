@@ -29,6 +29,7 @@ use super::{AuthState, Endpoint};
 
 /// etcd's response to a login while authentication is disabled.
 const NOT_ENABLED: &str = "authentication is not enabled";
+const HAS_NO_PASSWORD: &str = "no password user";
 const AUTHENTICATE: &str = "Authenticate";
 
 /// The credentials of an etcd user.
@@ -219,6 +220,22 @@ impl Client {
     pub async fn authenticates_without_password(&self, user: &str) -> bool {
         let login = Login { user: user.to_owned(), password: String::new() };
         matches!(self.authenticate(&login, self.inner.endpoint.deadline).await, Ok(LoginResult::Token { .. }))
+    }
+
+    /// Whether the user can log in with the password. Authentication must be enabled.
+    pub(crate) async fn accepts_password(&self, user: &str, password: &str) -> Result<bool, EtcdError> {
+        let login = Login { user: user.to_owned(), password: password.to_owned() };
+        match self.authenticate(&login, self.inner.endpoint.deadline).await {
+            Ok(_) => Ok(true),
+            Err(EtcdError::Denied { denial: Denial::WrongLogin, .. }) => Ok(false),
+            Err(EtcdError::Refused { said, .. }) if said.contains(HAS_NO_PASSWORD) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The user that etcd takes this client for without a login.
+    pub(crate) fn certificate_user(&self) -> Option<String> {
+        super::tls::common_name(self.tls()?.cert_pem.as_deref()?)
     }
 
     /// Checks that the client may take a snapshot, which needs the root role, the highest privilege that quorate uses.

@@ -17,6 +17,10 @@ pub(crate) enum MemberRequest<'a> {
     /// etcd refuses this until the learner has nearly all of the leader's log.
     Promote(MemberId),
     Remove(MemberId),
+    Update {
+        id: MemberId,
+        peer_urls: &'a [String],
+    },
 }
 
 impl Client {
@@ -35,6 +39,13 @@ impl Client {
                     api(channel).member_promote(request).await
                 };
                 self.call("MemberPromote", pb::MemberPromoteRequest { id: id.0 }, call).await.map(drop)
+            }
+            MemberRequest::Update { id, peer_urls } => {
+                let request = pb::MemberUpdateRequest { id: id.0, peer_ur_ls: peer_urls.to_vec() };
+                let call = |channel, request: pb::MemberUpdateRequest| async move {
+                    api(channel).member_update(request).await
+                };
+                self.call("MemberUpdate", request, call).await.map(drop)
             }
             MemberRequest::Remove(id) => {
                 let call = |channel, request: pb::MemberRemoveRequest| async move {

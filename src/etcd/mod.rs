@@ -6,6 +6,7 @@
 //! never retries (except once, if a member requires a login), never contacts another endpoint, and knows nothing about
 //! hosts or plans.
 
+mod accounts;
 mod admin;
 mod bolt;
 mod bolt_writer;
@@ -51,6 +52,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use accounts::{Accounts, AuthRequest};
 pub(crate) use admin::EtcdAdmin;
 pub(crate) use bolt::BoltError;
 pub use client::Client;

@@ -545,6 +545,7 @@ pub fn effects(step: &Step) -> Vec<Effect> {
         Action::RepairBinary(_) => vec![Effect::RepairBinary],
         Action::FirstWrite(_) => vec![Effect::FirstWrite],
         Action::DeleteV2Keys { .. } => vec![Effect::DeleteV2Keys],
+        Action::Auth(_) => vec![Effect::Auth],
         Action::RestoreKeys(_) => vec![Effect::RestoreKeys],
         Action::TakeRaftSnapshots(_) => vec![Effect::TakeRaftSnapshots],
         Action::EnableDowngrade(_) => vec![Effect::EnableDowngrade],

@@ -17,7 +17,7 @@ use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
 use crate::journal::{Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
-use crate::plan::model::{BackupAction, CertificateAction, CreateAction, ReleasePin, RestoreAction};
+use crate::plan::model::{BackupAction, CertificateAction, Certification, CreateAction, ReleasePin, RestoreAction};
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
@@ -92,6 +92,8 @@ pub(crate) trait Observer: Send + Sync {
         reference: &MemberName,
         others: &[&MemberName],
     ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError>;
+    /// Requests a peer URL from the host of `from`, with that member's peer certificate. Fails with the reason.
+    async fn connect_as_peer(&self, from: &MemberName, url: &str) -> Result<(), String>;
     /// Fails with the reason if the run has lost a host lock.
     async fn check_locks(&self) -> Result<(), String>;
 }
@@ -100,6 +102,7 @@ pub(crate) trait Observer: Send + Sync {
 #[async_trait]
 pub(crate) trait Certificates: Send + Sync {
     async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError>;
+    async fn certify(&self, run: &str, member: &MemberName, wanted: &Certification) -> Result<(), ExecuteError>;
     /// Installs the CAs, keys and certificates that a new member's options name.
     async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError>;
 }

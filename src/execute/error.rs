@@ -52,6 +52,13 @@ pub enum ExecuteError {
     CaChanged,
     #[error("{member}: {path}: {problem}")]
     Certificate { member: MemberName, path: String, problem: String },
+    #[error(
+        "user {user:?} was created without a password, and cannot be created again while quorate or etcd depends on it; \
+         remove its password from the spec"
+    )]
+    NoPassword { user: String },
+    #[error("the host of {from} cannot connect to {member} at {url} as a peer: {problem}")]
+    PeerUnreachable { member: MemberName, from: MemberName, url: String, problem: String },
     #[error("this kind of plan is not allowed to stop all members at once")]
     MayNotStopAll,
     #[error("cannot write the marker file next to the data directories: {reason}")]

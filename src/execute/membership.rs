@@ -2,6 +2,7 @@
 //! and its result is read from the member list, because etcd may apply a request that it reports as failed.
 
 mod join;
+pub(super) mod peer_urls;
 pub(super) mod readd;
 mod recover;
 
@@ -39,7 +40,7 @@ pub(super) async fn perform(
     use MembershipOperation as Op;
     let Action::Membership(action) = &step.action else { return Err(step.mismatch()) };
     let voters = step.before.iter().find_map(|gate| match gate {
-        Gate::Voters { members, .. } => Some(members.clone()),
+        Gate::Voters { members, .. } | Gate::Serving { members, .. } => Some(members.clone()),
         _ => None,
     });
     let task = Task { performer, step, name: &action.member, peers: voters.unwrap_or_default(), uses_v2_api: false };
@@ -68,9 +69,17 @@ pub(super) async fn perform(
             let result = task.promote(joining, observer).await;
             Ok(task.undo_if_failed(result, joining, observer).await)
         }
-        (Op::SetInitialCluster, MembershipChange::SetInitialCluster(change)) => {
+        (Op::SetInitialCluster, MembershipChange::SetInitialCluster(change))
+        | (Op::SetUrls, MembershipChange::SetUrls(change)) => {
             let version = &performer.plan.summary.to;
             super::settings::install(performer, task.name, (version, version), change).await
+        }
+        (Op::Certify, MembershipChange::Certify(files)) => {
+            let certificates = performer.world.certificates.ok_or(ExecuteError::CaChanged)?;
+            certificates.certify(performer.run, task.name, files).await.map(|()| done(Detail::Nothing))
+        }
+        (Op::UpdatePeerUrls, MembershipChange::UpdatePeerUrls { change, is_listening }) => {
+            task.correct_urls(change, *is_listening, observer).await
         }
         (Op::DisarmCorrupt, MembershipChange::DisarmCorrupt { members }) => task.disarm_corrupt(members).await,
         (Op::Trial, MembershipChange::Trial(trial)) => task.trial(trial, observer).await,

@@ -5,6 +5,7 @@
 //! Journal entries are its only input, so starting and resuming are the same. A thin driver performs each directive: it
 //! journals the intent, acts, evaluates gates on fresh observations, journals the outcome, and reports to the view.
 
+mod auth;
 pub mod availability;
 pub(crate) mod clock;
 mod compare;

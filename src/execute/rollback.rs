@@ -112,7 +112,9 @@ async fn restart_with_old_settings(
     stop_for_rollback(performer, &action.member).await?;
     settings::roll_back(performer, action).await?;
     let ready = performer.world.cluster.rollout.ready_timeout;
-    start_member(performer, action, ready, observer).await
+    let started = start_member(performer, action, ready, observer).await;
+    super::membership::peer_urls::revert(performer, action, observer).await?;
+    started
 }
 
 /// An argument in the member's previous settings that its binary rejects. An interrupted run can leave a stopped member with its new

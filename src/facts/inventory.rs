@@ -83,6 +83,21 @@ pub struct Inventory {
     /// Directories on the controller. Empty if they were not checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places_here: Vec<PlaceHere>,
+    /// What is known of the members' addresses from earlier observations.
+    #[serde(skip)]
+    pub(crate) addresses: std::collections::BTreeMap<MemberName, Addresses>,
+    /// `None` unless the users and roles were looked up.
+    #[serde(skip)]
+    pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
+}
+
+/// An `address` may only be the way to a host. It is the member's own if its peer URL has ever had it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Addresses {
+    /// Each declared address that the member's peer URL has had.
+    pub own: std::collections::BTreeSet<String>,
+    /// The host has the declared address, and no longer the one in the member's options.
+    pub has_host_moved: bool,
 }
 
 /// A directory on the controller, and its free space.

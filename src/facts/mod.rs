@@ -1,5 +1,6 @@
 //! What an observation found, as plain data. `observe` produces it, and the pure decisions consume it.
 
+pub(crate) mod auth;
 mod compat;
 pub mod inventory;
 pub(crate) mod kubeadm;

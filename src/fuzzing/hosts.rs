@@ -89,6 +89,8 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     let hosts = std::iter::once(facts).chain(others).enumerate();
     let inventory = Inventory {
         places_here: Vec::new(),
+        addresses: Default::default(),
+        auth: None,
         cluster: declared.name.clone(),
         taken_at: "2026-11-21T12:00:00Z".to_owned(),
         members: hosts

@@ -8,6 +8,7 @@
 
 mod access;
 pub(crate) mod ansible;
+mod auth;
 mod compat;
 mod container;
 mod draft;
@@ -26,6 +27,7 @@ use crate::facts::inventory::{CertificateFacts, Inventory, MemberView};
 use crate::units::{Advised, ClusterName, Version};
 
 pub(crate) use access::missing_permissions;
+pub(crate) use auth::with_auth;
 pub use compat::*;
 pub(crate) use draft::next_request;
 pub use draft::{Target, TargetError, draft};

@@ -177,6 +177,7 @@ pub enum Effect {
     FirstWrite,
     DeleteV2Keys,
     RestoreKeys,
+    Auth,
     TakeRaftSnapshots,
     /// Runs `downgrade validate` and `downgrade enable`.
     EnableDowngrade,

@@ -1,12 +1,13 @@
 //! Decides how to reach a member's etcd and with which certificates, from the member's options and the spec. No I/O.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::etcd::Login;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
 use crate::knowledge::{Knowledge, Replacement};
-use crate::spec::model::{ClientAccess, Member, Password, Pem};
+use crate::spec::model::{ClientAccess, Cluster, Member, Password, Pem};
 use crate::units::absolute;
 
 /// The member's client endpoint, as seen from its host.
@@ -99,6 +100,20 @@ pub fn target(
     }
 }
 
+/// Puts the HTTPS listeners first if the spec has `tls`, because a run may add or drop the others.
+pub fn as_dialed<'f>(cluster: &Cluster, facts: &'f MemberFacts) -> Cow<'f, MemberFacts> {
+    if cluster.tls().is_none() {
+        return Cow::Borrowed(facts);
+    }
+    let mut facts = facts.clone();
+    for option in facts.options.iter_mut().filter(|option| option.name.starts_with("listen-client-")) {
+        let mut urls: Vec<&str> = option.value.split(',').collect();
+        urls.sort_by_key(|url| !url.trim().starts_with("https:"));
+        option.value = urls.join(",");
+    }
+    Cow::Owned(facts)
+}
+
 pub fn declared_target(declared: &str) -> Result<Target, String> {
     let url = parse(declared).ok_or_else(|| format!("{declared:?} is not a client URL"))?;
     Ok(dial_target(&url, url.host.clone()))
@@ -153,7 +168,13 @@ fn server_name(facts: Option<&MemberFacts>, member: &Member) -> String {
         let urls = &facts?.option("advertise-client-urls")?.value;
         urls.split(',').find_map(|url| parse(url.trim()))
     };
+    let certificate = facts.and_then(|facts| facts.certificates.iter().find(|it| it.option == "cert-file"));
+    let is_certified = |url: &Url| {
+        certificate.is_some_and(|it| it.dns_names.contains(&url.host) || it.ip_addresses.contains(&url.host))
+    };
+    // The spec may have an address to which the member has yet to move.
     let declared = member.client_url.as_deref().and_then(parse);
+    let declared = declared.filter(|url| is_certified(url) || !advertised().is_some_and(|own| is_certified(&own)));
     declared.or_else(advertised).map_or_else(|| member.address.clone(), |url| url.host)
 }
 

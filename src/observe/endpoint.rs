@@ -75,7 +75,7 @@ pub(super) fn not_asked(why: String) -> Unobserved {
 }
 
 /// Drops the dialed address from the error, because the endpoint's label already shows it.
-fn dial_error(error: HostError) -> std::io::Error {
+pub(super) fn dial_error(error: HostError) -> std::io::Error {
     match error {
         HostError::Dial { reason, .. } => std::io::Error::other(reason),
         other => std::io::Error::other(other.advised()),

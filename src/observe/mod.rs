@@ -10,6 +10,8 @@
 //! hidden. etcd itself is queried concurrently over forwarded connections.
 
 mod access;
+pub(crate) mod addresses;
+pub(crate) mod auth;
 mod certificates;
 mod compat;
 mod container;

@@ -97,6 +97,8 @@ pub async fn combine_observations(
     let mut observation = Observation {
         inventory: Inventory {
             places_here: Vec::new(),
+            addresses: Default::default(),
+            auth: None,
             cluster: cluster.name.clone(),
             taken_at: options.now.format(&Rfc3339).unwrap_or_default(),
             members: Vec::with_capacity(observations.len()),
@@ -316,7 +318,8 @@ fn wanted_materials(
     // A managed member without data is created from scratch, so leftovers of an earlier attempt are ignored.
     let is_new =
         |existing: &&MemberFacts| cluster.runtime.is_managed() && setup.pid.is_none() && !existing.data_dir.has_member;
-    let known = facts.member.as_ref().filter(|member| !is_new(member));
+    let known = facts.member.as_ref().filter(|member| !is_new(member)).map(|it| access::as_dialed(cluster, it));
+    let known = known.as_deref();
     let target = access::target(known, &cluster.client_url(member), member, knowledge)?;
     let http = access::http_targets(known, &cluster.settings, &target, member);
     let materials = if http.iter().chain([&target]).any(|endpoint| endpoint.tls_server_name.is_some()) {

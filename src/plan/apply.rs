@@ -6,10 +6,12 @@ use crate::plan::model::Note;
 use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, NoPlan, Outcome};
 use crate::plan::prelude::*;
 use crate::plan::rollback::{self, RollbackMethod, RollbackRequest};
-use crate::plan::{maintenance, wanted_releases};
+use crate::plan::urls::{self, Locator, Stage};
+use crate::plan::{auth, maintenance, wanted_releases};
 
 /// The order of changes.
-const PHASES: &[Phase] = &[Phase::Repair, Phase::Membership, Phase::Certificates, Phase::SettingsAndVersions];
+const PHASES: &[Phase] =
+    &[Phase::Repair, Phase::Membership, Phase::Certificates, Phase::Urls, Phase::SettingsAndVersions];
 
 #[derive(Clone, Copy)]
 enum Phase {
@@ -18,12 +20,15 @@ enum Phase {
     /// Comes before the other certificate changes, which need all members healthy.
     Membership,
     Certificates,
+    /// Addresses and the move to TLS, a stage at a time.
+    Urls,
     /// One rolling pass makes both changes. It first repairs binaries and starts stopped members, and on empty hosts it
-    /// creates the cluster instead.
+    /// creates the cluster instead. Users and roles follow it.
     SettingsAndVersions,
 }
 
 /// What the user asks for, and what is known besides the inventory.
+#[derive(Clone, Copy)]
 pub(crate) struct Request<'a> {
     pub replace: &'a [MemberName],
     pub history: &'a History,
@@ -37,7 +42,8 @@ pub(crate) struct Request<'a> {
 pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered) -> Outcome {
     if input.cluster.runtime.is_external() {
         let present = input.inventory.only(|name| input.cluster.members.iter().any(|member| member.name == *name));
-        return Ok(super::external::plan(&Input { inventory: &present, ..*input }, request.replace)?);
+        let input = &Input { inventory: &present, ..*input };
+        return auth::after(super::external::plan(input, request.replace)?, input, gathered);
     }
     let (replaced, replace) = request.history.split_done(request.replace, input.inventory);
     let present = input.inventory.only(|name| input.cluster.absent.iter().all(|absent| absent.name != *name));
@@ -54,6 +60,7 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered
         pending,
     };
     let mut plan = planner.first_due(PHASES)?;
+    plan.warnings.extend(urls::notes(&planner.input));
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
     for name in replaced {
         let text = format!("{name} is not replaced again, because the apply that this plan finishes has replaced it");
@@ -62,6 +69,7 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered
     Ok(plan)
 }
 
+#[derive(Clone, Copy)]
 struct Planner<'a> {
     /// Only a membership change involves the absent members.
     with_absent: Input<'a>,
@@ -79,7 +87,8 @@ impl Planner<'_> {
             Some(Phase::Repair) => self.repair()?,
             Some(Phase::Membership) => self.membership()?,
             Some(Phase::Certificates) => self.certificates(later)?,
-            Some(Phase::SettingsAndVersions) | None => Some(self.settings_and_versions()?),
+            Some(Phase::Urls) => self.urls(phases)?,
+            Some(Phase::SettingsAndVersions) | None => Some(self.with_auth(self.settings_and_versions()?)?),
         };
         plan.map_or_else(|| self.first_due(later), Ok)
     }
@@ -90,10 +99,20 @@ impl Planner<'_> {
     }
 
     fn membership(&self) -> Outcome<Option<Plan>> {
-        let Some(plan) = membership::decide(&self.with_absent, self.request.replace, self.gathered)? else {
+        let decide = |input: &Input<'_>| membership::decide(input, self.request.replace, self.gathered);
+        let Some(mut plan) = urls::repair::for_membership(&self.with_absent, self.request.replace, decide)? else {
             return Ok(None);
         };
         let mut findings = Findings::default();
+        let kept = self.input.inventory.only(|name| !plan.removes(name));
+        let stage = Stage::first_due(Locator::of(&self.input), &Survey::from_inventory(&kept));
+        if stage == Some(Stage::ServeTls) && plan.creates_members() {
+            findings.rule(PlanRule::UrlsAsDeclared).refuse(Finding {
+                observed: "a member is to be added, but the others have no certificates yet",
+                expected: "the members must be able to connect to the new one",
+                hint: "change the members without the `certificates` block, and add that in the next apply",
+            });
+        }
         if self.pending.distrusts_ca && plan.creates_members() {
             findings.rule(PlanRule::CaRotation).refuse(Finding {
                 observed: "a member is to be added, but the others do not trust ca_cert yet",
@@ -102,7 +121,60 @@ impl Planner<'_> {
             });
         }
         findings.stop_if_refused()?;
-        Ok(Some(if self.pending.any { postpone_certificates(plan) } else { plan }))
+        if self.pending.any {
+            return Ok(Some(postpone_certificates(plan)));
+        }
+        if stage.is_some() {
+            plan.later.clear();
+            plan.warnings.push(Note::new(
+                PlanRule::UrlsAsDeclared,
+                "the other members' URLs also need changes; apply again after this run",
+            ));
+            return Ok(Some(plan));
+        }
+        self.with_auth(plan).map(Some)
+    }
+
+    /// `phases` begin with this one, which is due again if it has another stage.
+    fn urls(&self, phases: &[Phase]) -> Outcome<Option<Plan>> {
+        let urls::Planned { mut plan, after, is_repair } = match urls::decide(&self.input, self.gathered) {
+            Ok(Some(planned)) => planned,
+            Ok(None) => return Ok(None),
+            // Members are not restarted in the middle of a version change.
+            Err(NoPlan::Refused(refusals)) if refusals.iter().any(|refusal| refusal.is(PlanRule::OneRelease)) => {
+                let mut rest = self.settings_and_versions()?;
+                rest.warnings.push(Note::new(
+                    PlanRule::UrlsAsDeclared,
+                    "the members' URLs also need changes; apply again after this run",
+                ));
+                return if rest.is_empty() { Err(refusals.into()) } else { Ok(Some(rest)) };
+            }
+            Err(no_plan) => return Err(no_plan),
+        };
+        match (Planner { input: Input { inventory: &after, ..self.input }, ..*self }).first_due(phases) {
+            Ok(mut rest) => {
+                // Stopped members are started by this plan, if it has more to do than correct the list.
+                if rest.kind.upgrades()
+                    && rest.releases.is_empty()
+                    && plan.steps().any(|step| matches!(step.action, Action::Finish { .. }))
+                {
+                    rest.rungs.clear();
+                }
+                plan.later = rest.into_forecast(&mut plan.warnings);
+            }
+            Err(NoPlan::Refused(refusals)) if is_repair => plan.warnings.extend(refusals.iter().map(|refusal| {
+                Note::new(
+                    PlanRule::UrlsAsDeclared,
+                    format!("only URLs change, because the rest would be refused: {}", refusal.seen),
+                )
+            })),
+            Err(no_plan) => return Err(no_plan),
+        }
+        Ok(Some(plan))
+    }
+
+    fn with_auth(&self, plan: Plan) -> Outcome {
+        if plan.kind.rolls_back() { Ok(plan) } else { auth::after(plan, &self.input, self.gathered) }
     }
 
     fn certificates(&self, later: &[Phase]) -> Outcome<Option<Plan>> {
@@ -193,7 +265,7 @@ fn with_forecast(mut plan: Plan, rest: Result<Plan, Vec<Refusal>>) -> Plan {
         Ok(mut rest) => {
             // Stopped members are started by the certificate plan, if it restarts any.
             let keeps_version = rest.summary.from.as_ref().is_none_or(|from| *from == rest.summary.to);
-            if keeps_version && plan.releases_needed() && rest.releases.is_empty() {
+            if keeps_version && plan.releases_needed() && rest.releases.is_empty() && rest.kind.upgrades() {
                 rest.rungs.clear();
             }
             plan.later = rest.into_forecast(&mut plan.warnings);

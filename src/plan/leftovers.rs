@@ -50,8 +50,8 @@ impl RunEffect {
             _ => false,
         };
         match plan.kind {
-            Kind::Restart | Kind::Defrag | Kind::Certificates => Self::Start,
-            Kind::Backup | Kind::NothingToDo | Kind::RestoreKeys => Self::Nothing,
+            Kind::Restart | Kind::Defrag | Kind::Certificates | Kind::Urls => Self::Start,
+            Kind::Backup | Kind::NothingToDo | Kind::RestoreKeys | Kind::Auth => Self::Nothing,
             // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {
                 Self::Nothing

@@ -6,6 +6,7 @@
 //! refusal gives the observation, the rule and the fix.
 
 pub(crate) mod apply;
+pub(crate) mod auth;
 pub mod basis;
 pub(crate) mod certificates;
 pub(crate) mod checks;
@@ -33,6 +34,7 @@ mod runtimes;
 pub(crate) mod steps;
 pub(crate) mod summary;
 pub(crate) mod survey;
+pub(crate) mod urls;
 
 #[cfg(any(test, feature = "fuzz"))]
 #[cfg_attr(not(test), allow(dead_code))]

@@ -1,6 +1,7 @@
 //! The plan's data model: each step's action, member and reason, its gates, and how to roll it back.
 
 mod action;
+mod auth;
 mod certificates;
 mod data_swap;
 mod gate;
@@ -25,7 +26,8 @@ pub use action::{
     Action, BackupAction, BinaryRepair, CreateAction, DowngradeOrder, FIRST_KEY, FirstWrite, Moment, RaftSnapshots,
     V2Backup, V2KeysInSnapshot, V3Backup,
 };
-pub use certificates::{CertificateAction, CertificateChange, CertificateFile};
+pub use auth::{AuthAction, AuthChange};
+pub use certificates::{CertificateAction, CertificateChange, CertificateFile, Certification};
 pub use data_swap::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
 };
@@ -34,7 +36,9 @@ pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_n
 pub use kind::Kind;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
-pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
+pub use membership::{
+    Joining, MembershipAction, MembershipChange, MembershipOperation, PeerUrlChange, Retirement, Suspension,
+};
 
 pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 
@@ -104,7 +108,7 @@ impl Plan {
     /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
         let reached = self.summary.from.clone().filter(|from| {
-            from.minor() == minor && !self.kind.only_changes_members() && !self.kind.changes_certificates()
+            from.minor() == minor && (!self.kind.is_phase_of_apply() || self.kind.moves_to_declared_version())
         });
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
@@ -153,6 +157,11 @@ impl Plan {
 
     pub(crate) fn creates_members(&self) -> bool {
         self.steps().any(|step| matches!(step.action, Action::CreateMember(_)))
+    }
+
+    /// Whether a step issues or extends certificates for a change of URLs.
+    pub(crate) fn certifies(&self) -> bool {
+        self.steps().any(|step| matches!(step.membership_change(), Some((_, MembershipChange::Certify(_)))))
     }
 
     /// Returns whether the steps run even while a NOSPACE alarm is active.

@@ -50,6 +50,8 @@ pub(crate) enum Lookup {
     V2Entries,
     /// The v2 keys that the API does not list, which decide whether a backup includes the v2 store.
     HiddenV2Keys,
+    /// The users and roles.
+    Auth,
 }
 
 /// The lookups of a plan that takes a backup.

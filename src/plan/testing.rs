@@ -126,6 +126,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             verify: Verify::Restore,
         },
         certificates: None,
+        auth: None,
         rollback_points: RollbackPoints { enabled: Toggle::On, max_size: Bytes::mebi(20 * 1024) },
     }
 }

@@ -13,16 +13,21 @@ impl Session {
     pub(super) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {
         let before = self.baseline().unwrap_or_default();
         let newest = changing_runs(&self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
-        let next = before.renewed(inventory, &self.modules.knowledge).after(newest.map(|(id, _)| id));
+        let next = before
+            .renewed(inventory, &self.modules.knowledge)
+            .with_addresses(&self.cluster, inventory)
+            .after(newest.map(|(id, _)| id));
         let changed = before.changed(&next).cloned().collect();
         self.save_baseline(&before, &next);
         changed
     }
 
     /// A member that is observed for the first time has no baseline, so its current options become one.
-    pub(super) fn remember_new_members(&self, inventory: &Inventory) {
+    pub(super) fn remember_new_members(&self, inventory: &Inventory) -> Baseline {
         let before = self.baseline().unwrap_or_default();
-        self.save_baseline(&before, &before.with_new_members(inventory, &self.modules.knowledge));
+        let next = before.with_new_members(inventory, &self.modules.knowledge).with_addresses(&self.cluster, inventory);
+        self.save_baseline(&before, &next);
+        next
     }
 
     pub(super) fn baseline(&self) -> Option<Baseline> {

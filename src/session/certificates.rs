@@ -97,7 +97,7 @@ impl Session {
         let Some(policy) = &self.cluster.certificates else { return Ok(()) };
         let accesses = || world.members.values().filter_map(|member| member.client.tls());
         let lacks_identity = accesses().any(|access| access.cert_pem.is_none());
-        if !plan.kind.changes_certificates() && !plan.creates_members() && !lacks_identity {
+        if !plan.kind.changes_certificates() && !plan.creates_members() && !plan.certifies() && !lacks_identity {
             return Ok(());
         }
         let authorities = self.authorities(policy, &live.hosts).await?;

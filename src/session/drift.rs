@@ -11,7 +11,7 @@ use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
 use crate::facts::inventory::Inventory;
 use crate::journal::{Ending, Entry, stop_signal};
-use crate::observe::Purpose;
+use crate::observe::{Purpose, auth};
 use crate::plan::declared_releases;
 use crate::plan::model::ReleasePin;
 use crate::session::observe::Scope;
@@ -52,10 +52,10 @@ impl Session {
 
     /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
-        let mut inventory = self.observe_health().await?;
+        let mut inventory = self.observe_health(Toggle::Off).await?;
         let is_transient = self.diagnose(&inventory).iter().any(Cause::may_be_transient);
         if is_transient || !crash_loop::unsettled(&inventory).is_empty() {
-            inventory = self.observe_until_settled(inventory).await?;
+            inventory = self.observe_until_settled(inventory, Toggle::Off).await?;
         }
         let status = self.status_of(&inventory);
         if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
@@ -70,10 +70,10 @@ impl Session {
     }
 
     /// Observes again, and a few more times while a member may be between two crashes.
-    async fn observe_until_settled(&self, mut earlier: Inventory) -> Result<Inventory, SessionError> {
+    async fn observe_until_settled(&self, mut earlier: Inventory, users: Toggle) -> Result<Inventory, SessionError> {
         for delay in [RECHECK_DELAY, crash_loop::DELAY, crash_loop::DELAY] {
             tokio::time::sleep(delay).await;
-            let mut later = self.observe_health().await?;
+            let mut later = self.observe_health(users).await?;
             let is_settled = crash_loop::settle(&earlier, &mut later);
             earlier = later;
             if is_settled {
@@ -83,10 +83,13 @@ impl Session {
         Ok(earlier)
     }
 
-    async fn observe_health(&self) -> Result<Inventory, SessionError> {
+    async fn observe_health(&self, users: Toggle) -> Result<Inventory, SessionError> {
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
         if drift::compares_hashes(&self.drift, &live.observation.inventory) {
             live.observation.compare_hashes(&self.modules.knowledge).await;
+        }
+        if users == Toggle::On && self.cluster.auth.is_some() {
+            auth::look_up(&self.cluster, &mut live.observation).await;
         }
         let inventory = live.observation.inventory.clone();
         live.close().await;
@@ -96,12 +99,12 @@ impl Session {
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
     /// finding that may be transient is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
-        let inventory = self.observe_health().await?;
+        let inventory = self.observe_health(Toggle::On).await?;
         let drift = self.drift_of(&inventory).await?;
         if !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
             return Ok(drift);
         }
-        self.drift_of(&self.observe_until_settled(inventory).await?).await
+        self.drift_of(&self.observe_until_settled(inventory, Toggle::On).await?).await
     }
 
     async fn drift_of(&self, inventory: &Inventory) -> Result<Drift, SessionError> {
@@ -128,8 +131,18 @@ impl Session {
         }
     }
 
+    /// Observes for an import, with the users and roles if authentication is enabled.
     pub(super) async fn observe_once(&self, purpose: Purpose, hashes: Toggle) -> Result<Inventory, SessionError> {
-        let live = self.observe_in(purpose, Scope::Present, hashes).await?;
+        let mut live = self.observe_in(purpose, Scope::Present, hashes).await?;
+        if live
+            .observation
+            .inventory
+            .members
+            .iter()
+            .any(|view| view.etcd.known().is_some_and(|it| it.auth_enabled == Some(true)))
+        {
+            auth::look_up(&self.cluster, &mut live.observation).await;
+        }
         let inventory = live.observation.inventory.clone();
         live.close().await;
         Ok(inventory)

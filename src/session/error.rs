@@ -182,6 +182,10 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
         ExecuteError::Backup(error) => backup_hint(error),
         ExecuteError::CaChanged => "create a new plan",
         ExecuteError::Certificate { .. } => "check the file and the member's log, then run `quorate apply` again",
+        ExecuteError::NoPassword { .. } => "set the user's `password` in the spec, then run `quorate apply` again",
+        ExecuteError::PeerUnreachable { .. } => {
+            "check the address, the firewall and the peer certificates on both hosts, then run `quorate apply` again"
+        }
         ExecuteError::NoCluster => "plan again when a member responds",
         ExecuteError::UnknownMember { .. } | ExecuteError::WrongStep { .. } => {
             "create a new plan; this one does not match the spec"

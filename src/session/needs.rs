@@ -75,6 +75,7 @@ impl Session {
             Lookup::PeerNames => peer_names::look_up(&self.cluster, members, &plain, (&nonce, timeout)).await,
             Lookup::Packages => packages::look_up(&self.cluster, members, &hosts, timeout).await,
             Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
+            Lookup::Auth => crate::observe::auth::look_up(&self.cluster, observation).await,
             Lookup::V2Entries => wal::look_up(observation, &hosts).await,
             Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
         }

@@ -9,9 +9,12 @@ use time::OffsetDateTime;
 use crate::artifact::{Platform, Release};
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, PlaceHere};
+use crate::observe::addresses;
 use crate::observe::{FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for};
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
+use crate::plan::survey::Survey;
+use crate::plan::urls::Locator;
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
 use crate::session::prelude::*;
@@ -109,9 +112,20 @@ impl Session {
         self.remember_files(&seen_files, &observation);
         self.record_if_serving(&observation.inventory);
         self.ignore_destroyed_data(&mut observation.inventory);
-        self.remember_new_members(&observation.inventory);
+        observation.inventory.addresses = self.remember_new_members(&observation.inventory).addresses();
+        self.find_moved_hosts(&mut observation.inventory, &hosts).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
         Ok(Live { hosts, observation, gathered, releases: Vec::new(), restore: None, key_writes: None, locks, scope })
+    }
+
+    async fn find_moved_hosts(&self, inventory: &mut Inventory, hosts: &Hosts) {
+        let (locator, survey) = (Locator { cluster: &self.cluster, inventory }, Survey::from_inventory(inventory));
+        let moves = survey.members.iter().filter_map(|it| Some((it.view.name.clone(), locator.moved(it)?)));
+        for (name, moved) in moves.collect::<Vec<_>>() {
+            let Some(Ok(host)) = hosts.get(&name) else { continue };
+            inventory.addresses.entry(name).or_default().has_host_moved =
+                addresses::has_moved(host, &moved.from, &moved.to).await;
+        }
     }
 
     /// Observes the members of `cluster` that have a connection in `hosts`.

@@ -81,7 +81,10 @@ impl Session {
     /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
     pub(super) fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
         // The pace of these runs says nothing about the version changes that they forecast.
-        if plan.is_empty() || plan.kind.changes_members() || plan.kind.changes_certificates() {
+        if plan.is_empty()
+            || plan.kind.changes_members()
+            || (plan.kind.is_phase_of_apply() && plan.kind.is_maintenance())
+        {
             return plan;
         }
         let ids = self.state.run_ids().unwrap_or_default();

@@ -12,7 +12,10 @@ use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{Controller, ExecuteError, StopSignal, execute};
 use crate::journal::Line;
 use crate::observe::Purpose;
+use crate::observe::addresses::following;
 use crate::plan::model::{Action, StepId};
+use crate::plan::survey::Survey;
+use crate::plan::urls::Locator;
 use crate::session::prelude::*;
 use crate::session::records;
 use crate::state::Run;
@@ -123,7 +126,9 @@ impl Session {
         for declared in &self.cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
-            if (plan.kind.recovers() && host.is_none()) || (plan.kind.is_only_a_client() && etcd.is_none()) {
+            if (plan.kind.recovers() && host.is_none())
+                || ((plan.kind.is_only_a_client() || self.cluster.runtime.is_external()) && etcd.is_none())
+            {
                 continue;
             }
             let mut member = match self.member_world(live, &declared.name) {
@@ -184,8 +189,16 @@ impl Session {
         let facts = facts_of(inventory, name);
         let host_facts = inventory.member(name).and_then(|view| view.host.known());
         let process = host_facts.and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
+        let (mut client, locator) = (client(live, name)?, Locator { cluster: &self.cluster, inventory });
+        if let Some(member) = Survey::from_inventory(inventory).member(name)
+            && let Some(declared) = self.cluster.members.iter().find(|it| it.name == *name)
+            && let Some((moved, facts)) = locator.moved(member).zip(facts)
+        {
+            let addresses = (moved.from.as_str(), &*locator.listen_host(member));
+            client = following((&client, &host), (&self.cluster, declared, facts), addresses, &self.modules.knowledge);
+        }
         Ok(MemberWorld {
-            client: client(live, name)?,
+            client,
             host,
             arch: host_facts.map(|host| host.arch.clone()).unwrap_or_default(),
             site: site(&self.cluster, name, facts)?,

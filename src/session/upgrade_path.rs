@@ -13,6 +13,8 @@ impl Session {
         let Planned { mut plan, mut live } = planned;
         let mut stop = frontend.stop_signal()?;
         let (goal, started) = (plan.goal().clone(), Instant::now());
+        // A forecast may lack a rung, but a change that something keeps reverting must not be repeated forever.
+        let max_rungs = 2 * plan.later.len() + 2;
         let mut completed = Completed::default();
         while !plan.is_empty() {
             let ending = self.run_plan(&plan, live, completed, stop.clone(), frontend).await?;
@@ -32,8 +34,10 @@ impl Session {
                 }
             }
             Planned { plan, live } = self.plan_declared(&[], frontend).await?;
-            plan.stop_at(goal.minor());
-            if plan.summary.to != approved {
+            if self.until.is_some() {
+                plan.stop_at(goal.minor());
+            }
+            if plan.summary.to != approved || completed.rungs > max_rungs {
                 live.close().await;
                 return Err(ApplyError::UnapprovedRung { approved, planned: plan.summary.to }.into());
             }

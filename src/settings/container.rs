@@ -1,6 +1,6 @@
-//! Edits etcd's arguments and variables where a container gets them: in a run command, or in a Compose service.
+//! Edits etcd's arguments and variables where a container gets them: in a run command, a Quadlet file or a Compose service.
 //!
-//! Both are read as lists of [`Word`]s. Every edit is verified by reading the new text again.
+//! All are read as lists of [`Word`]s. Every edit is verified by reading the new text again.
 
 use std::ops::Range;
 
@@ -22,6 +22,8 @@ struct Word {
 enum Form {
     /// A word of a command line. `at` includes `prefix`, the `-e ` of a variable.
     Inline { at: Range<usize>, prefix: String },
+    /// The only word of an `Environment=` line in a Quadlet file.
+    Assignment { line: Range<usize> },
     /// An item of a YAML list.
     Item(Scalar),
     /// An entry of a YAML map, on one line.
@@ -55,6 +57,7 @@ impl<'f> ContainerFile<'f> {
                 let token = |at: &Range<usize>| Token { raw: text[at.clone()].to_owned(), at: at.clone() };
                 read.read_run_command(&shell_script::from_program(text, command).iter().map(token).collect::<Vec<_>>())
             }),
+            _ if file.path.ends_with(".container") => read.read_quadlet(),
             _ => read.read_run_command(&unit::find(&[(&file.path, text)])?.with_program()),
         };
         if is_read { Ok(read) } else { Err(read.unsupported()) }
@@ -85,6 +88,26 @@ impl<'f> ContainerFile<'f> {
             Word { plain: option.value.to_owned(), form: Form::Inline { at, prefix } }
         });
         self.variables = variables.collect();
+        true
+    }
+
+    fn read_quadlet(&mut self) -> bool {
+        let directives = |key: &str| unit::directives_in(&self.file.text, "[Container]", key);
+        let last = |key: &str| directives(key).pop().map(|it| it.words).unwrap_or_default();
+        let (entrypoint, command) = (last("Entrypoint").first().map(Token::plain), last("Exec"));
+        let plain: Vec<String> = command.iter().map(Token::plain).collect();
+        let Some(at) = etcd_arguments_at(entrypoint.as_deref(), &plain) else { return false };
+        (self.skipped, self.takes_arguments) = (at, !command.is_empty());
+        self.command = command.iter().map(inline).collect();
+        for directive in directives("Environment") {
+            match &directive.words[..] {
+                [] => self.variables.clear(),
+                [word] => {
+                    self.variables.push(Word { plain: word.plain(), form: Form::Assignment { line: directive.whole } })
+                }
+                words => self.variables.extend(words.iter().map(inline)),
+            }
+        }
         true
     }
 
@@ -168,7 +191,7 @@ impl<'f> ContainerFile<'f> {
 impl Form {
     fn start(&self) -> usize {
         match self {
-            Self::Inline { at, .. } | Self::Entry { line: at, .. } => at.start,
+            Self::Inline { at, .. } | Self::Assignment { line: at } | Self::Entry { line: at, .. } => at.start,
             Self::Item(scalar) => scalar.span.start,
         }
     }
@@ -196,6 +219,13 @@ impl Word {
                 let words: Vec<String> = new.iter().map(written).collect::<Option<_>>().ok_or(NEEDS_QUOTES)?;
                 let separator = separator(&text, at.start, kind);
                 text.replace_range(at.clone(), &words.join(&separator));
+            }
+            Form::Assignment { line } => {
+                let written = |word: &String| {
+                    reused(&text[line.clone()], word).or_else(|| is_safe(word).then(|| format!("Environment={word}")))
+                };
+                let lines: Vec<String> = new.iter().map(written).collect::<Option<_>>().ok_or(NEEDS_QUOTES)?;
+                text.replace_range(line.start.saturating_sub(usize::from(new.is_empty()))..line.end, &lines.join("\n"));
             }
             Form::Entry { line, name } => {
                 let old = &text[line.clone()];

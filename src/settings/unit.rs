@@ -114,13 +114,17 @@ pub fn find(files: &[(&str, &str)]) -> Result<Command, String> {
 
 /// Returns every assignment to this key in the `Service` section, in order.
 pub fn directives(text: &str, wanted: &str) -> Vec<Directive> {
+    directives_in(text, "[Service]", wanted)
+}
+
+pub(super) fn directives_in(text: &str, section: &str, wanted: &str) -> Vec<Directive> {
     let mut found = Vec::new();
-    let mut in_service = false;
+    let mut in_section = false;
     let mut lines = lines(text).into_iter().peekable();
     while let Some(line) = lines.next() {
         let content = text[line.clone()].trim();
         if content.starts_with('[') {
-            in_service = content == "[Service]";
+            in_section = content == section;
             continue;
         }
         let is_comment = content.starts_with(['#', ';']);
@@ -135,7 +139,7 @@ pub fn directives(text: &str, wanted: &str) -> Vec<Directive> {
             continues = text[next.clone()].ends_with('\\');
             parts.push(next);
         }
-        if is_comment || !in_service {
+        if is_comment || !in_section {
             continue;
         }
         let Some((key, value)) = text[line.clone()].split_once('=') else { continue };

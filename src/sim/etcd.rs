@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
+use crate::etcd::{Accounts, AuthRequest};
 use crate::etcd::{
     Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest, PageMismatch,
     StatusAnswer, V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
@@ -92,6 +93,15 @@ impl Observer for Bridge<'_> {
     }
 
     /// A lock is held for as long as its controller lives.
+    async fn connect_as_peer(&self, _from: &MemberName, url: &str) -> Result<(), String> {
+        self.pass(OBSERVATION_TIME).await;
+        let is_open = self.with(|run| {
+            let world = &run.sim.world;
+            world.present().any(|no| world.is_up(no) && world.listens_at(no) == url)
+        });
+        is_open.then_some(()).ok_or_else(|| "connection refused".to_owned())
+    }
+
     async fn check_locks(&self) -> Result<(), String> {
         Ok(())
     }
@@ -392,6 +402,18 @@ impl EtcdAdmin for SimMember<'_> {
         self.unmodeled("delete v2 accounts")
     }
 
+    async fn accounts(&self) -> Result<Accounts, EtcdError> {
+        self.unmodeled("list users")
+    }
+
+    async fn change_accounts(&self, _request: AuthRequest<'_>) -> Result<(), EtcdError> {
+        self.unmodeled("change users")
+    }
+
+    async fn accepts_password(&self, _user: &str, _password: &str) -> Result<bool, EtcdError> {
+        self.unmodeled("log in")
+    }
+
     /// Reports success if the change was proposed, although it may be committed later or never.
     async fn change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError> {
         let through = self.no;
@@ -403,6 +425,9 @@ impl EtcdAdmin for SimMember<'_> {
                     .find(|&no| peer_urls == [peer_url(no)])
                     .map(|no| ListChange::Add { no, as_learner: as_learner && world.releases[0].learners }),
                 MemberRequest::Promote(id) => list.find(id).map(ListChange::Promote),
+                MemberRequest::Update { id, peer_urls } => {
+                    list.find(id).map(|no| ListChange::Update { no, is_moved: peer_urls != [peer_url(no)] })
+                }
                 MemberRequest::Remove(id) => list.find(id).map(ListChange::Remove),
             };
             let Some(change) = change else { return false };

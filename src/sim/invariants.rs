@@ -197,7 +197,7 @@ impl World {
         let Some(runs) = self.members[no].runs() else { return };
         // The controller learns the version from the member itself.
         let was_seen_at_target = observed.members[no].answers && observed.members[no].runs == Some(to);
-        if was_seen_at_target && runs == to && self.members[no].binary == Some(to) {
+        if !self.moves_members && was_seen_at_target && runs == to && self.members[no].binary == Some(to) {
             self.violate(
                 "no-needless-restart",
                 format!("{name} is stopped although it already runs the declared version"),

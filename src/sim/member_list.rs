@@ -16,6 +16,8 @@ pub struct Seat {
     pub is_learner: bool,
     /// Whether the member has published its name.
     pub has_started: bool,
+    /// Whether the list has the second peer URL of its host.
+    pub is_moved: bool,
 }
 
 /// A member list. It has one seat for each host at most, because etcd rejects a duplicate peer URL.
@@ -37,6 +39,10 @@ pub enum ListChange {
     },
     Promote(MemberNo),
     Remove(MemberNo),
+    Update {
+        no: MemberNo,
+        is_moved: bool,
+    },
     /// `force-new-cluster` removes all members but this one.
     Force(MemberNo),
 }
@@ -53,11 +59,15 @@ pub fn peer_url(no: MemberNo) -> String {
     format!("http://{}:2380", address(no))
 }
 
+pub fn moved_peer_url(no: MemberNo) -> String {
+    format!("http://10.2.0.{}:2380", 11 + no)
+}
+
 impl Roster {
     /// Returns the list of a cluster that was founded on the first `count` hosts.
     pub fn founders(count: usize) -> Self {
         let mut seats = [None; MAX_MEMBERS];
-        seats[..count].fill(Some(Seat { serial: 0, is_learner: false, has_started: true }));
+        seats[..count].fill(Some(Seat { serial: 0, is_learner: false, has_started: true, is_moved: false }));
         Self { seats, issued: 0, forced: 0 }
     }
 
@@ -65,10 +75,12 @@ impl Roster {
         match change {
             ListChange::Add { no, as_learner } => {
                 self.issued += 1;
-                self.seats[no] = Some(Seat { serial: self.issued, is_learner: as_learner, has_started: false });
+                self.seats[no] =
+                    Some(Seat { serial: self.issued, is_learner: as_learner, has_started: false, is_moved: false });
             }
             ListChange::Promote(no) => self.seats[no].iter_mut().for_each(|seat| seat.is_learner = false),
             ListChange::Remove(no) => self.seats[no] = None,
+            ListChange::Update { no, is_moved } => self.seats[no].iter_mut().for_each(|seat| seat.is_moved = is_moved),
             ListChange::Force(no) => {
                 self.seats = std::array::from_fn(|other| self.seats[other].filter(|_| other == no));
                 self.forced += 1;
@@ -141,7 +153,7 @@ impl World {
                 let matched = self.members[leader].node().map_or(0, |node| node.matched[no]);
                 list.seats[no].is_some_and(|seat| seat.is_learner) && matched * 100 >= data.log.len() * READY_PERCENT
             }
-            ListChange::Remove(no) => list.seats[no].is_some(),
+            ListChange::Remove(no) | ListChange::Update { no, .. } => list.seats[no].is_some(),
             ListChange::Force(_) => false,
         };
         if is_pending || !is_valid {

@@ -18,6 +18,9 @@ impl ActiveRun<'_> {
             ListChange::Add { no, as_learner } => self.why_not_add(no, as_learner),
             ListChange::Promote(no) => self.why_not_promote(no),
             ListChange::Remove(no) => self.why_not_remove(no),
+            // Only the update that precedes a restart cuts off a member that serves.
+            ListChange::Update { .. } if !matches!(self.effect(), Some(Effect::Operate { .. })) => return,
+            ListChange::Update { no, .. } => self.unready_voter(no).map(|why| ("update-quorum", why)),
             ListChange::Force(_) => None,
         };
         let world = &mut self.sim.world;

@@ -27,6 +27,7 @@ mod member;
 mod member_list;
 mod membership;
 mod membership_invariants;
+mod moves;
 mod mutation;
 mod outcome_invariants;
 mod past_runs;
@@ -85,6 +86,8 @@ pub enum Work {
     Replace,
     /// The recovery of a cluster that has lost its quorum.
     Recover,
+    /// Other peer URLs for some or all members.
+    Move,
 }
 
 /// The parameters of one simulation.
@@ -141,6 +144,7 @@ impl Trial {
             Work::Restore => sim.run_restore(),
             Work::Descent => sim.run_downgrade(),
             Work::Add | Work::Remove | Work::Replace => sim.run_membership(),
+            Work::Move => sim.run_moves(),
             Work::Recover => sim.run_recovery(),
         };
         sim.counts.faults = sim.world.injected;

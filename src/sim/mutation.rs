@@ -155,6 +155,8 @@ mutations! {
     TwoChanges = ("two-changes", Add, ["one-change"]),
     /// a member is removed without checking that the others have quorum
     RemovesWithoutQuorum = ("removes-without-quorum", Remove, ["quorum-remains"]),
+    /// a peer URL changes without checking that the other members have quorum
+    UpdatesWithoutQuorum = ("updates-without-quorum", Move, ["update-quorum"]),
     /// a member joins as a voter although the version has learners
     JoinsAsVoter = ("joins-as-voter", Add, ["learner-first"]),
     /// the member list changes without a backup
@@ -302,7 +304,7 @@ impl Mutation {
             Self::NoGatesAfter => {
                 steps(plan).filter(|step| matches!(step.action, Action::Member(_))).for_each(|step| step.after.clear())
             }
-            Self::NoGatesBefore => steps(plan).for_each(|step| step.before.clear()),
+            Self::NoGatesBefore | Self::UpdatesWithoutQuorum => steps(plan).for_each(|step| step.before.clear()),
             Self::NoVersionGate => remove_gates(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
             Self::TwoChanges => join_together(plan),
             Self::RemovesWithoutQuorum => check_one_voter(plan),

@@ -264,7 +264,11 @@ impl World {
     /// Returns whether messages from one member reach the other.
     fn heard_by(&self, from: MemberNo, to: MemberNo) -> bool {
         let one_cluster = self.members[from].data.cluster == self.members[to].data.cluster;
-        from == to || (one_cluster && self.now >= self.mute_until[from] && self.now >= self.deaf_until[to])
+        from == to
+            || (one_cluster
+                && (self.can_dial(from, to) || self.can_dial(to, from))
+                && self.now >= self.mute_until[from]
+                && self.now >= self.deaf_until[to])
     }
 
     pub fn connected(&self, one: MemberNo, other: MemberNo) -> bool {

@@ -41,7 +41,11 @@ fn listed(world: &World, list: &Roster) -> ListedMembers {
         Some(ListedMember {
             id: member_id(no, seat.serial),
             name: if seat.has_started { member.name.to_string() } else { String::new() },
-            peer_urls: vec![format!("http://10.{}.0.{}:2380", u8::from(world.moved[no]), 11 + no)],
+            peer_urls: vec![format!(
+                "http://10.{}.0.{}:2380",
+                if seat.is_moved { 2 } else { u8::from(world.moved[no]) },
+                11 + no
+            )],
             client_urls: seat.has_started.then(|| format!("http://{}:2379", address(no))).into_iter().collect(),
             is_learner: seat.is_learner,
         })
@@ -197,6 +201,8 @@ impl Renderer {
         let declared = cluster.members.iter().chain(&cluster.absent);
         Inventory {
             places_here: Vec::new(),
+            addresses: Default::default(),
+            auth: None,
             cluster: cluster.name.clone(),
             taken_at: String::new(),
             members: declared.filter_map(|member| number_of(world, &member.name)).map(view).collect(),

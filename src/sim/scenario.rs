@@ -99,7 +99,7 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     let is_multi_version = work == Work::Climb;
     let mut members = match work {
         Work::Upgrade | Work::Climb => rng.pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7]),
-        Work::Rollback | Work::Restore | Work::Descent => rng.pick(&[3, 3, 3, 4, 5, 7]),
+        Work::Rollback | Work::Restore | Work::Descent | Work::Move => rng.pick(&[3, 3, 3, 4, 5, 7]),
         Work::Add => rng.pick(&[1, 1, 2, 3, 3, 3, 4, 5]),
         Work::Remove => rng.pick(&[2, 3, 3, 4, 4, 5, 5, 5]),
         Work::Replace | Work::Recover => rng.pick(&[2, 3, 3, 3, 3, 4, 5, 5]),
@@ -108,6 +108,10 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         Work::Upgrade | Work::Climb => ladder(&mut rng, is_multi_version),
         Work::Rollback | Work::Restore => one_rung(&mut rng),
         Work::Descent => downgrade_path(&mut rng),
+        Work::Move => {
+            let newer: Vec<_> = MINOR_RELEASES.iter().filter(|[_, latest]| latest.learners).collect();
+            (vec![newer[rng.index(newer.len())][1].clone()], vec![0])
+        }
         Work::Add | Work::Remove | Work::Replace | Work::Recover => {
             let releases = membership_releases(&mut rng, work != Work::Recover);
             if releases.len() > 1 || !releases[0].learners {
@@ -159,7 +163,7 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     let mut later_faults = Vec::new();
     match work {
         Work::Upgrade | Work::Climb | Work::Descent => world.faults = faults,
-        Work::Rollback | Work::Restore | Work::Add | Work::Remove | Work::Replace | Work::Recover => {
+        Work::Rollback | Work::Restore | Work::Add | Work::Remove | Work::Replace | Work::Recover | Work::Move => {
             later_faults = faults
         }
     }
@@ -316,6 +320,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             verify: Verify::Restore,
         },
         certificates: None,
+        auth: None,
         rollback_points: RollbackPoints {
             enabled: toggle(rng.percent(90)),
             max_size: if rng.percent(95) { Bytes::mebi(20 * 1024) } else { Bytes::mebi(100) },
@@ -368,6 +373,7 @@ fn world(
         now: 0,
         members: (0..members).map(|number| member(number, &mut rng)).collect(),
         changes_members: false,
+        moves_members: false,
         learners_respond_early: false,
         shows_join_options: false,
         releases,

@@ -44,7 +44,7 @@ const DOWNGRADE_REGRESSIONS: [u64; 13] = [
     1_796_064_101_000_060, 1_796_064_103_000_216,
 ];
 
-const MEMBERSHIP: [Work; 4] = [Work::Add, Work::Remove, Work::Replace, Work::Recover];
+const MEMBERSHIP: [Work; 5] = [Work::Add, Work::Remove, Work::Replace, Work::Recover, Work::Move];
 
 /// Regression seeds for membership changes.
 #[rustfmt::skip]
@@ -226,6 +226,7 @@ fn a_controller_may_die_at_every_instruction_of_a_membership_change() {
     }
     // One replacement removes, retires, adds, starts and promotes a member.
     dies_at_every_instruction(Work::Replace, 1, |counts| counts.list_changes == 3);
+    dies_at_every_instruction(Work::Move, 1, |counts| counts.list_changes == 3);
 }
 
 fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Counts) -> bool) {

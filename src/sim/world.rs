@@ -62,6 +62,8 @@ pub struct World {
     pub members: Vec<Member>,
     /// Whether the trial changes the member list. Only then do members join, publish their names and leave.
     pub changes_members: bool,
+    /// Whether peer URLs change, so that they decide who is connected.
+    pub moves_members: bool,
     /// Part of a mutation: a learner responds before it has applied its own name.
     pub learners_respond_early: bool,
     /// An observation takes the options in a leftover drop-in for the member's own. Only a mutation does.

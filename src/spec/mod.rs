@@ -10,6 +10,7 @@
 //! OpenTofu does. `blocks` decodes and validates each block through `section`, with one file per block type. `format`
 //! formats source text.
 
+pub(crate) mod auth;
 mod blocks;
 pub(crate) mod capabilities;
 mod compat;
@@ -50,6 +51,7 @@ mod variables;
 mod tests;
 
 pub(crate) use blocks::output::OutputValue;
+pub(crate) use blocks::tls_settings;
 pub use blocks::{default_backup_dir, default_state_dir, is_reserved_option};
 pub use compat::*;
 pub use diagnostic::{Diagnostic, Diagnostics, Place, Severity};

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use super::auth::Auth;
 pub use super::location::{S3Location, SharedState};
 pub use super::runtimes::{Container, External, Ownership, Process, Runtime, StaticPod, Systemd, store_dir};
 use crate::units::{Age, Bytes, ClusterName, MemberName, Minor, Sha256, Span, Version};
@@ -75,6 +76,9 @@ pub struct Cluster {
     /// If unset, certificates are left alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<Certificates>,
+    /// If unset, users and roles are left alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub auth: Option<Auth>,
 }
 
 /// One `member` block, with the cluster's defaults applied.
@@ -251,6 +255,10 @@ impl Cluster {
         member.map_or_else(|| self.runtime.clone(), |member| member.runtime_under(&self.runtime))
     }
 
+    pub(crate) fn tls(&self) -> Option<TlsMode> {
+        self.certificates.as_ref()?.tls
+    }
+
     /// Returns the cluster with its absent members among the others.
     pub(crate) fn with_absent(&self) -> Self {
         Self { members: [self.members.as_slice(), &self.absent].concat(), absent: Vec::new(), ..self.clone() }
@@ -274,6 +282,7 @@ impl Cluster {
         let is_sealed = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
         self.client.has_sealed()
             || self.certificates.as_ref().is_some_and(Certificates::has_sealed)
+            || self.auth.as_ref().is_some_and(Auth::has_sealed)
             || self.releases.iter().any(is_sealed)
     }
 
@@ -286,6 +295,7 @@ impl Cluster {
         Self {
             client: self.client.sealed(),
             certificates: self.certificates.as_ref().map(Certificates::sealed),
+            auth: self.auth.as_ref().map(Auth::sealed),
             releases: self.releases.iter().map(seal).collect(),
             ..self.clone()
         }
@@ -380,6 +390,18 @@ pub struct Certificates {
     /// Whether to keep kubeadm's `ca.key` and its etcd client certificates in step with the CA.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub update_kubeadm: bool,
+    /// If unset, the members' URLs are left alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<TlsMode>,
+}
+
+/// Whether clients must use TLS. Peers use it in both modes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum TlsMode {
+    Optional,
+    Required,
 }
 
 impl Certificates {

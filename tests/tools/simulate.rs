@@ -86,6 +86,7 @@ fn options(mut arguments: impl Iterator<Item = String>) -> Result<Options, Strin
             "--adds" => options.work = Work::Add,
             "--removals" => options.work = Work::Remove,
             "--replacements" => options.work = Work::Replace,
+            "--moves" => options.work = Work::Move,
             "--recoveries" => options.work = Work::Recover,
             "--mutation" => {
                 let name = value()?;

@@ -12,6 +12,7 @@ use tokio::sync::Mutex;
 
 use crate::execute::clock::TaskHandle;
 use crate::execute::logs::Logs;
+use crate::execute::membership::peer_urls;
 use crate::execute::membership::readd::Readd;
 use crate::execute::prelude::*;
 use crate::execute::rollback::roll_back;
@@ -173,6 +174,7 @@ impl<'a> Performer<'a> {
             Effect::RepairBinary => super::repair::repair_binary(self, step, observer).await,
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
+            Effect::Auth => super::auth::change(self, step).await,
             Effect::RestoreKeys => super::restore_keys::write(self, step).await,
             Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
             Effect::EnableDowngrade => downgrade::enable(self, step).await,
@@ -252,6 +254,10 @@ impl<'a> Performer<'a> {
             Operation::Stop { timeout } => member::stop_member(self, action, *timeout, observer).await,
             Operation::CopyDataDir { size, .. } => member::copy_data(self, step, action, *size, observer).await,
             Operation::SwapBinary => member::swap(self, action, observer).await,
+            Operation::UpdatePeerUrls(change) => {
+                peer_urls::update(self, (step, &action.member), change, observer).await
+            }
+            Operation::CheckPeerUrls { urls } => peer_urls::check_after_restart(self, &action.member, urls).await,
             Operation::RewriteSettings => settings::rewrite(self, action).await,
             Operation::Start { timeout } => member::start_member(self, action, *timeout, observer).await,
             Operation::LeaveCluster => Readd::new(self, action)?.leave(observer).await,

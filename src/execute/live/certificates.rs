@@ -13,7 +13,7 @@ use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
 use crate::observe::tls_files;
 use crate::pki::{Authority, Certificate, PkiError, Usage, to_pem};
 use crate::plan::certificates::tls_hosts;
-use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, CreateAction};
+use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Certification, CreateAction};
 use crate::runtime::{PemTarget, layout, read_certificates, write_certificates, write_key};
 use crate::units::{MemberName, absolute};
 
@@ -69,16 +69,39 @@ impl Certificates for World {
         Ok(())
     }
 
+    async fn certify(&self, run: &str, name: &MemberName, wanted: &Certification) -> Result<(), ExecuteError> {
+        self.issue(run, (name, &self.member(name)?.site.data_dir), wanted).await
+    }
+
     async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError> {
+        let options = action.spec.settings.keys().filter(|option| option.ends_with("-file"));
+        let wanted = Certification {
+            files: options.filter_map(|option| Some((option.clone(), self.new_path(action, option)?))).collect(),
+            client_hosts: self.new_names(action, Side::Client),
+            peer_hosts: self.new_names(action, Side::Peer),
+            peer_name: first_value(action, "peer-cert-allowed-cn").map(str::to_owned),
+            user: action.user.clone(),
+            extends: false,
+        };
+        self.issue(run, (&action.member, &action.data_dir), &wanted).await
+    }
+}
+
+impl World {
+    /// Writes the wanted CA files, and renews or issues the certificates. `home` is for an account that has to be created.
+    async fn issue(
+        &self,
+        run: &str,
+        (name, home): (&MemberName, &str),
+        wanted: &Certification,
+    ) -> Result<(), ExecuteError> {
         let Some(authorities) = &self.authority else { return Ok(()) };
-        let (name, now) = (&action.member, OffsetDateTime::now_utc());
-        let host = &self.member(name)?.host;
-        let account = action.user.as_deref().map(|user| (user, action.data_dir.as_str()));
+        let (host, now) = (&self.member(name)?.host, OffsetDateTime::now_utc());
+        let account = wanted.user.as_deref().map(|user| (user, home));
         let mut written = Vec::new();
         for (option, side, purpose) in TLS_OPTIONS {
-            let Some(path) = self.new_path(action, option) else { continue };
-            let target = PemTarget { path: &path, run, account };
-            let authority = side.authority(authorities);
+            let Some(path) = wanted.files.get(option) else { continue };
+            let (target, authority) = (PemTarget { path, run, account }, side.authority(authorities));
             let (Purpose::Serve { key } | Purpose::Dial { key }) = purpose else {
                 if !written.contains(&path) {
                     write_certificates(host, target, &to_pem(&self.new_bundle(authority, option).await)).await?;
@@ -86,27 +109,40 @@ impl Certificates for World {
                 }
                 continue;
             };
-            let hosts = self.new_names(action, side);
-            let failed = |error: PkiError| failure(name, &path, error);
-            let certificate = match (self.read_certificate(name, &path).await?, self.new_path(action, key)) {
+            let mut hosts = if side == Side::Client { &wanted.client_hosts } else { &wanted.peer_hosts }.clone();
+            if !wanted.extends {
+                hosts.extend(LOOPBACK.map(str::to_owned));
+                hosts.extend(
+                    self.cluster.certificates.iter().filter(|_| side == Side::Client).flat_map(|it| it.names.clone()),
+                );
+            }
+            let failed = |error: PkiError| failure(name, path, error);
+            let certificate = match (self.read_certificate(name, path).await?, wanted.files.get(key)) {
+                (Some(old), _) if wanted.extends && !old.is_signed_by(&authority.certificate) => {
+                    return Err(failure(
+                        name,
+                        path,
+                        "it is not from ca_cert; change the CA and the address in separate runs",
+                    ));
+                }
                 (Some(old), _) => authority.renew(&old, &hosts, now).map_err(failed)?,
                 (None, Some(key_path)) => {
                     let like = self.shared_certificate(name, option).await?;
-                    let subject = (common_name(action, side), like.as_ref());
-                    let new = authority.issue(subject, Usage::Member, &hosts, now).map_err(failed)?;
+                    let common_name =
+                        wanted.peer_name.as_deref().filter(|_| side == Side::Peer).unwrap_or(name.as_str());
+                    let new =
+                        authority.issue((common_name, like.as_ref()), Usage::Member, &hosts, now).map_err(failed)?;
                     // The key comes first, so that a certificate on the host always has its key.
-                    write_key(host, PemTarget { path: &key_path, run, account }, &new.key).await?;
+                    write_key(host, PemTarget { path: key_path, run, account }, &new.key).await?;
                     new.certificate
                 }
-                (None, None) => return Err(failure(name, &path, format!("{key} is not set"))),
+                (None, None) => return Err(failure(name, path, format!("{key} is not set"))),
             };
             write_certificates(host, target, &certificate).await?;
         }
         Ok(())
     }
-}
 
-impl World {
     /// Returns the port that uses a file. The planner refuses a file that both use with different CAs.
     fn side_of(&self, file: &CertificateFile) -> Result<Side, ExecuteError> {
         let mut files = self.member(&file.member)?.facts.iter().flat_map(tls_files);
@@ -182,11 +218,9 @@ impl World {
         let mut names = tls_hosts(&urls.join(","));
         let declared = self.cluster.members.iter().find(|member| member.name == action.member);
         names.extend(declared.map(|member| member.address.trim_matches(['[', ']']).to_owned()));
-        names.extend(LOOPBACK.map(str::to_owned));
-        match side {
-            Side::Client => names.extend(self.cluster.certificates.iter().flat_map(|policy| policy.names.clone())),
-            Side::Peer => names.extend(first_value(action, "peer-cert-allowed-hostname").map(str::to_owned)),
-        }
+        names.extend(
+            first_value(action, "peer-cert-allowed-hostname").filter(|_| side == Side::Peer).map(str::to_owned),
+        );
         names
     }
 
@@ -204,11 +238,6 @@ impl World {
             _ => Ok(None),
         }
     }
-}
-
-fn common_name(action: &CreateAction, side: Side) -> &str {
-    let required = first_value(action, "peer-cert-allowed-cn").filter(|_| side == Side::Peer);
-    required.unwrap_or(action.member.as_str())
 }
 
 fn first_value<'a>(action: &'a CreateAction, option: &str) -> Option<&'a str> {

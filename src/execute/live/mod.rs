@@ -2,6 +2,7 @@
 
 mod backups;
 mod certificates;
+mod peers;
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -101,6 +102,10 @@ impl Observer for World {
             clients.push(&self.member(name)?.client);
         }
         Ok(compare_members(&self.member(reference)?.client, &clients).await?)
+    }
+
+    async fn connect_as_peer(&self, from: &MemberName, url: &str) -> Result<(), String> {
+        peers::connect(self, from, url).await.map_err(|error| error.advised().seen)
     }
 
     async fn check_locks(&self) -> Result<(), String> {

@@ -234,6 +234,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
             verify: Verify::Hash,
         },
         certificates: None,
+        auth: None,
         rollback_points: RollbackPoints { enabled: Toggle::Off, max_size: Bytes(0) },
     }
 }

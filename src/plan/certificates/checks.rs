@@ -12,12 +12,12 @@ pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings
         let text = Finding { observed: seen, expected: must, hint: fix };
         findings.rule(rule).member(needs.member.view).refuse(text);
     };
-    if needs.own_files().next().is_none() {
+    if needs.own_files().next().is_none() && observed.policy.tls.is_none() {
         refuse(
             PlanRule::CertificatesManaged,
             "it has no cert-file and no peer-cert-file".to_owned(),
-            "an existing member must already use TLS, because quorate does not change its URLs",
-            "enable TLS on the members, or remove the `certificates` block",
+            "an existing member must already use TLS, unless the spec asks to change its URLs",
+            "set tls = \"optional\" or \"required\" in the `certificates` block, or remove that block",
         );
     }
     for file in needs.files {

@@ -52,7 +52,7 @@ impl Observed<'_> {
 }
 
 /// What the existing members need, as far as the order of plans depends on it.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct Pending {
     pub any: bool,
     pub repair: bool,
@@ -75,7 +75,7 @@ pub(crate) fn check_block(cluster: &Cluster, observed: &Observed<'_>) -> Result<
 pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
     let all = all_needs(input, observed, &Survey::from_inventory(input.inventory));
     let has_work = |it: &Needs<'_>| {
-        let is_plaintext = it.own_files().next().is_none();
+        let is_plaintext = it.own_files().next().is_none() && observed.policy.tls.is_none();
         let writes = it.trust.len() + it.renewals.len() > 0 || it.kubeadm.any();
         is_plaintext || it.has_stale_trust || it.needs_restart_to_serve || writes
     };

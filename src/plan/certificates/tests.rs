@@ -81,6 +81,7 @@ fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> 
         peer: None,
         allow_ca_merge,
         update_kubeadm: false,
+        tls: None,
     };
     policy.peer = peer.map(|_| policy.client_ca());
     let observed = Observed {

@@ -143,6 +143,10 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
     {
         listen_client.push(format!("{scheme}://127.0.0.1:{port}"));
     }
+    if cluster.tls() == Some(crate::spec::model::TlsMode::Optional) {
+        let plain = listen_client.iter().filter_map(|url| Some(format!("http:{}", url.strip_prefix("https:")?)));
+        listen_client.extend(plain.collect::<Vec<_>>());
+    }
     CreateSpec {
         name: declared.name.clone(),
         runtime: cluster.runtime_of(&declared.name),

@@ -6,6 +6,7 @@ use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsKind;
 use crate::plan::checks::options::host_of;
 use crate::plan::prelude::*;
+use crate::plan::urls::list::with_host;
 use crate::site::UnitTemplate;
 use crate::spec::model::{Member, Ownership, Runtime};
 use crate::units::is_secret;
@@ -151,13 +152,6 @@ fn can_listen(url: &str, new: &Member) -> bool {
     let Some(host) = host_of(url) else { return false };
     let is_local = |ip: std::net::IpAddr| ip.is_loopback() || ip.is_unspecified() || host == new.address;
     host == "localhost" || host.parse().is_ok_and(is_local)
-}
-
-fn with_host(url: &str, address: &str) -> Option<String> {
-    host_of(url)?;
-    let (scheme, port) = crate::plan::create::scheme_and_port(url)?;
-    let is_ipv6 = address.contains(':') && !address.starts_with('[');
-    Some(if is_ipv6 { format!("{scheme}://[{address}]:{port}") } else { format!("{scheme}://{address}:{port}") })
 }
 
 /// Replaces `old` where it is not part of a longer word or number.

@@ -17,7 +17,7 @@ mod history;
 mod joining;
 mod projection;
 pub(crate) mod recover;
-mod steps;
+pub(super) mod steps;
 mod trial;
 
 use crate::facts::inventory::ListedMember;

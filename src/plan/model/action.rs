@@ -129,6 +129,8 @@ pub enum Action {
     Membership(super::MembershipAction),
     /// Write keys as they once were, each only if it is still as the plan saw it.
     RestoreKeys(Box<super::KeyRestore>),
+    /// Change users and roles, or turn authentication on or off.
+    Auth(super::AuthAction),
 }
 
 impl Action {
@@ -151,6 +153,7 @@ impl Action {
             | Self::FirstWrite(_)
             | Self::DeleteV2Keys { .. }
             | Self::RestoreKeys(_)
+            | Self::Auth(_)
             | Self::TakeRaftSnapshots(_)
             | Self::EnableDowngrade(_)
             | Self::CancelDowngrade(_)

@@ -55,3 +55,19 @@ pub struct CertificateFile {
     /// The addresses and ports to check, as seen from the member's host.
     pub listeners: Vec<(String, u16)>,
 }
+
+/// The certificates that one member needs for its URLs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Certification {
+    /// The path on the host, by the option that names it.
+    pub(crate) files: std::collections::BTreeMap<String, String>,
+    pub(crate) client_hosts: Vec<String>,
+    pub(crate) peer_hosts: Vec<String>,
+    /// The common name that the peers require, if any.
+    pub(crate) peer_name: Option<String>,
+    /// The owner of new files.
+    pub(crate) user: Option<String>,
+    /// The certificates are in use, and only get more names.
+    pub(crate) extends: bool,
+}

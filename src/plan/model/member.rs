@@ -97,6 +97,13 @@ pub enum Operation {
     Start {
         timeout: Span,
     },
+    /// Change the member's peer URLs in the member list. A rollback of the step changes them back.
+    UpdatePeerUrls(super::PeerUrlChange),
+    /// Connect to the member's peer URLs from each other host, with that member's certificate. It stays healthy if only its own
+    /// connections work, but two such members cannot reach each other.
+    CheckPeerUrls {
+        urls: Vec<String>,
+    },
     /// Write the marker file next to the member's data, then remove the member by ID through a healthy peer.
     LeaveCluster,
     /// Add the member again through a healthy peer, as a new member with the same peer URLs.

@@ -51,6 +51,25 @@ pub enum MembershipChange {
     MoveBack { run: String },
     /// Pause before this member is removed (`hold_before = "remove"`).
     Hold,
+    /// Issue or extend its certificates.
+    Certify(super::Certification),
+    /// Write its new URLs into its options, while it is down.
+    SetUrls(SettingsChange),
+    /// Change its peer URLs in the member list, without a restart.
+    UpdatePeerUrls {
+        change: PeerUrlChange,
+        /// It is running, so the other members first try the new URLs.
+        is_listening: bool,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct PeerUrlChange {
+    pub(crate) id: MemberId,
+    /// Empty if no member reports its list.
+    pub(crate) from: Vec<String>,
+    pub(crate) to: Vec<String>,
 }
 
 /// What is undone if the recovery fails before its survivor has served.
@@ -113,6 +132,9 @@ pub enum MembershipOperation {
     Trial,
     Suspend,
     MoveBack,
+    Certify,
+    SetUrls,
+    UpdatePeerUrls,
 }
 
 impl MembershipChange {
@@ -130,6 +152,9 @@ impl MembershipChange {
             Self::DisarmCorrupt { .. } => &[MembershipOperation::DisarmCorrupt],
             Self::CopyAside { .. } => &[MembershipOperation::Stop, MembershipOperation::CopyData],
             Self::ForceNewCluster { .. } => &[MembershipOperation::Force, MembershipOperation::Restart],
+            Self::Certify(_) => &[MembershipOperation::Certify],
+            Self::SetUrls(_) => &[MembershipOperation::SetUrls],
+            Self::UpdatePeerUrls { .. } => &[MembershipOperation::UpdatePeerUrls],
             Self::Trial(_) => &[MembershipOperation::Trial],
             Self::Suspend(_) => &[MembershipOperation::Suspend],
             Self::MoveBack { .. } => &[MembershipOperation::MoveBack],

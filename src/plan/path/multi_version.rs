@@ -294,6 +294,8 @@ fn predict_inventory(cluster: &Cluster, inventory: &Inventory, input: &Input<'_>
         cluster: inventory.cluster.clone(),
         taken_at: inventory.taken_at.clone(),
         places_here: inventory.places_here.clone(),
+        addresses: Default::default(),
+        auth: None,
     }
 }
 

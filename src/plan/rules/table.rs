@@ -563,6 +563,26 @@ plan_rules! {
         "Writes made after the newest rollback point are lost.",
         "All members return to the data that they had at that time.",
         "Nothing is deleted. The replaced data is kept next to the data directory.";
+    UrlsAsDeclared: "urls-as-declared",
+        "Each member's URLs have its declared address, and the scheme that `tls` asks for.",
+        "Quorate changes them by editing the member's options and restarting it.",
+        "Run `quorate apply`. An adopted cluster needs settings = \"rewrite\" in its `rollout` block.";
+    PeerUrlListed: "peer-url-listed",
+        "The member list has the peer URLs of each member's options, and other hosts can reach them.",
+        "A member at a wrong URL stays healthy over its own connections, but gets no snapshot, and two of them cannot reach each other.",
+        "Run `quorate apply`. If that changes nothing, set the right `peer_url` in the member's block.";
+    HostsMoved: "hosts-moved",
+        "A cluster has quorum while its members' addresses change.",
+        "The addresses are in the member list, which only a quorum can change.",
+        "Give the hosts their old addresses as well and apply, or run `quorate recover`.";
+    AuthAsDeclared: "auth-as-declared",
+        "The users, passwords and roles are as the `auth` block declares them.",
+        "They decide who can read and write which keys.",
+        "Run `quorate apply`, or correct the block.";
+    AuthLockout: "auth-lockout",
+        "After a change of users, quorate still has the root role.",
+        "Only that role can take backups and change users, so nothing could undo the change.",
+        "Set `user` and `password` in the `client` block, and keep that user and the user root.";
     RuntimeExternal: "runtime-external",
         "A cluster with runtime \"external\" is only used through its API.",
         "Another tool runs its members, so quorate can neither stop nor start one, nor read its files.",

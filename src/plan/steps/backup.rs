@@ -55,6 +55,14 @@ pub fn host_program(action: &BackupAction) -> Option<String> {
     action.v2.is_some().then(|| "etcdctl".to_owned())
 }
 
+/// Returns the step that stages [`host_program`], for a plan that stages nothing else.
+pub fn stage_tool(cluster: &Cluster, action: &BackupAction) -> Option<Step> {
+    let (version, members) = (action.tools.clone(), vec![action.member.clone()]);
+    let stage =
+        Action::Stage { version, members, folder: cluster.runtime.store(), programs: vec![host_program(action)?] };
+    Some(Step::new(stage, "etcdctl takes the v2 backup on the member's host"))
+}
+
 /// Checks that the backup is possible. Refuses if the cluster has v2 keys that quorate cannot back up.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     check_test_restore_auth(cluster, survey, findings);

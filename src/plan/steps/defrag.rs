@@ -91,7 +91,8 @@ fn check_disk(member: &SurveyedMember<'_>, findings: &mut Findings) {
 pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
     let mut steps = Vec::new();
     bring_up::start_stopped(from, &mut steps);
-    stage_backup_tool(from, &mut steps);
+    let action = backup::action(from.cluster, from.survey, from.knowledge, &from.path.to);
+    steps.extend(action.and_then(|action| backup::stage_tool(from.cluster, &action)));
     upgrade::compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
     upgrade::backup(from, &mut steps);
     if compact {
@@ -112,19 +113,6 @@ pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
     }
     upgrade::compare_if_enabled(Moment::AtTheEnd, from, &mut steps);
     steps
-}
-
-fn stage_backup_tool(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
-    let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, &from.path.to) else { return };
-    let Some(program) = backup::host_program(&action) else { return };
-    let why = "etcdctl takes the v2 backup on the member's host";
-    let stage = Action::Stage {
-        version: action.tools,
-        members: vec![action.member],
-        folder: from.cluster.runtime.store(),
-        programs: vec![program],
-    };
-    steps.push(Step::new(stage, why));
 }
 
 fn compact_history(from: &StepInputs<'_>, steps: &mut Vec<Step>) {

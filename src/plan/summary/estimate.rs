@@ -65,6 +65,7 @@ pub fn member(operations: &[Operation], after: &[Gate]) -> Span {
         Operation::HandOver { .. } | Operation::SwapBinary | Operation::SetDataAside | Operation::RewriteSettings => {
             Span::default()
         }
+        Operation::UpdatePeerUrls(_) | Operation::CheckPeerUrls { .. } => Span::default(),
         Operation::LeaveCluster | Operation::JoinCluster => SHORT,
         Operation::Stop { .. } => Span::from_secs(1),
         Operation::CopyDataDir { size, .. } => at_rate(*size, DISK),

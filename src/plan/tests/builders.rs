@@ -39,6 +39,8 @@ pub fn with_members(running: &str, count: usize) -> Situation {
         cluster: cluster(running, &names),
         inventory: Inventory {
             places_here: Vec::new(),
+            addresses: Default::default(),
+            auth: None,
             cluster: "prod".parse().unwrap(),
             taken_at: "2026-01-02T03:04:05Z".to_owned(),
             members: (1..=count).map(|number| view(number, &listed, running)).collect(),

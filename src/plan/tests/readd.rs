@@ -23,6 +23,8 @@ fn operation_names(operations: &[Operation]) -> Vec<&'static str> {
         Operation::Start { .. } => "start",
         Operation::LeaveCluster => "leave",
         Operation::JoinCluster => "join",
+        Operation::UpdatePeerUrls(_) => "update",
+        Operation::CheckPeerUrls { .. } => "check",
         Operation::SetDataAside => "aside",
         Operation::StartJoining { .. } => "start-joining",
     };

@@ -7,7 +7,8 @@ main() {
         *) refuse failed "the content for $path arrived incomplete" ;;
     esac
     [ ! -e "$path" ] || path=$(readlink -f -- "$path")
-    [ -z "$user" ] || make_user
+    # The user of a container may have no account on its host.
+    case $user in *[!0-9]*) make_user && user=$user: ;; esac
     part=$path.quorate-part
     errors=$({ rm -f -- "$part" && if [ -e "$path" ]; then stage_replacement; else stage_new; fi &&
         flush "$part" && mv -f -- "$part" "$path"; } 2>&1) || {
@@ -28,6 +29,6 @@ stage_replacement() {
 
 stage_new() {
     (umask 022 && mkdir -p -- "${path%/*}/") && printf '%s\n' "$pem" >"$part" && chmod "$mode" -- "$part" &&
-        { [ -z "$user" ] || chown -- "$user:" "$part"; }
+        { [ -z "$user" ] || chown -- "$user" "$part"; }
 }
 pem=$(cat)

@@ -193,6 +193,7 @@ pub(super) fn blueprint(
     after.settings = settings;
     // The clone has throwaway certificates, and never gets the key of the live CA.
     after.certificates = None;
+    after.auth = None;
     // The rehearsal makes its own pauses, and a stall on one shared machine says little about the live hosts.
     after.rollout.hold_before = None;
     after.rollout.availability.max_stall = None;

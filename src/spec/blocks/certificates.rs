@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::super::model::{Certificates, DeclaredCa, Pem};
+use super::super::model::{Certificates, DeclaredCa, Pem, TlsMode};
 use super::super::section::wrong_type;
 use super::client;
 use crate::spec::prelude::*;
@@ -20,6 +20,7 @@ pub const SCHEMA: Schema = Schema {
         "hold_before",
         "allow_ca_merge",
         "update_kubeadm",
+        "tls",
     ],
     blocks: &["peer"],
 };
@@ -54,6 +55,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
                       `peer` block. Remove one of the two.";
         cx.reports.error(SpecRule::Value, flag.site, "Conflicting settings", detail.to_owned());
     }
+    let tls = section.choice("tls", &[("optional", TlsMode::Optional), ("required", TlsMode::Required)], cx);
     let DeclaredCa { ca_cert, ca_key, trust } = ca?;
     Some(Certificates {
         ca_cert,
@@ -66,6 +68,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
         peer: peer.flatten(),
         allow_ca_merge,
         update_kubeadm: update_kubeadm.is_some(),
+        tls,
     })
 }
 
@@ -83,7 +86,7 @@ fn declared_ca(section: &Section, example: &str, cx: &mut Cx) -> Option<Declared
     Some(DeclaredCa { ca_cert: ca_cert?, ca_key: ca_key?, trust })
 }
 
-fn strings(section: &Section, name: &str, cx: &mut Cx) -> Vec<Placed<String>> {
+pub(super) fn strings(section: &Section, name: &str, cx: &mut Cx) -> Vec<Placed<String>> {
     let Some(Placed { value, site }) = section.plain_value(name, cx) else { return Vec::new() };
     let (Value::List(items, _) | Value::Set(items)) = &value else {
         wrong_type(site, name, "a list of strings", &value, cx);
@@ -113,21 +116,32 @@ fn host_name(Placed { value, site }: Placed<String>, cx: &mut Cx) -> Option<Stri
 }
 
 /// Adds the options for mutual TLS, unless `settings` names the certificate files itself.
-pub fn add_settings(settings: &mut BTreeMap<String, String>, runtime: &Runtime, has_peer_ca: bool) {
+pub fn add_settings(settings: &mut BTreeMap<String, String>, runtime: &Runtime, policy: Option<&Certificates>) {
     if settings.contains_key("cert-file") || settings.contains_key("peer-cert-file") {
         return;
     }
+    let mut added = tls_settings(runtime, policy.is_some_and(|it| it.peer.is_some()));
+    if policy.and_then(|it| it.tls) == Some(TlsMode::Optional) {
+        added.retain(|option, _| option != "trusted-ca-file" && option != "client-cert-auth");
+    }
+    for (option, value) in added {
+        settings.entry(option).or_insert(value);
+    }
+}
+
+/// The options for mutual TLS, with the default paths.
+pub(crate) fn tls_settings(runtime: &Runtime, has_peer_ca: bool) -> BTreeMap<String, String> {
     // Members that share a host each run in their own directory.
     let dir = if runtime.has_dedicated_hosts() { "/etc/etcd/pki" } else { "pki" };
     let peer_ca = if has_peer_ca { "peer-ca" } else { "ca" };
-    for (prefix, name, ca) in [("", "server", "ca"), ("peer-", "peer", peer_ca)] {
-        for (option, value) in [
+    let of_side = |(prefix, name, ca): (&str, &str, &str)| {
+        [
             ("cert-file", format!("{dir}/{name}.crt")),
             ("key-file", format!("{dir}/{name}.key")),
             ("trusted-ca-file", format!("{dir}/{ca}.crt")),
             ("client-cert-auth", "true".to_owned()),
-        ] {
-            settings.entry(format!("{prefix}{option}")).or_insert(value);
-        }
-    }
+        ]
+        .map(|(option, value)| (format!("{prefix}{option}"), value))
+    };
+    [("", "server", "ca"), ("peer-", "peer", peer_ca)].into_iter().flat_map(of_side).collect()
 }

@@ -48,11 +48,7 @@ fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
             );
         }
     }
-    // Register the password as a secret before anything can fail, so that no message shows it.
-    let password = section.secret_text("password", cx);
-    if let Some(password) = &password {
-        cx.secrets.push(password.value.clone());
-    }
+    let password = password(section, cx);
     let user = section.text("user", cx);
     if let Some(user) = &user
         && user.value.is_empty()
@@ -64,19 +60,24 @@ fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
             "The user name must not be empty.".to_owned(),
         );
     }
-    if let Some(Placed { value, site }) = &password {
-        let problem = if value.is_empty() {
-            Some("The password must not be empty.")
-        } else if value.ends_with(['\n', '\r']) {
-            Some("The password ends with a newline. If it comes from a file, use chomp(file(…)).")
-        } else {
-            None
-        };
-        if let Some(problem) = problem {
-            cx.reports.error(SpecRule::Value, *site, "Invalid password", problem.to_owned());
-        }
+    Some(UserLogin { user: user?.value, password: Password::Inline(password?) })
+}
+
+pub(super) fn password(section: &Section, cx: &mut Cx) -> Option<String> {
+    let Placed { value, site } = section.secret_text("password", cx)?;
+    // Register the password as a secret before anything can fail, so that no message shows it.
+    cx.secrets.push(value.clone());
+    let problem = if value.is_empty() {
+        Some("The password must not be empty.")
+    } else if value.ends_with(['\n', '\r']) {
+        Some("The password ends with a newline. If it comes from a file, use chomp(file(…)).")
+    } else {
+        None
+    };
+    if let Some(problem) = problem {
+        cx.reports.error(SpecRule::Value, site, "Invalid password", problem.to_owned());
     }
-    Some(UserLogin { user: user?.value, password: Password::Inline(password?.value) })
+    Some(value)
 }
 
 /// Reads a path on the host, or inline PEM text.

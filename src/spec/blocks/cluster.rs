@@ -9,7 +9,7 @@ use super::super::schemes::{self, Misfit};
 use super::super::section::{sentence, wrong_type};
 use super::connection::{self, ConnectionConfig};
 use super::shared::UsedEndpoint;
-use super::{certificates, client, drift, member, placement, policies, release, runtime, settings};
+use super::{auth, certificates, client, drift, member, placement, policies, release, runtime, settings};
 use crate::spec::prelude::*;
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
@@ -26,6 +26,7 @@ pub const SCHEMA: Schema = Schema {
         "rollback_points",
         "drift",
         "certificates",
+        "auth",
     ],
 };
 
@@ -69,7 +70,7 @@ fn read_body(
         None if section.blocks("runtime").iter().any(is_external) => ConnectionConfig::local(),
         None => ConnectionConfig::default(),
     };
-    let members = members(section, &base, cx);
+    let mut members = members(section, &base, cx);
     // If the members have errors, it is unknown whether they are local, so do not reject a path because of that.
     let all_local = members.iter().all(|member| member.is_local);
     let all_local = all_local || cx.reports.count() > errors;
@@ -88,13 +89,18 @@ fn read_body(
             "Quorate cannot replace the certificates of members that another tool runs. Remove the certificates block.";
         cx.reports.error(SpecRule::NoEffect, section.site, "Certificates require another runtime", detail);
     }
+    if certificates.iter().flatten().any(|policy| policy.tls.is_some()) {
+        let urls = members.iter_mut().flat_map(|it| [&mut it.member.client_url, &mut it.member.peer_url]);
+        urls.flatten().for_each(|url| *url = url.replacen("http://", "https://", 1));
+    }
     if runtime.is_managed() {
         let settings_unknown = section.has("settings") && settings.is_empty();
         if let Some(policy) = &certificates {
-            certificates::add_settings(&mut settings, &runtime, policy.as_ref().is_some_and(|it| it.peer.is_some()));
+            certificates::add_settings(&mut settings, &runtime, policy.as_ref());
         }
         check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }
+    let auth = section.block("auth", cx).map(|block| auth::read(file, block, cx));
     let backup = section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx));
     let points = section.block("rollback_points", cx).map(|block| policies::rollback_points(file, block, cx));
     let (absent, members): (Vec<_>, Vec<_>) = members.into_iter().partition(|read| read.is_absent);
@@ -112,6 +118,7 @@ fn read_body(
         settings,
         rollout,
         certificates: certificates.flatten(),
+        auth,
         rollback_points: points.unwrap_or_else(policies::default_rollback_points),
     })
 }

@@ -142,10 +142,10 @@ fn member(
     })
 }
 
-fn is_absent(section: &Section, cx: &mut Cx) -> bool {
+pub(super) fn is_absent(section: &Section, cx: &mut Cx) -> bool {
     let Some(Placed { value, site }) = section.text("state", cx) else { return false };
     if value != "present" && value != "absent" {
-        let detail = format!("{} is not a member state. Use \"present\" or \"absent\".", text::quoted(&value));
+        let detail = format!("{} is not a state. Use \"present\" or \"absent\".", text::quoted(&value));
         cx.reports.error(SpecRule::Value, site, "Invalid state", detail);
     }
     value == "absent"

@@ -1,6 +1,7 @@
 //! The blocks of a spec. Each module decodes and validates one block and returns its part of the model.
 
 mod address;
+mod auth;
 mod certificates;
 mod client;
 mod cluster;
@@ -53,6 +54,7 @@ pub fn blocks_accepting(attribute: &str) -> impl Iterator<Item = &'static str> {
     CLUSTER_BLOCKS.iter().filter(move |(_, known)| has(known)).map(|(header, _)| *header)
 }
 
+pub(crate) use certificates::tls_settings;
 pub use cluster::{DecodedCluster, SCHEMA as IN_CLUSTER};
 pub use cluster_group::{MAX_CLUSTERS, read as read_clusters};
 pub use policies::default_backup_dir;

@@ -168,6 +168,13 @@ fn write_changes(page: &mut Page, plan: &Plan) {
 
 /// Members with the same changes share one block.
 fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item = &'a Step>) {
+    let steps: Vec<&Step> = steps.collect();
+    for (marker, text) in super::auth::changes(steps.iter().copied()) {
+        write_attribute(page, indent, marker, "auth", &text);
+    }
+    for (member, change) in steps.iter().filter_map(|step| membership::peer_urls(&step.action)) {
+        write_attribute(page, indent, "~", "peer URL", &format!("of {member}: {}", membership::url_change(change)));
+    }
     let mut blocks: Vec<(Vec<String>, BTreeSet<MemberName>)> = Vec::new();
     for step in steps {
         let Some((member, change)) = subject(&step.action).zip(settings_of(&step.action)) else { continue };
@@ -302,7 +309,7 @@ fn write_notes(page: &mut Page, plan: &Plan) {
 fn marker(action: &Action) -> Option<&'static str> {
     match action {
         Action::Compact { .. } => Some("-"),
-        Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
+        Action::Auth(_) | Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
         Action::Certificates(action) => certificates::writes(action).then_some("~"),
         Action::CreateMember(_) | Action::RestoreKeys(_) => Some("+"),
         Action::DeleteV2Keys { .. } => Some("-"),
@@ -379,6 +386,9 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         Action::StartTogether { members } => format!("start {} together", member_list(plan, members)),
         Action::ReadyData { .. } => "stage a copy of each rollback point".to_owned(),
         Action::LayRestored(_) => "stage the restored data on each host".to_owned(),
+        Action::StopAll { members, .. } if plan.kind == crate::plan::model::Kind::Urls => {
+            format!("stop {}", member_list(plan, members))
+        }
         Action::StopAll { members, .. } => format!("stop {} (downtime begins)", member_list(plan, members)),
         Action::MarkReplacement(replacement) => match replacement.phase {
             ReplacementPhase::Replacing => "write a marker file on each host".to_owned(),
@@ -390,6 +400,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         Action::EndReplacement { .. } => "remove the marker files".to_owned(),
         Action::Finish { minor, .. } => format!("check that the cluster version is {minor}"),
         Action::Membership(action) => membership::describe(action),
+        Action::Auth(action) => super::auth::describe(action),
         Action::RestoreKeys(restore) => super::keys::describe(restore),
     }
 }

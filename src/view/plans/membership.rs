@@ -1,7 +1,10 @@
 //! The texts for adding, removing and replacing members.
 
 use crate::facts::settings::SettingsChange;
-use crate::plan::model::{Joining, MembershipAction, MembershipChange, MembershipOperation, Plan, Retirement};
+use crate::plan::model::{
+    Action, Joining, MembershipAction, MembershipChange, MembershipOperation, Operation, PeerUrlChange, Plan,
+    Retirement,
+};
 use crate::units::MemberName;
 use crate::view::plans::phrases::joined;
 use crate::view::terminal::words::{count, listed, names};
@@ -32,9 +35,27 @@ pub(super) fn totals(plan: &Plan) -> String {
     if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") }
 }
 
+/// The change that a step makes to a member's entry in the list.
+pub(super) fn peer_urls(action: &Action) -> Option<(&MemberName, &PeerUrlChange)> {
+    match action {
+        Action::Membership(MembershipAction { member, change: MembershipChange::UpdatePeerUrls { change, .. } }) => {
+            Some((member, change))
+        }
+        Action::Member(restart) => restart.operations.iter().find_map(|operation| match operation {
+            Operation::UpdatePeerUrls(change) => Some((&restart.member, change)),
+            _ => None,
+        }),
+        _ => None,
+    }
+}
+
+pub(super) fn url_change(PeerUrlChange { from, to, .. }: &PeerUrlChange) -> String {
+    if from.is_empty() { to.join(",") } else { format!("{} -> {}", from.join(","), to.join(",")) }
+}
+
 pub(super) fn settings(action: &MembershipAction) -> Option<&SettingsChange> {
     match &action.change {
-        MembershipChange::SetInitialCluster(change) => Some(change),
+        MembershipChange::SetInitialCluster(change) | MembershipChange::SetUrls(change) => Some(change),
         _ => None,
     }
 }
@@ -47,6 +68,9 @@ pub(super) fn marker(action: &MembershipAction) -> Option<&'static str> {
         MembershipChange::SetInitialCluster(_)
         | MembershipChange::DisarmCorrupt { .. }
         | MembershipChange::CopyAside { .. }
+        | MembershipChange::Certify(_)
+        | MembershipChange::SetUrls(_)
+        | MembershipChange::UpdatePeerUrls { .. }
         | MembershipChange::Suspend(_)
         | MembershipChange::MoveBack { .. }
         | MembershipChange::ForceNewCluster { .. } => Some("~"),
@@ -59,7 +83,9 @@ pub(super) fn verb(action: &MembershipAction) -> &'static str {
         MembershipChange::Remove { .. } => "remove",
         MembershipChange::Retire(_) => "retire",
         MembershipChange::Join(_) => "add",
-        MembershipChange::SetInitialCluster(_) => "configure",
+        MembershipChange::SetInitialCluster(_) | MembershipChange::SetUrls(_) => "configure",
+        MembershipChange::Certify(_) => "certify",
+        MembershipChange::UpdatePeerUrls { .. } => "update",
         MembershipChange::DisarmCorrupt { .. } => "disarm",
         MembershipChange::CopyAside { .. } => "copy",
         MembershipChange::ForceNewCluster { .. } => "recover",
@@ -80,6 +106,12 @@ pub(super) fn describe(MembershipAction { member, change }: &MembershipAction) -
         }
         MembershipChange::Join(_) => format!("add {member} as a voter and start it"),
         MembershipChange::SetInitialCluster(_) => format!("update the initial-cluster of {member}, without a restart"),
+        MembershipChange::Certify(files) if files.extends => {
+            format!("add the new address to the certificates of {member}")
+        }
+        MembershipChange::Certify(_) => format!("write the certificates of {member}"),
+        MembershipChange::SetUrls(_) => format!("write the new URLs into the options of {member}"),
+        MembershipChange::UpdatePeerUrls { .. } => format!("change the peer URL of {member} in the member list"),
         MembershipChange::DisarmCorrupt { .. } => "disarm the CORRUPT alarm".to_owned(),
         MembershipChange::CopyAside { .. } => format!("copy the data of {member} aside"),
         MembershipChange::Trial(_) => format!("start {member} in a scratch directory, as a trial"),
@@ -99,6 +131,11 @@ pub(super) fn headline(MembershipAction { member, change }: &MembershipAction) -
         }
         MembershipChange::Join(joining) => format!("{member}: at {}", listed(&joining.peer_urls)),
         MembershipChange::SetInitialCluster(_) => format!("{member}: its initial-cluster"),
+        MembershipChange::Certify(it) => {
+            format!("{member}: {}", listed(&it.files.values().cloned().collect::<Vec<_>>()))
+        }
+        MembershipChange::SetUrls(_) => format!("{member}: its URLs"),
+        MembershipChange::UpdatePeerUrls { change, .. } => format!("{member}: {}", url_change(change)),
         MembershipChange::DisarmCorrupt { .. } => format!("the CORRUPT alarm, through {member}"),
         MembershipChange::CopyAside { size } => format!("{member}: its data, {size}"),
         MembershipChange::Trial(_) => format!("{member}: a trial start in a scratch directory"),
@@ -141,7 +178,9 @@ pub(super) fn operation(operation: MembershipOperation) -> &'static str {
         MembershipOperation::Add => "add it to the member list",
         MembershipOperation::Start => "start it",
         MembershipOperation::Promote => "promote it once it has caught up",
-        MembershipOperation::SetInitialCluster => "edit its configuration",
+        MembershipOperation::SetInitialCluster | MembershipOperation::SetUrls => "edit its configuration",
+        MembershipOperation::Certify => "sign and write its certificates",
+        MembershipOperation::UpdatePeerUrls => "change its entry in the member list",
         MembershipOperation::DisarmCorrupt => "disarm the alarm",
         MembershipOperation::Stop => "make sure that it is stopped",
         MembershipOperation::Suspend => "stop it",
@@ -162,7 +201,9 @@ pub(super) fn operation_name(operation: MembershipOperation) -> &'static str {
         MembershipOperation::Add => "joining the cluster",
         MembershipOperation::Start => "start",
         MembershipOperation::Promote => "promotion",
-        MembershipOperation::SetInitialCluster => "configuration",
+        MembershipOperation::SetInitialCluster | MembershipOperation::SetUrls => "configuration",
+        MembershipOperation::Certify => "certificates",
+        MembershipOperation::UpdatePeerUrls => "changing the peer URL",
         MembershipOperation::DisarmCorrupt => "disarming",
         MembershipOperation::Stop | MembershipOperation::Suspend => "stop",
         MembershipOperation::Trial => "trial start",

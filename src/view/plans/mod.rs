@@ -1,5 +1,6 @@
 //! Plans and refusals, as text, Markdown and graphs.
 
+mod auth;
 mod certificates;
 pub(crate) mod choices;
 pub(crate) mod diff;

@@ -153,6 +153,10 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
             }
             None => "change its configuration files".to_owned(),
         },
+        Operation::UpdatePeerUrls(change) => {
+            format!("change the member list: {}", super::membership::url_change(change))
+        }
+        Operation::CheckPeerUrls { urls } => format!("connect to {} as each other member", urls.join(" and ")),
         Operation::Start { timeout } => format!("start it, within {}", span(*timeout)),
         Operation::LeaveCluster => match action.and_then(|action| action.readd.as_ref()?.readded()) {
             Some((_, _, before)) => {
@@ -187,6 +191,7 @@ pub fn undo(step: &Step) -> String {
         (_, Action::Certificates(action)) if super::certificates::writes(action) => {
             "declare the previous CAs and apply; each old file is also kept as FILE.quorate-RUN".to_owned()
         }
+        (_, Action::Auth(_)) => "declare the previous users and roles, and apply".to_owned(),
         (_, Action::Defragment(_) | Action::DisarmNoSpace { .. }) => "nothing to undo: no key changes".to_owned(),
         (Undo::NothingToUndo, Action::Member(action)) if action.readds().is_some() => {
             "none: it rejoins as a new member, and the cluster cannot use its old data, which is kept; run a new \
@@ -266,6 +271,7 @@ pub fn verb(action: &Action) -> &'static str {
         Action::FirstWrite(_) => "write",
         Action::DeleteV2Keys { .. } => "delete",
         Action::RestoreKeys(_) => "restore",
+        Action::Auth(_) => "change",
         Action::TakeRaftSnapshots(_) => "clear WAL",
         Action::EnableDowngrade(_) => "downgrade",
         Action::CancelDowngrade(_) => "cancel",
@@ -310,6 +316,7 @@ pub fn title(action: &Action) -> String {
         Action::FirstWrite(_) => "one key".to_owned(),
         Action::DeleteV2Keys { .. } => "v2 keys".to_owned(),
         Action::RestoreKeys(_) => "keys".to_owned(),
+        Action::Auth(_) => "users".to_owned(),
         Action::TakeRaftSnapshots(snapshots) => names_or_count(snapshots.members.keys()),
         Action::EnableDowngrade(order) => format!("to {}", order.to),
         Action::CancelDowngrade(order) => format!("downgrade to {}", order.to),
@@ -349,6 +356,7 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         Effect::Backup => (None, "take and verify the backup".to_owned()),
         Effect::RepairBinary => (None, "replace the binary that the package installed".to_owned()),
         Effect::FirstWrite => (None, format!("write and delete the key {FIRST_KEY}")),
+        Effect::Auth => (None, "change the users and roles".to_owned()),
         Effect::RestoreKeys => (None, "write the keys".to_owned()),
         Effect::DeleteV2Keys => (None, "delete all v2 keys".to_owned()),
         Effect::TakeRaftSnapshots => (None, "check the WALs, and force a raft snapshot where one is needed".to_owned()),
@@ -394,6 +402,7 @@ pub fn effect_name(effect: &Effect) -> &'static str {
         Effect::CompareData => "comparison",
         Effect::RepairBinary => "binary repair",
         Effect::FirstWrite => "first write",
+        Effect::Auth => "changing the users",
         Effect::RestoreKeys => "writing the keys",
         Effect::DeleteV2Keys => "deleting the v2 keys",
         Effect::TakeRaftSnapshots => "clearing the WALs",
@@ -408,6 +417,8 @@ pub fn effect_name(effect: &Effect) -> &'static str {
             Operation::LeaveCluster => "leaving the cluster",
             Operation::JoinCluster => "joining the cluster",
             Operation::SetDataAside => "moving data aside",
+            Operation::UpdatePeerUrls(_) => "changing the peer URL",
+            Operation::CheckPeerUrls { .. } => "peer URL check",
             Operation::RewriteSettings => "changing the settings",
         },
         Effect::Create { .. } => "creation",

@@ -115,7 +115,13 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     .filter(|(number, _)| *number > 0)
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
-    let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
+    let urls = tally(|action| usize::from(membership::peer_urls(action).is_some()));
+    let what = match super::auth::changes(plan.steps()).len() {
+        0 if parts.is_empty() && urls > 0 => format!("{} to correct", count(urls, "peer URL", "peer URLs")),
+        0 if parts.is_empty() => "no member changes".to_owned(),
+        0 => parts.join(", "),
+        number => format!("{} to users and roles", count(number, "change", "changes")),
+    };
     let what = if plan.kind.changes_members() { membership::totals(plan) } else { what };
     let what = plan.restored_keys().map_or(what, |restore| super::keys::totals(&restore.diff));
     if plan.later.is_empty() {
@@ -124,6 +130,9 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     let all = plan.later.iter().map(|later| later.estimate);
     let all = all.fold(plan.summary.estimate, |sum, one| Span::from(sum.duration().saturating_add(one.duration())));
     let more = count(plan.later.len(), "more rung", "more rungs");
+    if *plan.goal() == plan.summary.to {
+        return format!("{what}; then {more}. About {} in total.", span(all));
+    }
     let direction = if *plan.goal() < plan.summary.to { "down" } else { "up" };
     format!("{what}; then {more}, {direction} to {}. About {} in total.", plan.goal(), span(all))
 }
@@ -147,6 +156,8 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
         (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
         (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
+        (Kind::Urls, _) => format!("Cluster {}: change URLs at {}", plan.cluster, summary.to),
+        (Kind::Auth, _) => format!("Cluster {}: change users and roles", plan.cluster),
         (Kind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
         (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
@@ -264,6 +275,7 @@ pub(in crate::view) fn later_title(plan: &Plan, index: usize, later: &Foreseen) 
     let soak = plan.declared.rollout.rung_soak;
     let after = if soak.is_zero() { String::new() } else { format!(" after {soak}") };
     let change = match later.from == later.to {
+        true if !super::auth::changes(later.rung.steps.iter()).is_empty() => "change users and roles".to_owned(),
         true => format!("restart at {}", later.to),
         false => format!("{} -> {}", later.from, later.to),
     };

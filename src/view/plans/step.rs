@@ -175,6 +175,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
             "all members: write and delete the key {FIRST_KEY} through the v3 API; no other key changes, no \
              member restarts"
         ),
+        Action::Auth(action) => super::auth::describe(action),
         Action::RestoreKeys(restore) => super::keys::describe(restore),
         Action::DeleteV2Keys { keys, others, .. } => {
             let others = others.iter().map(|other| format!(", {other}")).collect::<String>();
@@ -321,6 +322,7 @@ pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
         | Action::FirstWrite(_)
         | Action::DeleteV2Keys { .. }
         | Action::RestoreKeys(_)
+        | Action::Auth(_)
         | Action::TakeRaftSnapshots(_)
         | Action::EnableDowngrade(_)
         | Action::CancelDowngrade(_)
@@ -366,6 +368,7 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
         Action::LayRestored(action) => staging_rows(action),
         Action::ReplaceData(replace) => vec![("does", joined(replaced(replace)))],
         Action::ReadyData { id, members } => vec![("does", joined(staged_copies(id.as_deref(), members)))],
+        Action::Auth(action) => action.changes.iter().map(|change| ("does", change.to_string())).collect(),
         Action::RestoreKeys(restore) => {
             super::keys::changes(restore).into_iter().map(|(_, name, text)| (name, text)).collect()
         }

@@ -151,6 +151,8 @@ impl RunRecord {
                 format!("{} at {to}", kind_word(kind))
             }
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
+            (Some(Kind::Urls), _) => "change of URLs".to_owned(),
+            (Some(Kind::Auth), _) => "change of users".to_owned(),
             (Some(Kind::RestoreKeys), _) => "restore of keys".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Membership), _) => format!("membership change at {to}"),

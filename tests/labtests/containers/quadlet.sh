@@ -16,6 +16,9 @@ lab_etcdctl put fruit apple >/dev/null
 change_version 3.6.14
 lab_at_version 3.6.14
 assert_eq "$(on_host h1 "grep -E '^Image=|V2' /etc/containers/systemd/etcd.container")" Image=10.77.0.1:5000/etcd:3.6.14-0 "the file"
+add_to_cluster 'settings = { quota-backend-bytes = "4000000000" }'
+apply_spec
+assert_contains "$(on_host h1 cat /etc/containers/systemd/etcd.container)" $'\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=4000000000\n'
 run_expect 0 quorate restart -auto-approve
 run_expect 0 quorate drift
 assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the key"

@@ -44,6 +44,9 @@ pub struct Args {
     /// The PEM file of the client certificate's key.
     #[arg(long, requires = "cert")]
     pub key: Option<PathBuf>,
+    /// NAME:PASSWORD, to log in once a member asks for a user. Only for v3.
+    #[arg(long)]
+    pub user: Option<String>,
     /// Stop as soon as this file exists.
     #[arg(long)]
     pub stop_file: Option<PathBuf>,

@@ -46,6 +46,7 @@ pub struct Etcd {
     timeout: Duration,
     /// The prefix plus a random run ID, so that runs never share a key.
     root: String,
+    user: Option<String>,
 }
 
 struct Endpoint {
@@ -53,12 +54,13 @@ struct Endpoint {
     gateway: AtomicUsize,
     /// False from a broken connection until the endpoint responds again.
     is_up: AtomicBool,
+    token: std::sync::Mutex<Option<String>>,
 }
 
 impl Endpoint {
     fn new(url: &str) -> Self {
         let url = url.trim_end_matches('/').to_owned();
-        Self { url, gateway: AtomicUsize::new(0), is_up: AtomicBool::new(true) }
+        Self { url, gateway: AtomicUsize::new(0), is_up: AtomicBool::new(true), token: Default::default() }
     }
 
     /// Passes a result through, and marks the endpoint as down if its connection broke. A timeout or an error from the
@@ -82,6 +84,7 @@ impl Etcd {
             endpoints,
             api: Api::V3,
             timeout: args.timeout(),
+            user: args.user.clone(),
             root: format!("{}/{}", args.prefix.trim_matches('/'), hex::encode(run)),
         };
         etcd.api = match args.api {
@@ -249,8 +252,7 @@ impl Etcd {
         }
     }
 
-    /// Posts to the gateway. On a 404, tries the next path, because the member was upgraded or its path is not known
-    /// yet.
+    /// Posts to the gateway. A request that fails for want of a user logs in for the next one.
     async fn gateway(
         &self,
         endpoint: &Endpoint,
@@ -258,6 +260,22 @@ impl Etcd {
         body: &Value,
         timeout: Duration,
     ) -> Result<Value, Failure> {
+        let answer = self.post(endpoint, path, body, timeout).await;
+        let said = answer.as_ref().err().map(ToString::to_string).unwrap_or_default();
+        let is_denied = ["user name is empty", "invalid auth token"].iter().any(|words| said.contains(words));
+        if let Some((name, password)) = self.user.as_ref().filter(|_| is_denied).and_then(|user| user.split_once(':')) {
+            *endpoint.token.lock().unwrap() = None;
+            let login = self
+                .post(endpoint, "/auth/authenticate", &json!({"name": name, "password": password}), timeout)
+                .await?;
+            *endpoint.token.lock().unwrap() = login["token"].as_str().map(str::to_owned);
+        }
+        answer
+    }
+
+    /// On a 404, tries the next path, because the member was upgraded or its path is not known
+    /// yet.
+    async fn post(&self, endpoint: &Endpoint, path: &str, body: &Value, timeout: Duration) -> Result<Value, Failure> {
         let first = endpoint.gateway.load(Ordering::Relaxed);
         for step in 0..GATEWAYS.len() {
             let gateway = (first + step) % GATEWAYS.len();
@@ -266,7 +284,11 @@ impl Etcd {
                 .request(Method::POST, format!("{}{}{path}", endpoint.url, GATEWAYS[gateway]))
                 .header("content-type", "application/json")
                 .body(body.to_string())
-                .timeout(timeout)
+                .timeout(timeout);
+            let token = endpoint.token.lock().unwrap().clone();
+            let response = token
+                .into_iter()
+                .fold(response, |request, token| request.header("authorization", token))
                 .send()
                 .await?;
             if response.status() != StatusCode::NOT_FOUND {

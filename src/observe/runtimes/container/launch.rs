@@ -92,7 +92,9 @@ impl Launch {
             })
             .collect();
         let has_command = |(path, kind): &&(String, SettingsKind)| {
-            *kind == SettingsKind::ContainerScript || output.launch.text(path).is_some_and(has_exec_start)
+            *kind == SettingsKind::ContainerScript
+                || path.ends_with(".container")
+                || output.launch.text(path).is_some_and(has_exec_start)
         };
         Ok(Self {
             engine: run.engine,

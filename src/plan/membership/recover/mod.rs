@@ -50,6 +50,10 @@ pub(crate) struct Request {
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
+    crate::plan::urls::repair::for_recovery(input, |input| decide_in_place(input, request, gathered))
+}
+
+fn decide_in_place(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
     let request = &Request { verdicts: gathered.verdicts.clone(), ..request.clone() };
     let mut findings = Findings::default();
     data_swap::check(input.inventory)?;

@@ -1,0 +1,48 @@
+//! Members whose hosts have other addresses than the member list.
+
+use super::{Cause, CauseKind, Cure, HostAction, Input, Step, names};
+use crate::plan::survey::{Survey, SurveyedMember};
+use crate::plan::urls::Locator;
+use crate::units::MemberName;
+
+/// Finds the members that the spec has followed to their new addresses.
+pub(super) fn moved(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let locator = Locator { cluster: input.cluster, inventory: input.inventory };
+    let has_quorum = survey.infer_quorum() == Some(true);
+    let evidence = |member: &SurveyedMember<'_>| {
+        let name = member.view.name.clone();
+        let text = match locator.moved(member).filter(|_| locator.is_stranded(member)) {
+            Some(moved) => format!("{name}: its host has moved from {} to {}", moved.from, moved.to),
+            None => {
+                let change = locator.correction(member).filter(|_| !has_quorum && member.has_process())?;
+                format!("{name}: it is at {}, but the member list has {}", change.to.join(", "), change.from.join(", "))
+            }
+        };
+        Some((name, text))
+    };
+    let (members, evidence): (Vec<MemberName>, Vec<String>) = survey.members.iter().filter_map(evidence).unzip();
+    let is_stranded = survey.members.iter().any(|member| locator.is_stranded(member));
+    let cures = match members.len() {
+        0 => return None,
+        1 if !is_stranded => return None,
+        count if has_quorum || count == 1 => {
+            let replace = has_quorum.then(|| Cure::of([Step::apply(&members)]).when("if that does not help"));
+            [Cure::of([Step::apply([])])].into_iter().chain(replace).collect()
+        }
+        _ => {
+            let text = format!("give the hosts of {} their old addresses as well", names(&members));
+            let risk =
+                "That rebuilds the cluster at the new addresses from the newest log. The last writes may be lost.";
+            vec![
+                Cure::of([Step::on_hosts(HostAction::RestoreAddress, &members, text), Step::apply([])])
+                    .when("to lose nothing"),
+                Cure::of([Step::recover([])]).risk(risk).when("if the old addresses are gone for good"),
+            ]
+        }
+    };
+    Some(
+        Cause { cures, ..Cause::new(CauseKind::AddressChanged, members) }
+            .evidence(evidence)
+            .affecting_others(!has_quorum),
+    )
+}

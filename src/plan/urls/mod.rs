@@ -1,0 +1,342 @@
+//! Plans changes of the members' URLs: other addresses, the move to TLS, and corrections of the member list.
+//!
+//! A plan makes one [`Stage`], as a rolling restart whose steps also edit the options and the member list.
+
+mod address;
+mod edit;
+pub(crate) mod list;
+pub(crate) mod repair;
+mod stage;
+
+use crate::facts::inventory::Observed;
+use crate::plan::maintenance::{self, Job};
+use crate::plan::membership::steps::action;
+use crate::plan::model::{MembershipChange, Note, Operation, PeerUrlChange};
+use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
+use crate::plan::prelude::*;
+use crate::spec::listed;
+use crate::spec::model::TlsMode;
+pub(crate) use address::Locator;
+use edit::Edit;
+pub(crate) use stage::Stage;
+
+/// Older versions are left alone, because no test covers their listeners.
+fn is_supported(version: &Version) -> bool {
+    version.minor() >= Minor::new(3, 4)
+}
+
+fn may_edit(cluster: &Cluster) -> bool {
+    cluster.runtime.is_managed() || cluster.rollout.settings == SettingsPolicy::Rewrite
+}
+
+/// Returns the members with the options that the stage changes. A spec that allows no edits is refused only for what it has newly
+/// declared, so that it stays usable if a `peer_url` has always been wrong.
+fn wanted<'a>(locator: Locator<'_>, survey: &Survey<'a>) -> (Option<Stage>, Vec<(SurveyedMember<'a>, list::Options)>) {
+    let is_meant = |member: &SurveyedMember<'_>| {
+        may_edit(locator.cluster) || locator.moved(member).is_none_or(|it| it.is_new_address)
+    };
+    let stage = Stage::first_due(locator, survey)
+        .filter(|_| locator.cluster.tls().is_some() || survey.members.iter().all(is_meant));
+    let options = |member: &SurveyedMember<'a>| Some((*member, stage?.options(locator, member)));
+    (stage, survey.members.iter().filter_map(options).collect())
+}
+
+/// Returns warnings about URLs that no plan changes.
+pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
+    let (locator, survey, mut findings) =
+        (Locator::of(input), Survey::from_inventory(input.inventory), Findings::default());
+    for (declared, member) in input.cluster.members.iter().filter_map(|it| Some((it, survey.member(&it.name)?))) {
+        let (name, outdated) = (&declared.name, locator.outdated_attributes(declared));
+        let text = match locator.moved(member).filter(|it| !may_edit(input.cluster) && !it.is_new_address) {
+            Some(moved) => format!(
+                "the options of {name} have {}, but the spec has {}. To change them, set settings = \"rewrite\" in the `rollout` block",
+                moved.from, moved.to
+            ),
+            None if outdated.is_empty() || member.facts().is_none() => continue,
+            None => {
+                format!("the `address` of {name} has changed, but not its {}, so it keeps that URL", listed(outdated))
+            }
+        };
+        findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(text);
+    }
+    findings.warnings
+}
+
+/// A plan, and the cluster as it leaves it.
+pub(crate) struct Planned {
+    pub plan: Plan,
+    pub after: Inventory,
+    /// It brings back a member or corrects the member list, so it must not wait for an unrelated problem.
+    pub is_repair: bool,
+}
+
+/// Returns `None` if nothing is due, or if members have to be started first.
+pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Planned>> {
+    let (locator, survey, mut findings) =
+        (Locator::of(input), Survey::from_inventory(input.inventory), Findings::default());
+    let (stage, wanted) = wanted(locator, &survey);
+    let edits = edit::all(input, wanted, &mut findings);
+    edit::check_allowed(locator, &edits, &mut findings);
+    let pass = Pass::new(input, &survey, edits);
+    let moves_down = pass.down.iter().filter(|member| pass.update(member).is_some()).count();
+    if !pass.has_quorum && moves_down > 1 {
+        refuse_without_quorum(locator, &survey)?;
+        return Ok(None);
+    }
+    findings.stop_if_refused()?;
+    if pass.edits.is_empty() && survey.members.iter().all(|member| pass.update(member).is_none()) {
+        return Ok(None);
+    }
+    let wanted = maintenance::wanted_releases(input.inventory);
+    let mut plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| pass.plan(input))?;
+    plan.warnings.extend(stage.and_then(|stage| client_warning(stage, locator, &pass.edits)));
+    plan.warnings.extend(stage.and_then(|stage| kubeadm_warning(stage, input.cluster)));
+    Ok(Some(Planned { plan, after: pass.afterwards(), is_repair: pass.edits.is_empty() || !pass.down.is_empty() }))
+}
+
+fn refuse_without_quorum(locator: Locator<'_>, survey: &Survey<'_>) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    let stranded: Vec<&str> =
+        survey.members.iter().filter(|it| locator.is_stranded(it)).map(|it| it.view.name.as_str()).collect();
+    if stranded.len() > 1 {
+        findings.rule(PlanRule::HostsMoved).refuse(Finding {
+            observed: format!("the hosts of {} have moved, and there is no quorum", listed(stranded)),
+            expected: "only a quorum can change the addresses in the member list",
+            hint: "give the hosts their old addresses as well and apply again, which loses nothing, or run `quorate recover`",
+        });
+    }
+    findings.stop_if_refused()
+}
+
+struct Pass<'a> {
+    locator: Locator<'a>,
+    survey: &'a Survey<'a>,
+    edits: Vec<Edit<'a>>,
+    /// The members that are stopped or stranded.
+    down: Vec<SurveyedMember<'a>>,
+    /// The voters that are not.
+    serving: Vec<MemberName>,
+    has_quorum: bool,
+    was_interrupted: bool,
+}
+
+impl<'a> Pass<'a> {
+    fn new(input: &Input<'a>, survey: &'a Survey<'a>, edits: Vec<Edit<'a>>) -> Self {
+        let locator = Locator::of(input);
+        let is_down =
+            |it: &SurveyedMember<'_>| matches!(it.status, MemberState::Stopped { .. }) || locator.is_stranded(it);
+        let down: Vec<_> = survey.members.iter().copied().filter(is_down).collect();
+        let voters = survey.serving_voters().map(|(view, _)| view.name.clone());
+        let serving: Vec<_> = voters.filter(|name| down.iter().all(|it| it.view.name != *name)).collect();
+        Self {
+            locator,
+            survey,
+            edits,
+            down,
+            has_quorum: serving.len() >= survey.quorum(),
+            serving,
+            was_interrupted: input.cut_off,
+        }
+    }
+
+    fn edit(&self, name: &MemberName) -> Option<&Edit<'a>> {
+        self.edits.iter().find(|edit| edit.name() == name)
+    }
+
+    fn is_down(&self, name: &MemberName) -> bool {
+        self.down.iter().any(|member| member.view.name == *name)
+    }
+
+    /// Returns the change of the member's entry in the list.
+    fn update(&self, member: &SurveyedMember<'_>) -> Option<PeerUrlChange> {
+        let new = self.edit(&member.view.name).and_then(|edit| edit.peer_urls.clone());
+        match (self.locator.entry(member), new) {
+            (Some(entry), Some(to)) => Some(PeerUrlChange { id: entry.id, from: entry.peer_urls.clone(), to }),
+            (Some(_), None) => {
+                self.locator.correction(member).filter(|_| self.has_quorum || self.is_down(&member.view.name))
+            }
+            (None, new) => {
+                // A run may have ended between the edit and the start.
+                let is_unconfirmed =
+                    self.was_interrupted && !self.survey.any_serving() && self.locator.has_former_address(member);
+                let to = new.or_else(|| self.locator.right_urls(member).filter(|_| is_unconfirmed))?;
+                Some(PeerUrlChange { id: member.facts()?.data_dir.member_id?, from: Vec::new(), to })
+            }
+        }
+    }
+
+    fn afterwards(&self) -> Inventory {
+        let mut inventory = self.locator.inventory.clone();
+        self.edits.iter().for_each(|edit| edit.project(&mut inventory));
+        self.survey
+            .members
+            .iter()
+            .filter_map(|member| self.update(member))
+            .for_each(|change| project(&change, &mut inventory));
+        self.as_stopped(&mut inventory);
+        Inventory { addresses: Default::default(), ..inventory }
+    }
+
+    fn as_stopped(&self, inventory: &mut Inventory) {
+        for view in inventory.members.iter_mut().filter(|view| self.is_down(&view.name)) {
+            if let (Observed::Known(host), true) =
+                (&mut view.host, self.survey.member(&view.name).is_some_and(|it| it.has_process()))
+            {
+                host.processes.retain(|process| !process.is_declared_member);
+                view.etcd = Observed::Unknown { why: "its host has moved".to_owned() };
+            }
+        }
+    }
+
+    fn plan(&self, input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
+        let rollout = &input.cluster.rollout;
+        // A running member that keeps its peer URL in its options only needs its entry corrected.
+        let only_lists = |it: &&SurveyedMember<'_>| {
+            self.is_down(&it.view.name) || self.edit(&it.view.name).is_none_or(|it| it.peer_urls.is_none())
+        };
+        let voters = if self.has_quorum {
+            self.serving.clone()
+        } else {
+            self.survey.members.iter().map(|it| it.view.name.clone()).collect()
+        };
+        let updates = self.survey.members.iter().filter(only_lists).filter_map(|member| {
+            let is_listening = !self.has_quorum || !self.is_down(&member.view.name);
+            Some(update_step(&member.view.name, (self.update(member)?, is_listening), &voters, input.cluster))
+        });
+        let updates: Vec<Step> = updates.collect();
+        if self.edits.is_empty() && self.has_quorum {
+            let mut findings = Findings::default();
+            crate::plan::checks::health::all_authorized(self.survey, &mut findings);
+            crate::plan::checks::health::one_cluster(self.survey, &mut findings);
+            findings.stop_if_refused()?;
+            let version =
+                self.survey.serving().map(|(_, etcd)| &etcd.server_version).min().unwrap_or(&input.cluster.version);
+            return Ok(Draft::at(Kind::Urls, version).steps(updates, Vec::new()).finish(input, self.survey, findings));
+        }
+        let (down, running): (Vec<&Edit<'_>>, Vec<_>) = self.edits.iter().partition(|edit| self.is_down(edit.name()));
+        let mut inventory = input.inventory.clone();
+        down.iter().for_each(|edit| edit.project(&mut inventory));
+        self.as_stopped(&mut inventory);
+        let mut plan = maintenance::plan(&Input { inventory: &inventory, ..*input }, Job::Restart)?;
+
+        let mut steps: Vec<Step> = running.iter().filter_map(|edit| self.check_ports(edit)).collect();
+        steps.extend(self.edits.iter().filter_map(Edit::certify));
+        let stranded: Vec<_> = self.down.iter().filter(|it| it.has_process()).map(|it| it.view.name.clone()).collect();
+        if !stranded.is_empty() {
+            let stop = Action::StopAll { members: stranded, timeout: rollout.stop_timeout };
+            steps.push(Step::new(stop, "it has no leader, because its host no longer has its address"));
+        }
+        // The leader can send a snapshot only to the URL in the list. Without quorum, the member's own connections must bring it back.
+        let (early, mut late) = if self.has_quorum { (updates, Vec::new()) } else { (Vec::new(), updates) };
+        steps.extend(early.into_iter().chain(down.iter().filter_map(|edit| edit.set_urls())));
+        let mut others = edit::for_the_others(input, self.survey, &self.edits);
+        for step in plan.steps() {
+            let is_start = matches!(step.action, Action::StartTogether { .. });
+            steps.extend(self.adapted(step.clone()));
+            steps.extend(late.drain(..if is_start { late.len() } else { 0 }));
+            // These come before the restarts, because a plan without those would not catch up on them.
+            steps.extend(
+                others.drain(..if is_start || matches!(step.action, Action::Backup(_)) { others.len() } else { 0 }),
+            );
+        }
+        if let Some(rung) = plan.rungs.first_mut() {
+            rung.steps = steps;
+        }
+        Ok(Plan { kind: Kind::Urls, ..renumbered(plan, input.inventory) })
+    }
+
+    /// Returns the check that the other hosts reach a new address, before anything changes.
+    fn check_ports(&self, edit: &Edit<'_>) -> Option<Step> {
+        let is_possible = self.has_quorum
+            && !self.locator.cluster.runtime.uses_images()
+            && self.locator.moved(&edit.member).is_some();
+        let peers = self.serving.iter().filter(|name| *name != edit.name()).cloned().collect();
+        let check = MembershipChange::CheckPeers { peer_urls: edit.peer_urls.clone().filter(|_| is_possible)?, peers };
+        Some(Step::new(action(edit.name(), check), "finds a wrong address or a firewall before anything changes"))
+    }
+
+    /// Adapts a step of a restart. Returns `None` for the restart of a member that does not change.
+    fn adapted(&self, mut step: Step) -> Option<Step> {
+        // The list changes with each member, and the order of the members follows the leader.
+        for gate in step.before.iter_mut().chain(&mut step.after) {
+            if let Gate::MemberList { within, .. } = *gate {
+                *gate = Gate::DeclaredMembers {
+                    names: self.survey.members.iter().map(|it| it.view.name.clone()).collect(),
+                    within,
+                };
+            }
+        }
+        let Action::Member(restart) = &mut step.action else { return Some(step) };
+        let Some(stop) = restart.operations.iter().position(|it| matches!(it, Operation::Stop { .. })) else {
+            return Some(step);
+        };
+        let edit = self.edit(&restart.member)?;
+        restart.operations.retain(|it| *it != Operation::RewriteSettings);
+        restart.operations.splice(stop + 1..stop + 1, edit.change.iter().map(|_| Operation::RewriteSettings));
+        restart.settings.clone_from(&edit.change);
+        if let Some(change) = self.update(&edit.member).filter(|_| edit.peer_urls.is_some()) {
+            restart.operations.push(Operation::CheckPeerUrls { urls: change.to.clone() });
+            restart.operations.insert(stop, Operation::UpdatePeerUrls(change));
+        }
+        Some(step)
+    }
+}
+
+/// Returns the step that changes a member's entry once `voters` serve.
+fn update_step(
+    name: &MemberName,
+    (change, is_listening): (PeerUrlChange, bool),
+    voters: &[MemberName],
+    cluster: &Cluster,
+) -> Step {
+    let serving = vec![Gate::Serving { members: voters.to_vec(), within: cluster.rollout.gate_timeout }];
+    let update = action(name, MembershipChange::UpdatePeerUrls { change, is_listening });
+    Step::new(update, "the other members connect to the URL in the member list").before(serving.clone()).after(serving)
+}
+
+fn project(change: &PeerUrlChange, inventory: &mut Inventory) {
+    for view in &mut inventory.members {
+        let Observed::Known(etcd) = &mut view.etcd else { continue };
+        etcd.members
+            .iter_mut()
+            .filter(|entry| entry.id == change.id)
+            .for_each(|entry| entry.peer_urls.clone_from(&change.to));
+    }
+}
+
+/// Completes a plan that was made for a changed inventory, and has got more steps.
+fn renumbered(mut plan: Plan, observed: &Inventory) -> Plan {
+    crate::plan::draft::number_steps(&mut plan.rungs);
+    plan.summary.estimate = estimate::total(plan.steps());
+    Plan { basis: crate::plan::basis::from_inventory(observed), ..plan }
+}
+
+fn client_warning(stage: Stage, locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<Note> {
+    let text = match (stage, locator.cluster.tls()) {
+        (Stage::Addresses, _) => {
+            let change = |edit: &Edit<'_>| {
+                let [old, new] = [edit.member.facts()?, &edit.after]
+                    .map(|facts| list::urls(facts, list::ADVERTISE_CLIENT).join(","));
+                (old != new).then(|| format!("{new} instead of {old}"))
+            };
+            let changes: Vec<String> = edits.iter().filter_map(change).collect();
+            changes.first().map(|_| format!("clients must use {}", changes.join(", and ")))?
+        }
+        (Stage::Clients, Some(TlsMode::Required)) => {
+            "plain HTTP clients will be cut off, and so will those without a certificate \
+             from the CA, including health checks. To move them first, apply tls = \"optional\""
+                .to_owned()
+        }
+        (Stage::Clients, _) => "the members will also serve plain HTTP, to clients without a certificate".to_owned(),
+        (Stage::ServeTls | Stage::PeerTls, _) => return None,
+    };
+    Some(Note::new(PlanRule::ClientUrls, text))
+}
+
+fn kubeadm_warning(stage: Stage, cluster: &Cluster) -> Option<Note> {
+    let text = "quorate moves only etcd. If the node's address changes, also change it in: the annotation \
+                kubeadm.kubernetes.io/etcd.advertise-client-urls of etcd's manifest; the API server's manifest and certificate; \
+                the kubeconfig files in /etc/kubernetes; the kubelet's --node-ip; and the ConfigMaps kubeadm-config, kube-proxy and \
+                cluster-info";
+    (stage == Stage::Addresses && cluster.runtime.serves_kubernetes()).then(|| Note::new(PlanRule::KubeadmConfig, text))
+}
