@@ -2,9 +2,12 @@
 
 use time::OffsetDateTime;
 
-use crate::diagnosis::{self, Cause};
+use crate::diagnosis::{self, Cause, Cure, Step};
+use crate::drift::Finding;
 use crate::observe::Purpose;
+use crate::session::drift::run_on_hosts;
 use crate::session::prelude::*;
+use crate::session::run_under_way;
 
 impl Session {
     pub(super) fn diagnose(&self, inventory: &Inventory) -> Vec<Cause> {
@@ -17,10 +20,30 @@ impl Session {
         })
     }
 
+    /// Replaces the cures while another run holds the cluster, because that run may have stopped the members on purpose.
+    pub(super) fn advise_waiting(&self, inventory: &Inventory, causes: &mut [Cause], findings: &mut [Finding]) {
+        if self.lock.is_some() || causes.is_empty() {
+            return;
+        }
+        let Some(run) = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory)) else {
+            return;
+        };
+        let wait = Cure::of([Step::command(&["status"])])
+            .when(format!("wait for run {run}, which holds the cluster. Once it has ended"));
+        causes.iter_mut().for_each(|cause| cause.cures = vec![wait.clone()]);
+        for finding in findings {
+            if let Some(cause) = finding.cause(causes) {
+                finding.todo = cause.hint();
+            }
+        }
+    }
+
     /// For commands that need a healthy cluster. One that repairs it knows better what stands in its own way.
     pub(super) fn with_diagnosis(&self, mut error: SessionError, live: &Live) -> SessionError {
         if let SessionError::Refused(refusals) = &mut error {
-            diagnosis::advise_refusals(&self.diagnose(&live.observation.inventory), refusals);
+            let mut causes = self.diagnose(&live.observation.inventory);
+            self.advise_waiting(&live.observation.inventory, &mut causes, &mut []);
+            diagnosis::advise_refusals(&causes, refusals);
         }
         error
     }

@@ -66,6 +66,7 @@ impl Session {
         let mut status = status::with_baseline(&self.cluster, inventory, knowledge, self.baseline(), now);
         // A user who cannot read the state can still check the cluster.
         status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));
+        self.advise_waiting(inventory, &mut status.causes, &mut status.wrong);
         status
     }
 
@@ -120,6 +121,7 @@ impl Session {
             now: OffsetDateTime::now_utc(),
         });
         drift.under_way = drift.under_way.or_else(|| run_on_hosts(inventory));
+        self.advise_waiting(inventory, &mut drift.causes, &mut drift.findings);
         if drift.no_host_reached() {
             return Err(self.nothing_observed_error(inventory));
         }
@@ -204,7 +206,7 @@ impl Session {
 }
 
 /// Returns the run that holds a host lock, such as one that uses a different state directory.
-fn run_on_hosts(inventory: &Inventory) -> Option<String> {
+pub(super) fn run_on_hosts(inventory: &Inventory) -> Option<String> {
     let hosts = inventory.members.iter().filter_map(|view| view.host.known());
     hosts.filter_map(|host| Holder::read(host.held_by.as_ref()?)?.run).next()
 }

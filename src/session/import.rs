@@ -63,9 +63,10 @@ pub(crate) async fn import_any(
         (None, None, "the import was given only the way to their API".to_owned());
     if !direct.is_wanted {
         match adopt(request, inputs, &mut observed).await {
-            Err(SessionError::Import(error)) if observed.as_ref().is_some_and(|it| may_fall_back(request, it)) => {
-                reason = error.0.first().map(|it| Advised::of(it).seen).unwrap_or_default();
-                failure = Some(error);
+            Err(error) if observed.as_ref().is_some_and(|it| may_fall_back(request, it)) => {
+                let (seen, hints) = obstacles(error)?;
+                reason = seen.first().map(|it| Advised::of(it).seen).unwrap_or_default();
+                failure = Some((seen, hints));
             }
             result => return result,
         }
@@ -81,13 +82,25 @@ pub(crate) async fn import_any(
     let mut errors = Vec::new();
     for attempt in &attempts {
         match external(attempt, inputs).await {
-            Err(SessionError::Import(error)) if attempt.http_port.is_none() => errors.push(error.0),
-            Err(SessionError::Import(_)) => {}
-            result => return result,
+            Err(error) => errors.extend(Some(obstacles(error)?).filter(|_| attempt.http_port.is_none())),
+            imported => return imported,
         }
     }
-    let own = errors.into_iter().next().filter(|_| is_direct || failure.is_none()).unwrap_or_default();
-    Err(ImportError([failure.map(|it| it.0).unwrap_or_default(), own].concat()).into())
+    let own = errors.into_iter().next().filter(|_| is_direct || failure.is_none());
+    let (seen, hints): (Vec<_>, Vec<_>) = failure.into_iter().chain(own).unzip();
+    let (error, hints) = (SessionError::Import(ImportError(seen.concat())), hints.concat());
+    Err(if hints.is_empty() { error } else { SessionError::WithHints { error: Box::new(error), hints } })
+}
+
+/// Returns what stands in the way of an import, and the hints. Any other error is passed on.
+fn obstacles(error: SessionError) -> Result<(Vec<String>, Vec<String>), SessionError> {
+    match error {
+        SessionError::Import(error) => Ok((error.0, Vec::new())),
+        SessionError::WithHints { error, hints } if matches!(*error, SessionError::Import(_)) => {
+            Ok((obstacles(*error)?.0, hints))
+        }
+        other => Err(other),
+    }
 }
 
 async fn external(attempt: &Attempt, inputs: &Inputs) -> Result<Imported, SessionError> {

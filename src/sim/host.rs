@@ -373,7 +373,8 @@ impl MemberHost for SimMember<'_> {
         let from = self.no;
         self.query("probe a port", |run| {
             let world = &run.sim.world;
-            let to = (0..world.members.len()).find(|&no| member_list::address(no) == address);
+            let is_second = |no| member_list::moved_peer_url(no).contains(&format!("/{address}:"));
+            let to = (0..world.members.len()).find(|&no| member_list::address(no) == address || is_second(no));
             match to.filter(|&to| world.members[to].boots_at.is_none() && world.connected(from, to)) {
                 Some(to) if world.members[to].process.is_some() => PortState::Open,
                 Some(_) => PortState::Closed,

@@ -232,7 +232,9 @@ fn a_controller_may_die_at_every_instruction_of_a_membership_change() {
 fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Counts) -> bool) {
     let calm = |seed| Trial { weather: Weather::Calm, work, ..Trial::new(seed) };
     let wanted = (0..FIXED_SEEDS).filter(|&seed| is_wanted(&calm(seed).run().counts));
-    for seed in wanted.take(seeds) {
+    let wanted: Vec<u64> = wanted.take(seeds).collect();
+    assert!(!wanted.is_empty(), "no seed of {work:?} makes the wanted changes");
+    for seed in wanted {
         let at = |instruction| Trial { dies_at: Some(instruction), ..calm(seed) };
         let mut instruction = 0;
         loop {

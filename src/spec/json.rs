@@ -6,6 +6,11 @@ use std::ops::Range;
 use super::mismatch::Step;
 use crate::spec::prelude::*;
 
+/// `serde_json` rejects JSON that is nested more than 128 levels deep.
+pub fn is_too_deep(error: &serde_json::Error) -> bool {
+    error.to_string().starts_with("recursion limit")
+}
+
 /// Decodes text that `serde_json` has accepted. It works on the text itself so that numbers keep their full precision.
 pub fn decode(text: &str) -> Value {
     let text = text.trim();

@@ -27,7 +27,7 @@ const TOP_LEVEL: [&str; 6] = ["quorate", "variable", "locals", "cluster", "modul
 pub struct Inputs {
     /// The `-var` and `-var-file` arguments in order. A later one overrides an earlier one of either kind.
     pub given: Vec<VarArgument>,
-    /// The environment. Only `QUORATE_VAR_…` and `HOME` (to expand `~` in paths) are used.
+    /// The environment. Only `QUORATE_VAR_…`, `TF_VAR_…` (for a warning) and `HOME` (to expand `~` in paths) are used.
     pub env: Vec<(String, String)>,
     /// The names defined outside the spec, such as etcd options.
     pub names: Names,

@@ -214,6 +214,11 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
         let detail = format!("{} is not loaded automatically. Rename it to {stem}.auto.hclvars.", text::quoted(&name));
         cx.reports.warning(SpecRule::VariableFile, None, "Variable file is ignored", detail);
     }
+    let for_terraform = environment.iter().filter_map(|(name, _)| name.strip_prefix("TF_VAR_"));
+    for name in for_terraform.filter(|name| names.contains(*name) && !values.contains_key(*name)) {
+        let detail = format!("TF_VAR_{name} is not read. Set {PREFIX}{name} instead.");
+        cx.reports.warning(SpecRule::VariableFile, None, "Environment variable is ignored", detail);
+    }
     let mut resolved = BTreeMap::new();
     for declaration in declared {
         let value = value_of(declaration, values.remove(&declaration.name), cx);
@@ -542,11 +547,14 @@ fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Assignment)> {
         Err(error) => {
             let start = offset_of(text, error.line(), error.column());
             let site = Site { file, start, end: start };
-            let description = match error.classify() {
-                serde_json::error::Category::Eof => "The file ends unexpectedly.",
-                _ => describe_json_error(text, start, &error.to_string()),
+            let (summary, description) = match error.classify() {
+                _ if super::json::is_too_deep(&error) => {
+                    ("Nested too deeply", "Use fewer levels of lists and objects.")
+                }
+                serde_json::error::Category::Eof => ("Invalid JSON", "The file ends unexpectedly."),
+                _ => ("Invalid JSON", describe_json_error(text, start, &error.to_string())),
             };
-            cx.reports.error(SpecRule::VariableFile, site, "Invalid JSON", description);
+            cx.reports.error(SpecRule::VariableFile, site, summary, description);
             cx.reports.mark_incomplete();
             Vec::new()
         }

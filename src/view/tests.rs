@@ -503,6 +503,7 @@ fn backups_are_listed_verified_and_pruned() {
             decrypted: None,
             log: None,
             is_database: false,
+            needs_other_key: false,
         },
         Verified {
             id: "bb".to_owned(),
@@ -511,6 +512,7 @@ fn backups_are_listed_verified_and_pruned() {
             decrypted: None,
             log: None,
             is_database: false,
+            needs_other_key: false,
         },
     ];
     assert_snapshot!(verified_text(&verified, Style::plain(100)));

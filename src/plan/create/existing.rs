@@ -179,11 +179,8 @@ pub fn refuse_recreation(input: &Input<'_>, survey: &Survey<'_>, findings: &mut 
     findings.rule(PlanRule::CreatedOnce).refuse(Finding {
         observed: format!("no member has any data, but {why}"),
         expected: "a new, empty cluster must not replace one that has served clients",
-        hint: format!(
-            "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a new, \
-             empty cluster, choose another name, or move away {}/runs and everything that was created for the members",
-            state_location(input).display()
-        ),
+        hint: "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a new, \
+               empty cluster, choose another name, and move away everything that was created for the members",
     });
 }
 

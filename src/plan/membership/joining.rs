@@ -243,8 +243,13 @@ fn with_own_unit(
     let value = |option: &str| facts.option(option).map(|set| set.value.as_str()).filter(|value| !value.is_empty());
     let mut refuse = |seen: String, fix: &str| refuse(change, seen, fix, findings);
     if facts.binary.version.as_ref().is_none_or(|own| own.minor() != version.minor()) {
-        let fix = format!("install etcd {version} there");
-        refuse(format!("{} is not etcd {}", facts.binary.path, version.minor()), &fix);
+        let (program, fix) = match &facts.container {
+            Some(container) => {
+                (format!("its image {}", container.image), format!("give its container an image of etcd {version}"))
+            }
+            None => (facts.binary.path.clone(), format!("install etcd {version} there")),
+        };
+        refuse(format!("{program} is not etcd {}", version.minor()), &fix);
     }
     if value("name") != Some(name.as_str()) {
         refuse(format!("its configuration does not name it {name}"), "correct its name, or its address in the spec");

@@ -214,6 +214,11 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
     if backup.snapshot_file.as_ref().is_some_and(|file| file.is_database) {
         findings.rule(PlanRule::RestoreLosesWrites).warn(DATABASE_WARNING);
     }
+    if from.input.cluster.auth.as_ref().is_some_and(|auth| auth.enabled) {
+        let text = "the backup also brings back the users and roles of its time, and turns authentication off if it was off then. \
+                    Run `quorate apply` right after the restore";
+        findings.rule(PlanRule::AuthAsDeclared).warn(text);
+    }
     revisions::warn(from, now, resumed, findings);
     let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
     if backup.v2.is_none() && v2_keys > 0 {

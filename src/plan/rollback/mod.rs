@@ -137,13 +137,21 @@ pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gath
     gathered.require([Need::PastChanges(asked.to.clone())])?;
     let PastChanges { runs, backups, is_unverified } = &gathered.past;
     let from = RollbackInput { input: *input, runs, backups, asked, is_unproved: *is_unverified };
-    Ok(match plan(&from) {
+    let mut rollback = match plan(&from) {
         Err(refusals) if refusals.iter().all(|refusal| refusal.is(PlanRule::OldBinaryKept)) => {
             let with_releases = |input: &Input<'_>| plan(&RollbackInput { input: *input, ..from });
             gathered.with_releases(input, &wanted_releases(&from), with_releases)??
         }
         first => first?,
-    })
+    };
+    let (locator, survey) = (crate::plan::urls::Locator::of(input), Survey::from_inventory(input.inventory));
+    if let Rollback::Plan(plan) = &mut rollback
+        && (input.cluster.tls().is_some() || survey.members.iter().any(|member| locator.has_former_address(member)))
+    {
+        let text = "a rollback undoes no change of addresses or TLS. For that, declare the old address or tls = \"optional\", and apply";
+        plan.warnings.push(crate::plan::model::Note::new(PlanRule::UrlsAsDeclared, text));
+    }
+    Ok(rollback)
 }
 
 /// Plans the rollback, or returns every reason to refuse.

@@ -164,7 +164,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
         refuse_none_serving(&survey, &mut findings);
         return Err(findings.refusals);
     };
-    require_quorum(&survey, &action.member, &mut findings);
+    require_quorum(input.cluster, &survey, &action.member, &mut findings);
     if action.v2.is_some() {
         restart::check_data_dir(&source, &mut findings);
     }
@@ -177,7 +177,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
 }
 
 /// Refuses a backup without quorum, because only a quorum can confirm that the member has all acknowledged writes.
-fn require_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findings) {
+fn require_quorum(cluster: &Cluster, survey: &Survey<'_>, source: &MemberName, findings: &mut Findings) {
     if survey.infer_quorum() != Some(false) {
         return;
     }
@@ -186,10 +186,15 @@ fn require_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findi
         observed: format!("{serving} of {voters} voters are up; quorum is {needed}"),
         expected: "the cluster must have quorum, or there is no way to confirm that the backup has all acknowledged \
                    writes",
-        hint: format!(
-            "start the stopped members with `quorate apply`. If they are permanently lost, run `quorate recover`, \
-             which first copies the data of {source} or a newer member aside"
-        ),
+        hint: match cluster.runtime.is_external() {
+            true => format!(
+                "start the members with the tool that runs them. To save the data of {source} now, copy its file member/snap/db"
+            ),
+            false => format!(
+                "start the stopped members with `quorate apply`. If they are permanently lost, run `quorate recover`, \
+                 which first copies the data of {source} or a newer member aside"
+            ),
+        },
     });
 }
 

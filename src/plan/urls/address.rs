@@ -118,7 +118,7 @@ impl<'a> Locator<'a> {
         [ADVERTISE_PEER, LISTEN_PEER].into_iter().for_each(|option| replace(option, &to));
         let address = declared.address.trim_matches(['[', ']']);
         let for_clients = declared.client_url.as_deref().and_then(host_of).unwrap_or(address);
-        if !list::is_loopback(&from) && (is_new_address || for_clients == to) {
+        if is_new_address || (for_clients == to && !list::is_loopback(&from)) {
             replace(ADVERTISE_CLIENT, for_clients);
             [LISTEN_CLIENT, LISTEN_HTTP, "listen-metrics-urls"]
                 .into_iter()

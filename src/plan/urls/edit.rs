@@ -274,7 +274,7 @@ fn covers(certificate: &CertificateFacts, host: &str) -> bool {
 pub(super) fn check_allowed(locator: Locator<'_>, edits: &[Edit<'_>], findings: &mut Findings) {
     for edit in edits.iter().filter(|_| !super::may_edit(locator.cluster)).take(1) {
         findings.rule(PlanRule::UrlsAsDeclared).refuse(Finding {
-            observed: format!("the URLs in the options of {} differ from the spec", edit.name()),
+            observed: format!("the spec declares TLS or an address that the options of {} do not have", edit.name()),
             expected: "quorate edits the files of an adopted member only if the spec allows it",
             hint: "set settings = \"rewrite\" in the `rollout` block. If only the way to a host has changed, set `host` in the \
                    member's `connection` block and keep its `address`",

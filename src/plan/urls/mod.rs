@@ -320,7 +320,7 @@ fn client_warning(stage: Stage, locator: Locator<'_>, edits: &[Edit<'_>]) -> Opt
                 (old != new).then(|| format!("{new} instead of {old}"))
             };
             let changes: Vec<String> = edits.iter().filter_map(change).collect();
-            changes.first().map(|_| format!("clients must use {}", changes.join(", and ")))?
+            changes.first().map(|_| format!("clients must use {}. Quorate tries only the peer ports, so try these from a client before you remove an old address", changes.join(", and ")))?
         }
         (Stage::Clients, Some(TlsMode::Required)) => {
             "plain HTTP clients will be cut off, and so will those without a certificate \

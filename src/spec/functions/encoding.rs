@@ -21,13 +21,10 @@ pub const ALL: &[Function] = &[
     function("base64encode", 1, Some(1), |call| Ok(STANDARD.encode(call.text(0)?).into())),
     function("csvdecode", 1, Some(1), |call| table::decode(&call.text(0)?).map_err(|reason| argument_error(0, reason))),
     function("jsondecode", 1, Some(1), |call| {
-        // serde_json rejects JSON that is nested more than 128 levels deep.
         let text = without_bom(&call.text(0)?).to_owned();
         serde_json::from_str::<serde_json::Value>(&text).map_err(|error| {
-            argument_error(
-                0,
-                format!("The string is not valid JSON (line {}, column {}).", error.line(), error.column()),
-            )
+            let fault = if json::is_too_deep(&error) { "is nested too deeply" } else { "is not valid JSON" };
+            argument_error(0, format!("The string {fault} (line {}, column {}).", error.line(), error.column()))
         })?;
         Ok(json::decode(&text))
     }),

@@ -8,6 +8,8 @@ use crate::spec::prelude::*;
 /// In order of precedence, if the header has equally many of each.
 const DELIMITERS: [(u8, &str); 3] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs")];
 
+const MAX_NAME_BYTES: usize = 64 * 1024 * 1024;
+
 struct Row {
     line: usize,
     cells: csv::StringRecord,
@@ -15,10 +17,15 @@ struct Row {
 
 pub fn decode(content: &str) -> Result<Value, String> {
     let content = text::without_bom(content).replace("\r\n", "\n").replace('\r', "\n");
+    // PowerShell writes this line first. Its newline stays, so that lines keep their numbers.
+    let content = match content.find('\n').filter(|_| content.starts_with("#TYPE ")) {
+        Some(end) => &content[end..],
+        None => &content,
+    };
     let (delimiter, content) = match content.as_bytes() {
         // The newline stays, so that lines keep their numbers.
         [b's', b'e', b'p', b'=', delimiter, b'\n', ..] => (*delimiter, &content[5..]),
-        _ => (detect_delimiter(&content), content.as_str()),
+        _ => (detect_delimiter(content), content),
     };
     check_quotes(content, delimiter)?;
     let rows = rows(content, delimiter)?;
@@ -46,6 +53,10 @@ pub fn decode(content: &str) -> Result<Value, String> {
             let fault = if is_blank { "have no name" } else { "have the same name" };
             return Err(format!("Columns {} and {} {fault}. {title_hint}", first + 1, index + 1));
         }
+    }
+    // Every row gets its own copy of the names.
+    if columns.keys().map(|name| name.len()).sum::<usize>().saturating_mul(rows.len()) > MAX_NAME_BYTES {
+        return Err(format!("The table is too large: {} rows would each repeat its header. {title_hint}", rows.len()));
     }
     let object = |row: &Row| {
         Value::object(columns.iter().map(|(name, index)| ((*name).to_owned(), row.cells[*index].into())).collect())

@@ -10,8 +10,25 @@ use crate::yaml::{self, Error, Kind, Node, Scalar, Tag};
 
 pub fn decode(content: &str) -> Result<Value, String> {
     let invalid = |error: Error| format!("The string is not valid YAML ({error}).");
-    let root = yaml::parse(content).map_err(invalid)?.ok_or("The string contains no YAML document.")?;
+    let Some(root) = yaml::parse(content).map_err(invalid)? else { return Ok(Value::Null) };
+    if let Some(line) = vault_line(&root) {
+        return Err(format!(
+            "Line {line} has a !vault value, and Ansible Vault values cannot be read. Move it to another file, or to a sensitive variable."
+        ));
+    }
     value_of(&root).map_err(invalid)
+}
+
+/// Returns the line of the first key or item whose value is encrypted.
+fn vault_line(node: &Node) -> Option<usize> {
+    let is_vault = |node: &Node| matches!(&node.tag, Some(Tag::Custom(name)) if name == "vault");
+    match &node.kind {
+        Kind::Map(entries) => {
+            entries.iter().find_map(|(key, value)| if is_vault(value) { Some(key.line) } else { vault_line(value) })
+        }
+        Kind::List(items) => items.iter().find_map(|item| vault_line(item)),
+        Kind::Scalar(_) | Kind::Unknown => is_vault(node).then_some(node.line),
+    }
 }
 
 fn value_of(node: &Node) -> Result<Value, Error> {
@@ -30,7 +47,16 @@ fn value_of(node: &Node) -> Result<Value, Error> {
             for (key, value) in entries {
                 match (key.plain(), value_of(value)?) {
                     (Some("<<"), Value::Map(merged, _)) => items.extend(merged),
-                    (Some("<<"), _) => return Err(key.error("<< merges a single map")),
+                    // The first map has precedence, and this map's own keys have it over all.
+                    (Some("<<"), _) if matches!(value.kind, Kind::List(_)) => {
+                        for map in value.items() {
+                            let Value::Map(merged, _) = value_of(map)? else { return Err(not_mergeable(map)) };
+                            for (name, value) in merged {
+                                items.entry(name).or_insert(value);
+                            }
+                        }
+                    }
+                    (Some("<<"), _) => return Err(not_mergeable(key)),
                     (_, value) => {
                         let name = value_of(key)?.to_text().ok_or_else(|| key.error("a key must be a string"))?;
                         // The last one would silently win, and a whole cluster could go missing.
@@ -61,6 +87,10 @@ fn value_of(node: &Node) -> Result<Value, Error> {
         (Kind::Scalar(Scalar { text, .. }), Some("timestamp")) => timestamp(text).ok_or_else(unsupported),
         _ => Err(unsupported()),
     }
+}
+
+fn not_mergeable(node: &Node) -> Error {
+    node.error("<< merges a map or a list of maps")
 }
 
 fn boolean(text: &str) -> Option<Value> {

@@ -218,6 +218,17 @@ fn files_from_windows_are_read() {
 }
 
 #[test]
+fn inventories_are_read_as_their_tools_mean_them() {
+    for (function, content, expected) in [
+        ("csvdecode", "#TYPE Selected.Host\r\n\"a\",\"b\"\r\n\"1\",\"2\"\r\n", r#"[{"a":"1","b":"2"}]"#),
+        ("yamldecode", "# all defaults\n", "null"),
+        ("yamldecode", "a: 1\n<<: [{a: 2, b: 2}, {b: 3, c: 3}]\n", r#"{"a":1,"b":2,"c":3}"#),
+    ] {
+        assert_eq!(decoded(function, content.as_bytes().to_vec()).cluster().settings["x"], expected, "{content}");
+    }
+}
+
+#[test]
 fn unreadable_inventories_are_refused_with_the_cause() {
     let aliases: String = (1..40).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
     for (function, content, expected) in [
@@ -227,6 +238,14 @@ fn unreadable_inventories_are_refused_with_the_cause() {
         ("csvdecode", b"Hosts;;\na;b;c\n", "If it is a title"),
         ("csvdecode", b"a;b\r\n\r\n1;2;3\r\n", "on line 3, but 2 in the header. Cells are separated by semicolons"),
         ("csvdecode", b"a,b\n1,\"2\n3,4\n", "Line 2 has an unclosed"),
+        (
+            "csvdecode",
+            format!("{}\n{}", "h".repeat(1 << 20), "1\n".repeat(100_000)).as_bytes(),
+            "100000 rows would each repeat",
+        ),
+        ("jsondecode", format!("{}{}", "[".repeat(200), "]".repeat(200)).as_bytes(), "is nested too deeply"),
+        ("yamldecode", b"ip: 10.0.0.1\npassword: !vault |\n  dummy\n", "Line 2 has a !vault value, and Ansible Vault"),
+        ("yamldecode", b"<<: [1]\n", "merges a map or a list of maps"),
         ("yamldecode", b"a: 1\nb: 2\na: 3\n", "line 3: the key was already set"),
         ("yamldecode", format!("a0: &a0 x\n{aliases}").as_bytes(), "too large"),
     ] {

@@ -347,3 +347,13 @@ fn a_syntax_error_is_reported_once_with_its_location() {
     });
     assert_snapshot!(reported.concat());
 }
+
+#[test]
+fn a_value_for_terraform_is_not_silently_ignored() {
+    let spec =
+        || super::setting("var.n").file("variables.hcl", "variable \"n\" { default = 1 }\n").env("TF_VAR_n", "2");
+    let details =
+        |fixture: Fixture| fixture.load().unwrap().warnings.into_iter().map(|it| it.detail).collect::<Vec<_>>();
+    assert_eq!(details(spec().env("TF_VAR_other", "2")), ["TF_VAR_n is not read. Set QUORATE_VAR_n instead."]);
+    assert!(details(spec().env("QUORATE_VAR_n", "2")).is_empty());
+}

@@ -77,7 +77,9 @@ fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
 /// Members are named only where their texts differ.
 fn write_merged(page: &mut Page, tone: Tone, label: &str, texts: &[Merged<'_>]) {
     match texts {
-        [only] => page.hint(2, cell(tone, label, 0), &only.text),
+        [first, rest @ ..] if rest.iter().all(|other| other.text == first.text) => {
+            page.hint(2, cell(tone, label, 0), &first.text)
+        }
         _ => {
             for (index, text) in texts.iter().enumerate() {
                 let label = cell(tone, if index == 0 { label } else { "" }, label.len() + 1);

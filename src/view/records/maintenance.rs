@@ -72,6 +72,9 @@ pub struct Verified {
     /// It is a member's database, of which only the structure can be checked.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_database: bool,
+    /// No given identity decrypts it, which says nothing about the backup.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_other_key: bool,
 }
 
 pub fn verified_text(verified: &[Verified], style: Style) -> String {
@@ -87,6 +90,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
                 };
                 (Tone::Good, "good", format!("{}, {}: {checked}", one.id, one.size))
             }
+            Some(problem) if one.needs_other_key => (Tone::Warn, "key?", format!("{}: {}", one.id, one_line(problem))),
             Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
@@ -104,8 +108,15 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
             page.text(6, Tone::Plain, &format!("change log to revision {}: {checked}", grouped(last_revision.0)));
         }
     }
-    let bad = verified.iter().filter(|one| one.problem.is_some()).count();
-    let (tone, last) = match bad {
+    let locked = verified.iter().filter(|one| one.needs_other_key).count();
+    let (tone, last) = match verified.iter().filter(|one| one.problem.is_some()).count() - locked {
+        0 if locked > 0 => (
+            Tone::Warn,
+            format!(
+                "The key does not fit {}. Pass the private key of a recipient in its manifest.json with -identity=FILE.",
+                count(locked, "backup", "backups")
+            ),
+        ),
         0 => (Tone::Strong, format!("{} verified.", count(verified.len(), "backup", "backups"))),
         bad => (
             Tone::Bad,

@@ -51,7 +51,7 @@ uses_the_api
 run_expect 0 quorate defrag -auto-approve
 
 log "a port forward, with the client ports closed to this machine"
-close_port() { on_host "$1" "ip rule add to 10.77.0.1 ipproto tcp sport 2379 prohibit"; }
+close_port() { on_host "$1" "ip rule add to 10.77.0.1 ipproto 6 sport 2379 prohibit"; }
 each_lab_host close_port
 "${IN_NET[@]}" ssh -F "$LAB_DIR/ssh_config" -N -L 12379:127.0.0.1:2379 h2 &
 on_exit stop_child $!
@@ -71,3 +71,10 @@ mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" "$release" 10.77.0.11
 run_expect 0 quorate status
 run_expect 0 quorate backup
+
+log "a plain URL, on a host that SSH does not let in"
+on_host h1 "systemd-run -q -u open /usr/local/bin/etcd --data-dir=/var/lib/open --listen-peer-urls=http://127.0.0.1:3380 \
+  --listen-client-urls=http://10.77.0.11:3379 --advertise-client-urls=http://10.77.0.11:3379"
+wait_for 20 "it responds" on_host h1 curl -fsS http://10.77.0.11:3379/health
+run_expect 0 quorate import -out=- "$release" http://10.77.0.11:3379
+assert_contains "$OUT" 'runtime "external"'

@@ -37,6 +37,10 @@ dir=$(take)
 assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | sort | xargs)" \
   "manifest.json manifest.json.sha256 snapshot.db.age v2.tar.gz.age" "the files after pruning"
 assert_eq "$(grep -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate" || true)" "" "plaintext on the controller"
+age-keygen -o "$WORK/other-key" 2>/dev/null
+run_expect 1 quorate backup verify all -identity="$WORK/other-key"
+assert_contains "$OUT" "The key does not fit 1 backup."
+assert_not_contains "$OUT" BAD
 cp -r "$dir" "$WORK/copy"
 printf 12345678 | dd of="$WORK/copy/snapshot.db.age" bs=1 seek=100000 conv=notrunc status=none
 run_expect 1 quorate backup verify "$WORK/copy"

@@ -60,6 +60,10 @@ as app:s3cret-one get /app/x >/dev/null
 run_expect 1 as app:s3cret-one get /secret
 assert_contains "$(as quorate:s3cret-admin user list)" stranger
 
+log "a restore from before authentication"
+run_expect 1 quorate restore "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
+assert_contains "$OUT" "turns authentication off"
+
 log "quorate does not lock itself out"
 declare_block auth 'user "quorate" { state = "absent" }'
 plan_refused auth-lockout

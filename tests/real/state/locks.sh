@@ -47,6 +47,14 @@ a_second_apply() {
   run_expect 0 quorate backup list -var release=3.2.32
   run_expect 0 quorate validate -var release=3.2.32
   until_a_stop
+  # Whether or not the run has started that member again, one is down now.
+  local frozen
+  frozen=$(running | awk 'NR == 1 { print $1 }')
+  kill -STOP "$RUN" "$frozen"
+  run_expect 2 quorate status -var release=3.2.32
+  kill -CONT "$frozen"
+  assert_contains "$OUT" "Wait for run"
+  assert_not_contains "$OUT" "Or:"
   kill -9 "$RUN"
   run_ended 137
 }

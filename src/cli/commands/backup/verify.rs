@@ -75,7 +75,15 @@ fn verify_path(args: &VerifyArgs, context: &Context) -> Result<Verified, Failure
 }
 
 fn result(id: &str, size: Bytes, problem: Option<String>) -> Verified {
-    Verified { id: id.to_owned(), size, problem, decrypted: None, log: None, is_database: false }
+    Verified {
+        id: id.to_owned(),
+        size,
+        problem,
+        decrypted: None,
+        log: None,
+        is_database: false,
+        needs_other_key: false,
+    }
 }
 
 fn identities<'a>(
@@ -102,9 +110,11 @@ async fn verify_one(
     kept: &StoredBackup,
     identities: &Identities,
 ) -> Result<Verified, Failure> {
-    let problem = unless_outage(repository.verify(kept, identities).await)?.err().map(|error| error.to_string());
+    let error = unless_outage(repository.verify(kept, identities).await)?.err();
+    let needs_other_key = matches!(error, Some(BackupError::WrongIdentity { .. }));
+    let problem = error.map(|error| error.to_string());
     let decrypted = kept.manifest.encryption.as_ref().map(|_| !identities.is_empty() && problem.is_none());
-    Ok(Verified { decrypted, ..result(&kept.manifest.id, kept.manifest.size(), problem) })
+    Ok(Verified { decrypted, needs_other_key, ..result(&kept.manifest.id, kept.manifest.size(), problem) })
 }
 
 fn not_verified(error: BackupError) -> Failure {
