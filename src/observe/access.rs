@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use crate::etcd::Login;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
-use crate::knowledge::{Knowledge, Replacement};
-use crate::spec::model::{ClientAccess, Cluster, Member, Password, Pem};
+use crate::knowledge::{Knowledge, Replacement, may_lose_plain_listener};
+use crate::spec::model::{ClientAccess, Cluster, Member, Password, Pem, TlsMode};
 use crate::units::absolute;
 
 /// The member's client endpoint, as seen from its host.
@@ -100,15 +100,20 @@ pub fn target(
     }
 }
 
-/// Puts the HTTPS listeners first if the spec has `tls`, because a run may add or drop the others.
+/// Puts the HTTPS listeners first if the spec has `tls`, because a run may add or drop the others. Where HTTP stays and
+/// etcd may lose it at a start, it comes first instead, so that the gates notice.
 pub fn as_dialed<'f>(cluster: &Cluster, facts: &'f MemberFacts) -> Cow<'f, MemberFacts> {
     if cluster.tls().is_none() {
         return Cow::Borrowed(facts);
     }
+    let watches_plain = cluster.tls() == Some(TlsMode::Optional)
+        && facts.binary.version.as_ref().is_some_and(may_lose_plain_listener)
+        && facts.option("client-cert-auth").is_none_or(|option| option.value == "false");
+    let first = if watches_plain { "http:" } else { "https:" };
     let mut facts = facts.clone();
     for option in facts.options.iter_mut().filter(|option| option.name.starts_with("listen-client-")) {
         let mut urls: Vec<&str> = option.value.split(',').collect();
-        urls.sort_by_key(|url| !url.trim().starts_with("https:"));
+        urls.sort_by_key(|url| !url.trim().starts_with(first));
         option.value = urls.join(",");
     }
     Cow::Owned(facts)

@@ -53,6 +53,7 @@ pub struct Site {
 
 /// What runs the member.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "there is one for each member, and the variants are exported")]
 pub enum Service {
     /// The unit name, including `.service`.
     Systemd { unit: String },

@@ -160,9 +160,12 @@ for_containers() {
   at "$1" "for engine in docker $([[ $1 != h1 ]] || echo podman); do \$engine ps -aq | xargs -rn 1 \$engine ${*:2}; done 2>&1"
 }
 
+removes_containers() { [[ -z $(for_containers "$1" rm -f) ]]; }
+
 containers_reset() {
   at "$1" 'systemctl --no-block stop etcd 2>/dev/null; pkill -KILL -x etcd; true'
-  for_containers "$1" rm -f >/dev/null || true
+  # The engine may be restarting a container just then.
+  wait_for 30 "$1 has no containers" removes_containers "$1"
   systemd_reset "$1"
   at "$1" 'rm -rf /opt/etcd /etc/ssl/etcd'
 }

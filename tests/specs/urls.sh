@@ -21,11 +21,12 @@ show_plan() {
 kill_in_any_run() {
   in_background apply -auto-approve
   wait_for 120 "the journal has $1 $2" newest_journal_has "$(entry_of "$1" "$2")"
+  kill -0 "$RUN" 2>/dev/null || fail "the apply has ended: $(tail -n 30 "$WORK/run")"
   kill -KILL "$RUN"
   run_ended 137
   wait_for 30 "the host scripts have exited" scripts_exited
 }
-newest_journal_has() { grep -E "$1" "$(journal)"; }
+newest_journal_has() { grep -E "$1" "$(journal)" || ! kill -0 "$RUN"; }
 
 # Issues writer.pem. With authentication, etcd's gateway rejects a certificate that has a common name.
 issue_for_writer() {

@@ -102,7 +102,7 @@ fn run(
     if !to_stdout && args.out.symlink_metadata().is_ok() {
         return Err(already_exists(&args.out));
     }
-    let inputs = Inputs { env: environment.to_vec(), ..Inputs::default() };
+    let inputs = Inputs { env: environment.clone(), ..Inputs::default() };
     let direct =
         Direct { certificates: etcdctl.certificates, is_wanted: etcdctl.is_external, has_ssh: has_ssh_options(args) };
     let mut imported = runtime()?.block_on(import_any(&asked, &direct, &inputs)).map_err(failure_of)?;

@@ -9,6 +9,7 @@ pub(crate) mod repair;
 mod stage;
 
 use crate::facts::inventory::Observed;
+use crate::knowledge::may_lose_plain_listener;
 use crate::plan::maintenance::{self, Job};
 use crate::plan::membership::steps::action;
 use crate::plan::model::{MembershipChange, Note, Operation, PeerUrlChange};
@@ -328,6 +329,11 @@ fn client_warning(stage: Stage, locator: Locator<'_>, edits: &[Edit<'_>]) -> Opt
                 .to_owned()
         }
         (Stage::Clients, _) => "the members will also serve plain HTTP, to clients without a certificate".to_owned(),
+        (Stage::ServeTls, _) if edits.iter().filter_map(|edit| edit.after.binary.version.as_ref()).any(may_lose_plain_listener) => {
+            "before 3.4.25 and 3.5.8, etcd sometimes starts without HTTP if the port also serves HTTPS. If a restart fails \
+             that way, apply again. Upgrade before you leave tls = \"optional\" in place for long"
+                .to_owned()
+        }
         (Stage::ServeTls | Stage::PeerTls, _) => return None,
     };
     Some(Note::new(PlanRule::ClientUrls, text))

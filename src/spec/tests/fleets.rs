@@ -224,7 +224,7 @@ fn inventories_are_read_as_their_tools_mean_them() {
         ("yamldecode", "# all defaults\n", "null"),
         ("yamldecode", "a: 1\n<<: [{a: 2, b: 2}, {b: 3, c: 3}]\n", r#"{"a":1,"b":2,"c":3}"#),
     ] {
-        assert_eq!(decoded(function, content.as_bytes().to_vec()).cluster().settings["x"], expected, "{content}");
+        assert_eq!(decoded(function, content).cluster().settings["x"], expected, "{content}");
     }
 }
 

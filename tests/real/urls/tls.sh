@@ -29,6 +29,7 @@ start_writer plain "$plain"
 declare_ca ca 'tls = "optional"'
 drift_has urls-as-declared
 show_plan
+[[ $version != 3.4.23 ]] || assert_contains "$OUT" "sometimes starts without HTTP"
 kill_in_any_run outcome update-peer-urls
 converge
 stop_writer plain
