@@ -117,6 +117,9 @@ SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate output -raw or
 # These need a store. real/s3/basic.sh runs all their commands.
 for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
+# real/external/basic.sh imports by URL, and labtests/observe/unknown-runtime.sh over SSH.
+commands external | sed "s/^/external: /" >>"$WORK/typed"
+
 # real/fleet/basic.sh runs these, and checks that it has run them all.
 for page in fleets sweep-in-shards; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
