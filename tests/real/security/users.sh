@@ -61,8 +61,11 @@ run_expect 1 as app:s3cret-one get /secret
 assert_contains "$(as quorate:s3cret-admin user list)" stranger
 
 log "a restore from before authentication"
-run_expect 1 quorate restore "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
-assert_contains "$OUT" "turns authentication off"
+run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
+assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "turns authentication off"
+converge
+run_expect 1 lab_etcdctl get /app/x
+as quorate:s3cret-admin user add stranger:anything >/dev/null
 
 log "quorate does not lock itself out"
 declare_block auth 'user "quorate" { state = "absent" }'
