@@ -2,16 +2,21 @@
 # Compares `drift -all` on many declared clusters against plain `ssh true` logins to the same targets at the same
 # parallelism.
 #
-#   tests/bench/fleet-sweep.sh [CLUSTERS [PARALLELISM]]      default 50 and 10; needs root for the lab
+#   tests/bench/fleet-sweep.sh [CLUSTERS [PARALLELISM [RUNS]]]      default 100, 10 and 9; needs root for the lab
 #
 # Every cluster has three members with SSH names of their own, which all lead to the lab's three hosts. The first sweep
-# starts from an empty state, so it also hashes every binary. The logins run between the two sweeps.
+# starts from an empty state, so it also hashes every binary. A later sweep has its cache. A fresh job starts with an empty
+# directory, and shares its state in S3 with an earlier one. Prints each run, then the medians.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/s3.sh
+. "$TESTS/specs/s3.sh"
 
-clusters=${1:-50} parallelism=${2:-10} version=3.5.33
+clusters=${1:-100} parallelism=${2:-10} runs=${3:-9} version=3.5.33
 need_root
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
@@ -36,33 +41,49 @@ done)
 }
 SPEC
 
-# measure NAME CMD...: writes the seconds and the peak memory of the largest process, in MB, to $WORK/NAME.
+start_s3
+"$TESTS/lab/expose" "${S3_PORTS[0]}" &
+on_exit stop_child $!
+cp -r "$WORK/spec" "$WORK/job"
+SPEC=$WORK/job S3_ENDPOINT=http://10.77.0.1:${S3_PORTS[0]} use_s3_state
+
+# measure NAME CMD...: adds a row with the seconds and the peak memory of the largest process, in MB.
 measure() {
   "${IN_NET[@]}" python3 -c '
 import resource, subprocess, sys, time
 began = time.monotonic()
-status = subprocess.call(sys.argv[2:])
-with open(sys.argv[1], "w") as out:
-    print(f"{time.monotonic() - began:.1f} {resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024:.0f}", file=out)
-sys.exit(status)' "$WORK/$1" "${@:2}"
+status = subprocess.call(sys.argv[3:])
+with open(sys.argv[1], "a") as out:
+    print(sys.argv[2], f"{time.monotonic() - began:.1f} {resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024:.0f}", file=out)
+sys.exit(status)' "$WORK/rows" "$@"
 }
+# sweep NAME DIR
 sweep() {
-  measure "$1" "$QUORATE" drift -all -parallelism="$parallelism" >"$WORK/table" 2>"$WORK/progress" ||
+  measure "$1" "$QUORATE" -chdir="$WORK/$2" drift -all -parallelism="$parallelism" >"$WORK/table" 2>"$WORK/progress" ||
     fail "$(head -n 30 "$WORK/table"; tail "$WORK/progress")"
   assert_eq "$(grep -c '  no drift' "$WORK/table")" "$clusters" "clusters without drift"
 }
 
-sweep first
 # As in the sweep, a cluster's three logins run together.
-# shellcheck disable=SC2016 # for the inner shell
-measure logins xargs -a names -P "$parallelism" -n 1 sh -c '
-  ssh -F ssh_config "$1-h1" true & one=$!
-  ssh -F ssh_config "$1-h2" true & two=$!
-  ssh -F ssh_config "$1-h3" true && wait $one && wait $two' sh || fail "a login failed"
-sweep later
+log_in() {
+  # shellcheck disable=SC2016 # for the inner shell
+  measure logins xargs -a names -P "$parallelism" -n 1 sh -c '
+    ssh -F ssh_config "$1-h1" true & one=$!
+    ssh -F ssh_config "$1-h2" true & two=$!
+    ssh -F ssh_config "$1-h3" true && wait $one && wait $two' sh || fail "a login failed"
+}
 
-read -r logins _ <"$WORK/logins"
-echo "$clusters clusters, $parallelism at a time: $((clusters * 3)) logins take $logins s"
-for name in first later; do
-  awk -v name="$name" -v logins="$logins" '{ printf "%s sweep: %s s, %.2f times the logins, %s MB\n", name, $1, $1 / logins, $2 }' "$WORK/$name"
+sweep earlier job
+for ((round = 1; round <= runs; round++)); do
+  rm -rf "$WORK"/{spec,job}/.quorate
+  sweep first spec
+  log_in
+  sweep later spec
+  sweep fresh job
+  tail -n 4 "$WORK/rows"
+done
+
+echo "$clusters clusters, $parallelism at a time, $runs runs: $((clusters * 3)) logins take $(median logins 2) s"
+for name in first later fresh; do
+  echo "$name sweep: $(median "$name" 2) s, $(ratio "$name" logins 2) times the logins, $(largest "$name" 3) MB"
 done
