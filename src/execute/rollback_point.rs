@@ -8,6 +8,11 @@ use crate::runtime::CopyRequest;
 /// A smaller database is copied in about the time that comparing it takes.
 const MIN_SIZE_AHEAD: Bytes = Bytes(128 << 20);
 
+/// Returns whether copying or reading a member's data keeps its disk busy for long.
+pub(super) fn is_large(plan: &Plan) -> bool {
+    plan.summary.db_size.is_some_and(|size| size >= MIN_SIZE_AHEAD)
+}
+
 /// Copies the data of these members ahead, one at a time, because a member with a busy disk responds slowly. A failure only
 /// lengthens that member's downtime.
 pub(super) async fn copy_ahead(
@@ -16,7 +21,7 @@ pub(super) async fn copy_ahead(
     members: &[MemberName],
 ) -> Result<(), ExecuteError> {
     let plan = performer.plan;
-    if plan.summary.db_size.is_none_or(|size| size < MIN_SIZE_AHEAD) {
+    if !is_large(plan) {
         return Ok(());
     }
     for action in

@@ -92,15 +92,17 @@ impl<'a> Performer<'a> {
         for (name, point) in std::mem::take(&mut self.unflushed) {
             let Ok(member) = self.world.member(&name) else { continue };
             let (flush, seal) = (member.host.flush_rollback_point(&point), member.host.seal_rollback_point(&point));
-            let busy_disk = self.busy_disk.clone();
+            let (busy_disk, is_large) = (self.busy_disk.clone(), rollback_point::is_large(self.plan));
             self.flushing.push(self.world.clock.spawn(Box::pin(async move {
-                let _one_at_a_time = busy_disk.lock().await;
+                let one_at_a_time = busy_disk.lock().await;
                 if let Err(error) = flush.await {
                     return Some(format!(
                         "the rollback point of {name} may not have been flushed to disk: {error}",
                         error = error.with_inline_hints()
                     ));
                 }
+                // A small point is hashed from the page cache, so the next member need not wait for that.
+                let _one_at_a_time = is_large.then_some(one_at_a_time);
                 let error = seal.await.err()?;
                 Some(format!(
                     "the rollback point of {name} has no digest, so corruption would go undetected: {error}",
