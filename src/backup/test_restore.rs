@@ -263,6 +263,9 @@ impl TestRestore {
         if matches!(start, Start::ForceNewCluster { .. }) {
             command.arg("--force-new-cluster");
             enable_v2(&mut command);
+        } else {
+            // Even a lone member waits for a random part of its election timeout before it leads.
+            command.args(["--heartbeat-interval", "10", "--election-timeout", "100"]);
         }
         if network.relay().is_some() {
             command.env(relay::ADDRESS, ISOLATED_CLIENT);

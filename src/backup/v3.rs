@@ -102,7 +102,16 @@ pub(super) async fn verify_by_restore(
         (request.progress)(Progress::Restoring { within });
         release.restore_snapshot(&path, &data_dir, size).await?;
         (request.progress)(Progress::Starting { within });
-        let copy = TestRestore::start(release, &data_dir, size, Start::Plain).await?;
+        // The restore command of some releases has been observed to modify its input file.
+        let (copy, intact) = tokio::join!(
+            TestRestore::start(release, &data_dir, size, Start::Plain),
+            snapshot::verify(&path, Some(saved.facts.sha256))
+        );
+        let copy = copy?;
+        if let Err(error) = intact {
+            copy.stop().await;
+            return Err(error.into());
+        }
         (request.progress)(Progress::Comparing { within });
         Ok::<_, BackupError>(copy)
     };
@@ -117,8 +126,6 @@ pub(super) async fn verify_by_restore(
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let (Verified { check, keys }, follower_problem) = compared?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    // The restore command of some releases has been observed to modify its input file.
-    snapshot::verify(&path, Some(saved.facts.sha256)).await?;
     Ok((V3Content { revision, keys, ..saved.content() }, follower_problem.into_iter().chain([check]).collect()))
 }
 
