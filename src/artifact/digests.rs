@@ -10,10 +10,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
-use sha2::Digest as _;
 
 use crate::atomic_file::{self, Kind};
-use crate::units::Sha256;
+use crate::units::{Hasher, Sha256};
 
 /// Device, inode, size, mtime and ctime. Each time is given as seconds and nanoseconds.
 type Fingerprint = (u64, u64, u64, i64, i64, i64, i64);
@@ -134,11 +133,11 @@ fn is_older_than_a_tick(meta: &Metadata) -> bool {
 }
 
 fn read_digest(file: &mut File) -> io::Result<Sha256> {
-    let mut hasher = sha2::Sha256::new();
+    let mut hasher = Hasher::default();
     let mut buffer = vec![0; 256 * 1024];
     loop {
         match file.read(&mut buffer)? {
-            0 => return Ok(Sha256(hasher.finalize().into())),
+            0 => return Ok(hasher.finish()),
             length => hasher.update(&buffer[..length]),
         }
     }

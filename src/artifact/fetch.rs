@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use reqwest::{Client, Response, StatusCode, Url};
-use sha2::Digest;
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt;
 
 use super::Fetched;
-use crate::units::{Bytes, Sha256};
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// A download fails if no data arrives for this long.
 pub const FETCH_STALL: Duration = Duration::from_secs(30);
@@ -173,7 +172,7 @@ async fn download_once(
     // Discard what an earlier attempt wrote.
     file.set_len(0).await.map_err(local)?;
     tokio::io::AsyncSeekExt::rewind(file).await.map_err(local)?;
-    let mut hasher = sha2::Sha256::new();
+    let mut hasher = Hasher::default();
     let mut done = 0;
     let mut body = response.bytes_stream();
     while let Some(chunk) = body.next().await {
@@ -187,7 +186,7 @@ async fn download_once(
         progress(Fetched { done: Bytes(done), total });
     }
     file.flush().await.map_err(local)?;
-    Ok(Sha256(hasher.finalize().into()))
+    Ok(hasher.finish())
 }
 
 fn check_status(response: &Response) -> Result<(), Failure> {

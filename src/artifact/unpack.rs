@@ -7,12 +7,11 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Component, Path};
 
 use flate2::read::GzDecoder;
-use sha2::Digest;
 use tar::{Archive, EntryType};
 
 use super::platform::{HEADER, check_program};
 use super::{Binary, Platform};
-use crate::units::{Bytes, Sha256};
+use crate::units::{Bytes, Hasher};
 
 /// The programs of a release, and whether every release has them (`etcdutl` was added in 3.5).
 pub(super) const PROGRAMS: [(&str, Presence); 3] =
@@ -163,7 +162,7 @@ fn store(
     let mut file =
         std::fs::OpenOptions::new().write(true).create_new(true).mode(0o700).open(&path).map_err(UnpackError::Local)?;
     let mut head = Vec::with_capacity(HEADER);
-    let mut hasher = sha2::Sha256::new();
+    let mut hasher = Hasher::default();
     let mut chunk = vec![0; 128 * 1024];
     let mut size = 0;
     loop {
@@ -188,7 +187,7 @@ fn store(
     // The umask may have cleared some bits.
     file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700)).map_err(UnpackError::Local)?;
     file.sync_all().map_err(UnpackError::Local)?;
-    Ok(Binary { path, sha256: Sha256(hasher.finalize().into()), size: Bytes(size) })
+    Ok(Binary { path, sha256: hasher.finish(), size: Bytes(size) })
 }
 
 /// A reader that fails, instead of silently truncating, when the input exceeds a limit.

@@ -8,13 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use sha2::Digest as _;
-
 use super::directory::PRIVATE_FILE;
 use super::identities::Identities;
 use super::manifest::{EncryptedFile, Encryption, Part};
 use crate::backup::prelude::*;
 use crate::s3::{Bucket, S3Error, Upload};
+use crate::units::Hasher;
 
 const CHUNK: usize = 256 * 1024;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
@@ -139,7 +138,7 @@ impl Write for Sink {
 /// Digests what is written through it.
 struct Digesting<W> {
     to: W,
-    hash: sha2::Sha256,
+    hash: Hasher,
     size: u64,
 }
 
@@ -192,14 +191,14 @@ impl Source<'_> {
                 (Box::new(plain) as Box<dyn Read>, part.size, part.sha256, part.has_trailer)
             }
         };
-        let mut to = Digesting { to, hash: sha2::Sha256::new(), size: 0 };
+        let mut to = Digesting { to, hash: Hasher::default(), size: 0 };
         let mut chunk = vec![0; CHUNK];
         let mut pass = |limit: u64, to: &mut Digesting<&mut dyn Write>| {
             let mut from = (&mut from).take(limit);
             while !self.job.is_cancelled.load(Ordering::Relaxed) {
                 let read = from.read(&mut chunk).map_err(read_error)?;
                 if read == 0 {
-                    return Ok(Sha256(to.hash.clone().finalize().into()));
+                    return Ok(to.hash.clone().finish());
                 }
                 to.write_all(&chunk[..read]).map_err(|error| write_error(&to_path, error))?;
                 self.job.done.fetch_add(read as u64, Ordering::Relaxed);
@@ -208,7 +207,7 @@ impl Source<'_> {
         };
         let trailer: &[u8] = if has_trailer { &sha256.0 } else { &[] };
         let found = pass(size.0.saturating_sub(trailer.len() as u64), &mut to)?;
-        let expected_whole = Sha256(to.hash.clone().chain_update(trailer).finalize().into());
+        let expected_whole = to.hash.clone().finish_with(trailer);
         // One more byte finds a file that is too long, and makes age check that it has seen the last chunk.
         let whole = pass(trailer.len() as u64 + 1, &mut to)?;
         if to.size != size.0 {
@@ -250,7 +249,7 @@ pub(super) fn copy_parts(
         let path = sink.path();
         let encryptor = crate::crypto::age_encryptor(recipients)
             .map_err(|error| BackupError::File { path: path.clone(), reason: error.to_string() })?;
-        let digesting = Digesting { to: sink, hash: sha2::Sha256::new(), size: 0 };
+        let digesting = Digesting { to: sink, hash: Hasher::default(), size: 0 };
         let mut encrypting = encryptor.wrap_output(digesting).map_err(|error| write_error(&path, error))?;
         source.copy(&Identities::default(), &mut encrypting, path.clone())?;
         let Digesting { to: sink, hash, size } = encrypting.finish().map_err(|error| write_error(&path, error))?;
@@ -258,7 +257,7 @@ pub(super) fn copy_parts(
         let encryption =
             copied.encryption.get_or_insert_with(|| Encryption { recipients: recipients.to_vec(), v3: None, v2: None });
         let file = if part.has_trailer { &mut encryption.v3 } else { &mut encryption.v2 };
-        *file = Some(EncryptedFile { size: Bytes(size), sha256: Sha256(hash.finalize().into()) });
+        *file = Some(EncryptedFile { size: Bytes(size), sha256: hash.finish() });
     }
     Ok(copied)
 }

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use sha2::Digest as _;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -14,7 +13,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::{BackupError, directory};
 use crate::etcd::{KeyDigest, snapshot};
 use crate::spec::model::Verify;
-use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
+use crate::units::{
+    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version,
+};
 
 pub(super) const FILE: &str = "manifest.json";
 /// The manifest's checksum file, in the format of `sha256sum`. Older backups have none.
@@ -455,11 +456,11 @@ pub(super) async fn verify_plain(backup: &StoredBackup) -> Result<(), BackupErro
 pub(super) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupError> {
     let file_error = |error: std::io::Error| BackupError::file(path, &error);
     let mut file = tokio::fs::File::open(path).await.map_err(file_error)?;
-    let (mut hash, mut size, mut buffer) = (sha2::Sha256::new(), 0, vec![0; 256 * 1024]);
+    let (mut hash, mut size, mut buffer) = (Hasher::default(), 0, vec![0; 256 * 1024]);
     loop {
         let read = file.read(&mut buffer).await.map_err(file_error)?;
         if read == 0 {
-            return Ok((Bytes(size), Sha256(hash.finalize().into())));
+            return Ok((Bytes(size), hash.finish()));
         }
         hash.update(&buffer[..read]);
         size += read as u64;

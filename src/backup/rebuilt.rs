@@ -5,13 +5,11 @@ use std::io::{self, Read as _, Seek as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use sha2::Digest as _;
-
 use super::directory::PRIVATE_FILE;
 use super::manifest::SNAPSHOT;
 use super::{BackupError, BackupFile};
 use crate::etcd::{BoltError, History};
-use crate::units::{Bytes, Revision, Sha256};
+use crate::units::{Bytes, Hasher, Revision, Sha256};
 
 /// `database` is the file at `path`.
 pub(super) fn open(database: File, (path, scratch): (&Path, &Path)) -> Result<History, BackupError> {
@@ -46,12 +44,12 @@ pub(super) fn write(
 
 /// Returns the final size, the digest of the database, and that of the whole file.
 fn add_trailer(mut file: File) -> io::Result<(Bytes, Sha256, Sha256)> {
-    let (mut hash, mut buffer) = (sha2::Sha256::new(), vec![0; 256 * 1024]);
+    let (mut hash, mut buffer) = (Hasher::default(), vec![0; 256 * 1024]);
     file.rewind()?;
     while let read @ 1.. = file.read(&mut buffer)? {
         hash.update(&buffer[..read]);
     }
-    let trailer = Sha256(hash.clone().finalize().into());
+    let trailer = hash.clone().finish();
     file.write_all(&trailer.0)?;
-    Ok((Bytes(file.stream_position()?), trailer, Sha256(hash.chain_update(trailer.0).finalize().into())))
+    Ok((Bytes(file.stream_position()?), trailer, hash.finish_with(trailer.0)))
 }

@@ -6,7 +6,6 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use sha2::Digest as _;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 use super::archive::{self, Contents, Destination, PACKED_LIMIT};
@@ -18,6 +17,7 @@ use super::{Progress, Request, V2Part, directory, v2_compare, v3};
 use crate::backup::prelude::*;
 use crate::etcd::{Consistency, V2Tree};
 use crate::host::{Command, Output, Privilege};
+use crate::units::Hasher;
 
 /// The timeout for creating the backup on the host and downloading it.
 const PULL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -177,7 +177,7 @@ pub(super) fn check_compatible(pulled: &Pulled, saved: &v3::Saved) -> Outcome<()
 /// A file that is hashed and counted as it is written.
 struct HashingWriter<'a> {
     file: tokio::fs::File,
-    hash: sha2::Sha256,
+    hash: Hasher,
     size: u64,
     reported: u64,
     request: &'a Request<'a>,
@@ -186,7 +186,7 @@ struct HashingWriter<'a> {
 impl<'a> HashingWriter<'a> {
     async fn create(path: &Path, request: &'a Request<'a>) -> Result<Self, BackupError> {
         let file = directory::create_file(path).await?;
-        Ok(Self { file, hash: sha2::Sha256::new(), size: 0, reported: 0, request })
+        Ok(Self { file, hash: Hasher::default(), size: 0, reported: 0, request })
     }
 
     async fn finish(mut self, path: &Path) -> Result<(Bytes, Sha256), BackupError> {
@@ -194,7 +194,7 @@ impl<'a> HashingWriter<'a> {
         self.file.flush().await.map_err(file_error)?;
         self.file.sync_all().await.map_err(file_error)?;
         (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL_TIMEOUT });
-        Ok((Bytes(self.size), Sha256(self.hash.finalize().into())))
+        Ok((Bytes(self.size), self.hash.finish()))
     }
 }
 

@@ -1,15 +1,13 @@
 //! Computes one digest of the whole v3 key space at a revision, page by page, for versions without HashKV. It is the
 //! same on every member that has the same data.
 
-use sha2::Digest as _;
-
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
 use super::pages::Pages;
 use super::v3::{FIRST_KEY, NO_END};
 use super::{Consistency, KeyDigest};
-use crate::units::{Revision, Sha256};
+use crate::units::{Hasher, Revision};
 
 const CALL: &str = "Range (digest)";
 
@@ -60,7 +58,7 @@ impl Client {
 
 #[derive(Default)]
 pub(super) struct Digester {
-    hash: sha2::Sha256,
+    hash: Hasher,
     keys: u64,
 }
 
@@ -78,13 +76,14 @@ impl Digester {
     }
 
     pub(super) fn finish(self, revision: Option<Revision>) -> KeyDigest {
-        KeyDigest { revision, keys: self.keys, digest: Sha256(self.hash.finalize().into()) }
+        KeyDigest { revision, keys: self.keys, digest: self.hash.finish() }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::Sha256;
 
     fn digest(pairs: &[(&str, &str)]) -> Sha256 {
         let mut digester = Digester::default();

@@ -6,7 +6,6 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sha2::Digest as _;
 use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::Instant;
 
@@ -15,7 +14,7 @@ use super::error::EtcdError;
 use super::grpc::{self, pb};
 use super::stream::Fault;
 use super::v3::origin;
-use crate::units::{Bytes, Sha256};
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// The size of the trailing digest.
 const TRAILER_SIZE: usize = 32;
@@ -64,7 +63,7 @@ pub enum SnapshotFileError {
 /// Hashes a snapshot as it arrives in chunks of any size, holding back the last 32 bytes.
 #[derive(Default)]
 struct SnapshotHasher {
-    hash: sha2::Sha256,
+    hash: Hasher,
     tail: Vec<u8>,
     size: u64,
 }
@@ -81,7 +80,7 @@ impl SnapshotHasher {
     /// Returns the trailing digest (`None` if fewer than 32 bytes arrived) and the computed one.
     fn finish(self) -> (Option<Sha256>, Sha256) {
         let reported = <[u8; TRAILER_SIZE]>::try_from(self.tail.as_slice()).ok().map(Sha256);
-        (reported, Sha256(self.hash.finalize().into()))
+        (reported, self.hash.finish())
     }
 }
 
@@ -290,7 +289,7 @@ mod tests {
     fn whole_snapshot() -> Vec<u8> {
         let mut content = vec![7u8; 8192];
         content[16..20].copy_from_slice(&0xED0C_DAEDu32.to_le_bytes());
-        let digest = sha2::Sha256::digest(&content);
+        let digest = Sha256::of(&content).0;
         content.extend_from_slice(&digest);
         content
     }
@@ -322,7 +321,7 @@ mod tests {
         assert!(matches!(verify_content(&good, other).await, Err(SnapshotFileError::AnotherSnapshot { .. })));
 
         let mut text = vec![b'x'; 4096];
-        let digest = sha2::Sha256::digest(&text);
+        let digest = Sha256::of(&text).0;
         text.extend_from_slice(&digest);
         assert!(matches!(verify_content(&text, None).await, Err(SnapshotFileError::NotADatabase { .. })));
         let nowhere = verify(Path::new("/nowhere/snapshot.db"), None).await;
@@ -346,7 +345,7 @@ mod tests {
             prop_assert_eq!(hasher.size, content.len() as u64);
             let (reported, computed) = hasher.finish();
             let boundary = content.len().saturating_sub(TRAILER_SIZE);
-            let digest: [u8; 32] = sha2::Sha256::digest(&content[..boundary]).into();
+            let digest = Sha256::of(&content[..boundary]).0;
             prop_assert_eq!(computed, Sha256(digest));
             prop_assert_eq!(reported.is_some(), content.len() >= TRAILER_SIZE);
             if let Some(reported) = reported {

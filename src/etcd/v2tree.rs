@@ -7,11 +7,10 @@ use std::io::Read;
 use bytes::Bytes as Chunk;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
-use sha2::Digest as _;
 use tokio::sync::mpsc;
 
 use super::KeyDigest;
-use crate::units::{Bytes, Sha256};
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// The maximum size of a tree's JSON.
 pub(super) const TREE_LIMIT: Bytes = Bytes::mebi(1024);
@@ -62,7 +61,7 @@ impl V2Tree {
 
     /// Returns the digest of every node's path and value. Indexes are excluded, because a restore changes them.
     pub fn digest(&self) -> KeyDigest {
-        let mut hash = sha2::Sha256::new();
+        let mut hash = Hasher::default();
         for key in &self.nodes {
             hash.update((key.path.len() as u64).to_le_bytes());
             hash.update(key.path.as_bytes());
@@ -74,7 +73,7 @@ impl V2Tree {
                 }
             }
         }
-        KeyDigest { revision: None, keys: self.keys(), digest: Sha256(hash.finalize().into()) }
+        KeyDigest { revision: None, keys: self.keys(), digest: hash.finish() }
     }
 }
 
@@ -245,7 +244,7 @@ impl<'de> Visitor<'de> for Nodes<'_> {
 }
 
 fn half_digest(value: &str) -> [u8; 16] {
-    let whole: [u8; 32] = sha2::Sha256::digest(value.as_bytes()).into();
+    let whole = Sha256::of(value.as_bytes()).0;
     let mut half = [0; 16];
     half.copy_from_slice(&whole[..16]);
     half

@@ -1,11 +1,9 @@
 //! Determines a member's options and where each is set. Pure functions that combine arguments, environment and config
 //! file as etcd itself does.
 
-use sha2::Digest as _;
-
 use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::knowledge::{Feature, FlagKind, Knowledge};
-use crate::units::{HIDDEN, Sha256, Version, is_secret, without_secrets};
+use crate::units::{HIDDEN, Hasher, Sha256, Version, is_secret, without_secrets};
 
 /// The arguments and environment that a member is started with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -133,7 +131,7 @@ impl Sources {
 
     /// Returns a digest of everything that determines how the member runs. The order of the variables is ignored.
     pub fn digest(&self, config_text: Option<&[u8]>) -> Sha256 {
-        let mut hash = sha2::Sha256::new();
+        let mut hash = Hasher::default();
         let mut part = |tag: u8, bytes: &[u8]| {
             hash.update([tag]);
             hash.update((bytes.len() as u64).to_le_bytes());
@@ -151,7 +149,7 @@ impl Sources {
         if let Some(text) = config_text {
             part(b'f', text);
         }
-        Sha256(hash.finalize().into())
+        hash.finish()
     }
 }
 

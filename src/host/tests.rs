@@ -7,7 +7,6 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use sha2::Digest;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
@@ -58,7 +57,7 @@ async fn hosts() -> Vec<(Host, Option<Sshd>)> {
 }
 
 fn sha256(bytes: &[u8]) -> Sha256 {
-    Sha256(sha2::Sha256::digest(bytes).into())
+    Sha256::of(bytes)
 }
 
 const ECHO: Script = Script {

@@ -1,6 +1,5 @@
 //! Reads the public parts of members' certificates.
 
-use sha2::Digest as _;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 use x509_parser::extensions::GeneralName;
@@ -8,7 +7,7 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use crate::facts::inventory::CertificateFacts;
 use crate::observe::probe_output::File;
-use crate::units::Sha256;
+use crate::units::{Hasher, Sha256};
 
 /// The maximum number of names that are kept for one certificate.
 const MAX_NAMES: usize = 200;
@@ -87,14 +86,14 @@ fn denied(file: &File) -> String {
 }
 
 fn digest(files: [&File; 2]) -> Sha256 {
-    let mut hash = sha2::Sha256::new();
+    let mut hash = Hasher::default();
     for file in files {
         hash.update([u8::from(file.missing), u8::from(file.denied.is_some())]);
         hash.update((file.content.len() as u64).to_be_bytes());
         hash.update(&file.content);
         hash.update(file.public_key.map_or([0; 32], |key| key.0));
     }
-    Sha256(hash.finalize().into())
+    hash.finish()
 }
 
 /// Reads the first certificate in the file, which is the member's own. The others are its chain.

@@ -6,6 +6,7 @@ use crate::facts::inventory::NextStart;
 use crate::plan::model::{Basis, MemberBasis};
 use crate::plan::path::releases::why_missing;
 use crate::plan::prelude::*;
+use crate::units::Hasher;
 
 /// Returns the basis for one observation.
 pub fn from_inventory(inventory: &Inventory) -> Basis {
@@ -64,13 +65,12 @@ fn installed_binary_sha256(member: &SurveyedMember<'_>) -> Option<Sha256> {
 
 /// Returns the digest of the member's certificates and keys, or `None` if it has none.
 fn certificates(facts: &MemberFacts) -> Option<Sha256> {
-    use sha2::Digest as _;
-    let mut hash = sha2::Sha256::new();
+    let mut hash = Hasher::default();
     for certificate in &facts.certificates {
         let sha256 = certificate.sha256.map(|sha256| sha256.to_string()).unwrap_or_default();
         hash.update(format!("{} {:?} {sha256}\n", certificate.option, certificate.path));
     }
-    (!facts.certificates.is_empty()).then(|| Sha256(hash.finalize().into()))
+    (!facts.certificates.is_empty()).then(|| hash.finish())
 }
 
 fn next_start(next: &NextStart) -> Sha256 {

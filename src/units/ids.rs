@@ -96,8 +96,7 @@ pub struct Sha256(pub [u8; 32]);
 impl Sha256 {
     /// Computes the digest of `bytes`.
     pub fn of(bytes: &[u8]) -> Self {
-        use sha2::Digest as _;
-        Self(sha2::Sha256::digest(bytes).into())
+        Hasher::default().finish_with(bytes)
     }
 
     /// Returns the first eight hexadecimal digits, for display.
@@ -129,6 +128,33 @@ impl FromStr for Sha256 {
 }
 
 stored_as_text!(Sha256);
+
+/// Computes a [`Sha256`] in pieces. AWS-LC, which TLS needs anyway, is also fast on processors without SHA instructions.
+#[derive(Clone)]
+pub(crate) struct Hasher(aws_lc_rs::digest::Context);
+
+impl Default for Hasher {
+    fn default() -> Self {
+        Self(aws_lc_rs::digest::Context::new(&aws_lc_rs::digest::SHA256))
+    }
+}
+
+impl Hasher {
+    pub(crate) fn update(&mut self, bytes: impl AsRef<[u8]>) {
+        self.0.update(bytes.as_ref());
+    }
+
+    pub(crate) fn finish(self) -> Sha256 {
+        let mut digest = [0; 32];
+        digest.copy_from_slice(self.0.finish().as_ref());
+        Sha256(digest)
+    }
+
+    pub(crate) fn finish_with(mut self, last: impl AsRef<[u8]>) -> Sha256 {
+        self.update(last);
+        self.finish()
+    }
+}
 
 #[cfg(test)]
 mod tests {

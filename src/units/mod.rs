@@ -32,6 +32,7 @@ pub(crate) use as_text::stored_as_text;
 pub(crate) use compat::{renamed, renamed_methods};
 pub use go_duration::GoDuration;
 pub(crate) use histogram::Histogram;
+pub(crate) use ids::Hasher;
 pub use ids::{ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 pub(crate) use interface::interface;
 pub use names::{ClusterName, MemberName, NameError};

@@ -8,6 +8,7 @@ use tar::Header;
 
 use super::super::platform::tests::elf;
 use super::*;
+use crate::units::Sha256;
 
 const TOP: &str = "etcd-v3.5.33-linux-amd64";
 

@@ -5,12 +5,11 @@ use std::io;
 use std::time::Duration;
 
 use prost::Message as _;
-use sha2::Digest as _;
 
 use super::block::{self, Checkpoint, Header, Payload};
 use super::{Extent, TimelineId};
 use crate::etcd::{HashKv, Transaction};
-use crate::units::{Revision, Timestamp};
+use crate::units::{Hasher, Revision, Timestamp};
 
 /// A block is sealed early at this size, before compression.
 const MAX_BLOCK_SIZE: usize = 1024 * 1024;
@@ -43,13 +42,13 @@ pub(crate) struct Sealed {
 /// Identifies a revision, so that a follower notices a history that was rewound and has since passed it again. Headers are
 /// not encrypted, so only 16 bits depend on the values: too few to confirm a guess at a secret.
 pub(crate) fn tail_digest(transaction: &Transaction) -> u64 {
-    let (mut heads, mut values) = (sha2::Sha256::new(), sha2::Sha256::new());
+    let (mut heads, mut values) = (Hasher::default(), Hasher::default());
     for crate::etcd::Change { record, .. } in &transaction.changes {
         heads.update([record.create_revision, record.version, record.lease].map(i64::to_be_bytes).as_flattened());
         heads.update(&record.key);
         values.update(&record.value);
     }
-    heads.finalize()[..6].iter().chain(&values.finalize()[..2]).fold(0, |digest, byte| digest << 8 | u64::from(*byte))
+    heads.finish().0[..6].iter().chain(&values.finish().0[..2]).fold(0, |digest, byte| digest << 8 | u64::from(*byte))
 }
 
 pub(crate) struct Recorder {

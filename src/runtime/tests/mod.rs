@@ -18,7 +18,6 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use sha2::{Digest as _, Sha256 as Hasher};
 use tempfile::TempDir;
 
 use crate::host::Host;
@@ -82,7 +81,7 @@ fn program(path: &Path, mark: &str) -> Sha256 {
 }
 
 fn digest_of(path: &Path) -> Sha256 {
-    Sha256(Hasher::digest(fs::read(path).unwrap()).into())
+    Sha256::of(&fs::read(path).unwrap())
 }
 
 fn is_root() -> bool {

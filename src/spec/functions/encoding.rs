@@ -2,12 +2,12 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{GeneralPurpose, PAD, STANDARD};
-use sha2::{Digest as _, Sha256};
 
 use super::super::json;
 use super::super::text::without_bom;
 use super::super::value::Value;
 use super::{Function, argument_error, function, table, yaml};
+use crate::units::Sha256;
 
 pub const ALL: &[Function] = &[
     function("base64decode", 1, Some(1), |call| {
@@ -29,6 +29,6 @@ pub const ALL: &[Function] = &[
         Ok(json::decode(&text))
     }),
     function("jsonencode", 1, Some(1), |call| Ok(json::encode(&call.take(0)).into())),
-    function("sha256", 1, Some(1), |call| Ok(hex::encode(Sha256::digest(call.text(0)?)).into())),
+    function("sha256", 1, Some(1), |call| Ok(Sha256::of(call.text(0)?.as_bytes()).to_string().into())),
     function("yamldecode", 1, Some(1), |call| yaml::decode(&call.text(0)?).map_err(|reason| argument_error(0, reason))),
 ];

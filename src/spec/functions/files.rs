@@ -3,13 +3,12 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use sha2::{Digest as _, Sha256};
-
 use super::super::diagnostic::REDACTED;
 use super::super::eval::Budget;
 use super::super::source;
 use super::{argument_error, fileset, function};
 use crate::spec::prelude::*;
+use crate::units::Hasher;
 
 pub const ALL: &[Function] = &[
     function("abspath", 1, Some(1), |call| Ok(cleaned(&call.dir.join(call.text(0)?).to_string_lossy()).into())),
@@ -62,10 +61,10 @@ fn cannot_read(path: &Path, secret: bool, why: &str) -> String {
 
 /// The file may be large, such as a release archive.
 fn digest(path: &Path) -> Result<String, String> {
-    let (mut file, mut hasher, mut buffer) = (source::open_regular(path)?, Sha256::new(), vec![0; 64 * 1024]);
+    let (mut file, mut hasher, mut buffer) = (source::open_regular(path)?, Hasher::default(), vec![0; 64 * 1024]);
     loop {
         match std::io::Read::read(&mut file, &mut buffer).map_err(|error| format!("{error}."))? {
-            0 => return Ok(hex::encode(hasher.finalize())),
+            0 => return Ok(hasher.finish().to_string()),
             count => hasher.update(&buffer[..count]),
         }
     }
