@@ -34,6 +34,18 @@ pub struct Line {
     pub entry: Entry,
 }
 
+impl Line {
+    /// Returns when the effect of an outcome began. Later writes may be missing from a backup, whose checks take long.
+    pub(crate) fn began_at(&self) -> String {
+        match (&self.entry, crate::units::Timestamp::parse(&self.at)) {
+            (Entry::Outcome { took_ms, .. }, Some(at)) => {
+                at.minus(std::time::Duration::from_millis(*took_ms)).to_string()
+            }
+            _ => self.at.clone(),
+        }
+    }
+}
+
 /// An event that has happened or is about to happen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

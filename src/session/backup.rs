@@ -62,7 +62,7 @@ fn summary(plan: &Plan, event: &Event) -> Option<BackupSummary> {
     Some(BackupSummary {
         id: id.clone(),
         cluster: plan.cluster.clone(),
-        taken_at: line.at.clone(),
+        taken_at: line.began_at(),
         member: plan.backup_member()?,
         version: plan.summary.from.clone()?,
         revision: *revision,

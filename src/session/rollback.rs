@@ -157,7 +157,7 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
 fn backup(line: &Line) -> Option<BackupTaken> {
     let Entry::Outcome { result: EffectResult::Done { detail }, .. } = &line.entry else { return None };
     let Detail::Backup { id, dir, revision, .. } = detail else { return None };
-    Some(BackupTaken { id: id.clone(), dir: dir.clone(), taken_at: line.at.clone(), revision: *revision })
+    Some(BackupTaken { id: id.clone(), dir: dir.clone(), taken_at: line.began_at(), revision: *revision })
 }
 
 #[cfg(test)]

@@ -280,7 +280,7 @@ fn replacements(
 
 fn warn_of_loss(set: &PointSet, versions: &MemberVersions, findings: &mut Findings) {
     let entries = match set.lost {
-        Some(entries) => format!("up to {entries} raft log entries"),
+        Some(entries) => format!("up to {entries} raft log entries so far"),
         None => "an unknown number of entries".to_owned(),
     };
     findings.rule(PlanRule::WritesLost).warn(format!(
