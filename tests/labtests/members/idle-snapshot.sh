@@ -14,7 +14,7 @@ install_cluster
 write_seed
 request --parallel --parallel-max 16 --no-progress-meter -d '{"key": "a2V5", "value": "dmFsdWU="}' \
   "$(client_url "$INTACT")/v3/kv/put?[1-$entries]" >/dev/null
-import_spec
+import_spec 0 "$(address_of h1)"
 
 failures=0
 for ((round = 1; round <= rounds; round++)); do

@@ -38,12 +38,13 @@ run_expect 0 quorate apply -auto-approve -replace=m3
 assert_eq "$(ctl m1 alarm list)" "" "alarms"
 is_recovered key value
 
-log "an unresponsive member"
+log "a suspended member"
 kill -STOP "$(pid_of m2)"
 wait_for 20 "a write without m2" ctl m1 put key value
 run_expect 1 quorate plan
 kill -CONT "$(pid_of m2)"
-assert_contains "$OUT$ERR" "-replace=m2"
+assert_contains "$OUT$ERR" "kill -CONT $(pid_of m2)"
+assert_not_contains "$OUT$ERR" "-replace=m2"
 
 log "the first member starts without data"
 lose_data m1
