@@ -189,4 +189,21 @@ mod tests {
         assert_eq!(last(stop).unwrap().to, plan.summary.to);
         assert!(last(Operation::HandOver { how: crate::plan::model::HandOver::None }).is_none());
     }
+
+    /// Writes that arrive while a backup is being checked are not in it.
+    #[test]
+    fn a_backup_dates_from_its_start() {
+        let plan = upgrade();
+        let step = plan.steps().next().unwrap().id;
+        let (id, dir, size) = ("b1".to_owned(), "backups/b1".to_owned(), crate::units::Bytes(1));
+        let detail = Detail::Backup { id, dir, size, revision: None, checks: Vec::new() };
+        let result = EffectResult::Done { detail };
+        let line = Line {
+            format: JOURNAL_FORMAT,
+            seq: 1,
+            at: "2026-01-02T03:04:05.678Z".to_owned(),
+            entry: Entry::Outcome { step, effect: Effect::Backup, result, took_ms: 66_000 },
+        };
+        assert_eq!(backup(&line).unwrap().taken_at, "2026-01-02T03:02:59.678Z");
+    }
 }
