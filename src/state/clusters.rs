@@ -47,6 +47,9 @@ impl State {
         let runs = self.store.move_runs(cluster, None)?;
         self.verdict_keys(cluster)?.iter().try_for_each(|key| self.delete_object(key))?;
         self.unmark_served(cluster)?;
+        let seen_files = self.for_cluster(cluster).seen_files_name();
+        self.local.delete(&seen_files)?;
+        self.delete_object(&seen_files)?;
         // Last, so that the cluster is still reported after an interruption.
         self.local.delete(&baseline_key(cluster))?;
         self.delete_object(&baseline_key(cluster)).map(|()| runs)
