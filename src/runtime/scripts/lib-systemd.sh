@@ -135,6 +135,17 @@ start_dependents() { # UNIT
     unset IFS
 }
 
+# Sets start_verb. A unit in a restart loop needs `restart`, because `start` waits for RestartSec. Its count of restarts
+# would look like a crash of the new process.
+leave_restart_loop() { # UNIT
+    unit_props "$1"
+    case $prop_sub in
+        auto-restart*) start_verb=restart ;;
+        *) start_verb=start ;;
+    esac
+    [ "${prop_restarts:-0}" = 0 ] || systemctl reset-failed -- "$1" >/dev/null 2>&1
+}
+
 report_unit() {
     emit active "$prop_active"
     emit sub "$prop_sub"

@@ -30,9 +30,10 @@ save_log() {
 } 2>/dev/null
 
 start_by_unit() {
+    leave_restart_loop "$unit"
     # Earlier failures count toward the unit's start limit.
     systemctl reset-failed -- "$unit" >/dev/null 2>&1
-    output=$(with_timeout "$seconds" systemctl start -- "$unit" 2>&1)
+    output=$(with_timeout "$seconds" systemctl "$start_verb" -- "$unit" 2>&1)
     code=$?
     unit_props "$unit"
 }

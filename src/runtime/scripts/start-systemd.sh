@@ -21,6 +21,7 @@ main() {
     fi
     find_log_file "$unit"
     log_offset=$log_size
+    leave_restart_loop "$unit"
     now
     start_time=$now
     if [ "$until" = joined ]; then end_joining_early "$unit" "$7" >/dev/null 2>&1 & fi
@@ -120,7 +121,7 @@ end_joining_if_logged() ( # UNIT WAL
 
 start_unit() {
     output=$({
-        systemctl start -- "$unit" 2>&1 &
+        systemctl "$start_verb" -- "$unit" 2>&1 &
         waiting=$!
         watch_start "$waiting" >/dev/null &
         watching=$!

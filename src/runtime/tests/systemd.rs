@@ -257,6 +257,22 @@ async fn without_a_restart_counter_a_crash_loop_is_not_mistaken_for_a_slow_start
 
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
+async fn crashes_before_a_start_do_not_count_against_it() {
+    let (lab, unit) = (Lab::open().await, "quorate-mended.service");
+    // The first process exits. The second waits, as etcd does without quorum.
+    let exec = "ExecStart=/opt/%n/etcd -c \"mkdir /srv/%n/ran && exit 2; while :; do sleep 1; done\"";
+    for (delay, reached) in [("RestartSec=1h", "SubState=auto-restart"), ("RestartSec=0", "NRestarts=1")] {
+        let site = lab.unit(unit, &["Type=notify", "Restart=always", delay, exec]).await;
+        let wait = format!("until systemctl show {unit} | grep -qx {reached}; do sleep 0.1; done");
+        lab.sh(&format!("systemctl start --no-block {unit}; {wait}")).await;
+        let started = start(&lab.host, &site, Duration::from_secs(2)).await;
+        lab.clear(unit, &site.data_dir).await;
+        assert!(matches!(started, Ok(StartOutcome::Running(_))), "{delay}: {started:?}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
     let lab = Lab::open().await;
     let unit = "quorate-hangs.service";
