@@ -263,7 +263,7 @@ impl Narrator {
 fn stopped_responding((member, why): (&MemberName, &String)) -> ProgressLine {
     ProgressLine::Finished {
         tone: Tone::Bad,
-        text: format!("{member} stopped responding after the last step: {why}"),
+        text: format!("{member} does not respond after the last step: {why}"),
         below: vec!["fix: check it with `quorate status`".to_owned()],
     }
 }
