@@ -35,3 +35,9 @@ move_data_aside() { # DATA WAL
     unit_of_data
     if [ -n "$inner" ]; then move_aside "$unit"; else empty_directory "$unit"; fi
 }
+
+# podman, `docker run --mount` and a hostPath of type Directory refuse a missing directory. If this fails, the next start says why.
+make_mount_source() { # DATA
+    real=$(readlink -f -- "$1") || real=$1
+    (umask 022 && mkdir -p -- "${real%/*}/") && mkdir -p -- "$real"
+} 2>/dev/null

@@ -4,6 +4,6 @@ main() {
     id=$4
     park_manifest
     move_data_aside "$data" "$3"
-    [ "$5" = yes ] || move_aside "$parked"
+    if [ "$5" = yes ]; then make_mount_source "$data"; else move_aside "$parked"; fi
     finish ok
 }

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Runs tls.sh and tests/real/security/users.sh on the other minor versions.
 # suite: full
+# runs: alone
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
-# A race in 3.4.23 can give its plain listener to the TLS server, which rightly stops the run. Only that failure is retried.
+# A race in 3.4.23 can give its plain listener to the TLS server, which rightly stops the run. It nearly always does on a busy
+# machine. Only that failure is retried.
 turn_on_tls() {
   local try
   for try in 1 2 3 4; do
