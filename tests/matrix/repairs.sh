@@ -53,6 +53,8 @@ first_error() { { grep -m 1 -A 2 -E '^Error|failed' "$1" || tail -n 2 "$1"; } | 
 # The repair must fail, and leave everything as it was.
 assert_repair_refused() {
   local status=0
+  # etcd writes to its database in every round of a restart loop, before it finds the damage in its log.
+  [[ $FAULT != wal-corrupt* ]] || for_hosts "${RUNTIME}_stop" "${BROKEN[@]}"
   cluster_state >"$WORK/before"
   (run_quorate 1 "${REPAIR[@]}") || status=$?
   cluster_state >"$WORK/after"
