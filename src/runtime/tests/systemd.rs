@@ -258,7 +258,7 @@ async fn without_a_restart_counter_a_crash_loop_is_not_mistaken_for_a_slow_start
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
 async fn crashes_before_a_start_do_not_count_against_it() {
-    let (lab, unit) = (Lab::open().await, "quorate-mended.service");
+    let (lab, unit) = (Lab::open().await, "quorate-fixed.service");
     // The first process exits. The second waits, as etcd does without quorum.
     let exec = "ExecStart=/opt/%n/etcd -c \"mkdir /srv/%n/ran && exit 2; while :; do sleep 1; done\"";
     for (delay, reached) in [("RestartSec=1h", "SubState=auto-restart"), ("RestartSec=0", "NRestarts=1")] {
