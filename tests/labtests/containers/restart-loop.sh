@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# A container whose etcd crashes at every start stays down after Quorate's stop, whenever in the loop that stop arrives.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/containers.sh
+. "$TESTS/specs/containers.sh"
+
+start_lab 2 --containers
+lab_install containers 3.5.33 bare-podman,bare-docker
+
+# A repair stops a member only once, so this runs the host script itself.
+cd "$REPO/src/runtime/scripts"
+grep ' STOP_CONTAINER = ' ../scripts.rs | grep -o '[^"]*\.sh' | xargs cat lib-common.sh >"$WORK/stop.sh"
+echo 'main "$@" </dev/null' >>"$WORK/stop.sh"
+
+for pair in h1:podman h2:docker; do
+  host=${pair%:*} engine=${pair#*:}
+  on_host "$host" "$engine stop -t 0 etcd && truncate -s 9000 $DATA/member/snap/db"
+  for round in $(seq 15); do
+    on_host "$host" "$engine start etcd" >/dev/null
+    assert_contains "$(on_host "$host" "sh -s nonce $engine '' '' etcd - $DATA 60 '' ''" <"$WORK/stop.sh")" "nonce end ok"
+    assert_eq "$(on_host "$host" "$engine inspect --format '{{.State.Status}}' etcd")" exited "$engine after stop $round"
+  done
+done
