@@ -130,8 +130,8 @@ report_digest() { # KEY FILE
 report_version() { # KEY FILE
     key=$1
     if command -v timeout >/dev/null 2>&1; then set -- timeout 5 "$2"; else set -- "$2"; fi
-    # With ETCD_UNSUPPORTED_ARCH, 3.4 prints a notice before its version.
-    line=$(env -i ETCD_UNSUPPORTED_ARCH="$goarch" "$@" --version 2>/dev/null </dev/null |
+    # With ETCD_UNSUPPORTED_ARCH, 3.4 prints a notice before its version. Garbage collection would take a quarter of the time.
+    line=$(env -i GOGC=off ETCD_UNSUPPORTED_ARCH="$goarch" "$@" --version 2>/dev/null </dev/null |
         grep -a -m 1 -v '^running etcd on unsupported architecture')
     printf '@version %s %.120s\n' "$key" "$line"
 }
