@@ -12,6 +12,7 @@ use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
 use crate::execute::gates::judge;
 use crate::execute::logs::Logs;
 use crate::execute::prelude::*;
+use crate::execute::rollback_point;
 use crate::execute::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale, millis};
 use crate::journal::{Effect, Ending, Entry, GateStage};
 use crate::units::Span;
@@ -152,6 +153,13 @@ impl<'a> Driver<'a> {
                         self.performer.begin_flush();
                     }
                     self.watcher.turn_to(step.id);
+                    if stage == GateStage::Before && !stop_written {
+                        tokio::select! {
+                            biased;
+                            () = rollback_point::preload(&self.performer, step) => {}
+                            _ = stop_requested(stop) => continue,
+                        }
+                    }
                     let entry = self.await_gates(step, stage, &gates, stop, stop_written).await;
                     if let Some(entry) = entry {
                         let is_over = matches!(entry, Entry::StepDone { .. } | Entry::StepUndone { .. });

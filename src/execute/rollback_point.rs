@@ -3,7 +3,7 @@
 use crate::execute::member::copy_timeout;
 use crate::execute::prelude::*;
 use crate::plan::model::Operation;
-use crate::runtime::CopyRequest;
+use crate::runtime::{CopyRequest, FLUSH_DEADLINE};
 
 /// A smaller database is copied in about the time that comparing it takes.
 const MIN_SIZE_AHEAD: Bytes = Bytes(128 << 20);
@@ -48,6 +48,17 @@ pub(super) async fn copy_ahead(
         }
     }
     Ok(())
+}
+
+/// Brings the copy of the step's member back into memory, because minutes may have passed since it was made. Call it before the
+/// step's gates, so that their observation is still fresh at the stop.
+pub(super) async fn preload(performer: &Performer<'_>, step: &Step) {
+    let name = step.action.disrupts().filter(|name| performer.copied_ahead.get(*name) == Some(&true));
+    let Some(Ok(member)) = name.map(|name| performer.world.member(name)) else { return };
+    (performer.events)(Event::slow_operation(step.id, "reading the copy of its data", Some(FLUSH_DEADLINE)));
+    if let Err(error) = member.host.preload_copy(member.site).await {
+        tracing::debug!(%error, "the copy will be read from the disk");
+    }
 }
 
 /// Removes the copies of the members whose turn never came.

@@ -87,7 +87,7 @@ pub use rollback_point::{
     CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_data_dir, flush_rollback_point,
     seal_rollback_point,
 };
-pub(crate) use rollback_point::{copy_ahead, discard_copy_ahead};
+pub(crate) use rollback_point::{copy_ahead, discard_copy_ahead, preload_copy};
 pub(crate) use service::START_WATCH;
 pub use service::{
     Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome, UnitState, is_running, start,

@@ -120,6 +120,11 @@ pub(crate) async fn copy_ahead(
     Ok(while_copying(host, &dirs, &format!("{suffix}-ahead"), progress, copying).await?.require("copied")? == "yes")
 }
 
+/// Reads the database and its copy from [`copy_ahead`] into the host's page cache, if they fit. It changes no file.
+pub(crate) async fn preload_copy(host: &Host, site: &Site) -> Result<(), RuntimeError> {
+    run_script(host, scripts::PRELOAD_COPY, &[&site.data_dir], FLUSH_DEADLINE).await.map(drop)
+}
+
 /// Removes what [`copy_ahead`] has copied.
 pub(crate) async fn discard_copy_ahead(host: &Host, site: &Site) -> Result<(), RuntimeError> {
     let args = [site.data_dir.as_str(), site.wal_dir.as_deref().unwrap_or_default(), "", "discard"];

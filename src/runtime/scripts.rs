@@ -40,6 +40,7 @@ scripts! {
     EDIT_SETTINGS = "change the settings", ["write-settings.sh"];
     COPY_DATA = "copy the data directory", ["copy-data.sh"];
     COPY_AHEAD = "copy the data ahead of the stop", ["copy-ahead.sh"];
+    PRELOAD_COPY = "read the copy into memory", ["preload-copy.sh"];
     COPIED = "check the copy's progress", ["copied.sh"];
     FLUSH = "flush the copy", ["flush.sh"];
     SEAL = "hash the copy", ["seal.sh"];

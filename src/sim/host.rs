@@ -183,6 +183,10 @@ impl MemberHost for SimMember<'_> {
         Ok(false)
     }
 
+    async fn preload_copy(&self, _site: &Site) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
     async fn discard_copy_ahead(&self, _site: &Site) -> Result<(), RuntimeError> {
         Ok(())
     }

@@ -201,6 +201,7 @@ async fn a_copy_made_ahead_is_brought_up_to_date() {
         if !keeps_database {
             fs::remove_file(format!("{ahead}/db")).unwrap();
         }
+        assert_eq!(crate::runtime::preload_copy(&fixture.host, &site).await.is_ok(), keeps_database);
 
         let point = copy_data_dir(&fixture.host, &site, &request(), DEADLINE, &|_| {}).await.unwrap();
         assert_eq!(list_tree(Path::new(&point.path)), list_tree(Path::new(&site.data_dir)));

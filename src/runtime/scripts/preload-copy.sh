@@ -1,0 +1,17 @@
+# Reads a running member's database and its copy from `copy-ahead` into the page cache. Argument: DATA.
+#
+# `copy-data` compares the two while the member is down, which takes several times as long from the disk.
+main() {
+    real=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
+    set +f
+    set -- "$real".part.quorate-*-ahead/db "$real/member/snap/db"
+    set -f
+    size=$(stat -c %s -- "$1" 2>/dev/null) || refuse missing "$1 does not exist"
+    available=$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)
+    # With less memory, the copy would displace the pages that etcd serves from.
+    if [ "$((3 * size / 1024))" -lt "${available:-0}" ]; then
+        renice -n 10 -p "$$" >/dev/null 2>&1
+        output=$(cat -- "$@" 2>&1 >/dev/null) || refuse_failed "reading $1" "$output"
+    fi
+    finish ok
+}
