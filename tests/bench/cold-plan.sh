@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Compares `plan` on three hosts without open connections against three parallel ssh logins, alternating between the
-# two.
+# Compares the `plan` of an upgrade from 3.5 to 3.6, on three hosts without open connections, against three parallel ssh
+# logins, alternating between the two.
 #
 #   tests/bench/cold-plan.sh [RUNS]      default 21; needs root for the lab
 #
@@ -14,29 +14,27 @@ QUORATE_PROFILE=release
 
 rounds=${1:-21}
 need_root
-(cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20
+# shellcheck source=tests/bench/lib.sh
+. "$TESTS/bench/lib.sh"
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 >/dev/null
 start_lab 3
-lab_etcd 3.1.20
+lab_etcd 3.5.33
 use_lab_spec cold adopt
 sleep 10
-quorate plan -var release=3.1.20 >/dev/null
 
 logins() {
   local host
   for host in 1 2 3; do "${IN_NET[@]}" ssh -F "$SPEC/ssh_config" "10.77.0.1$host" true & done
   wait
 }
-median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)], v[NR] }'; }
-took() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f\n", b - a }'; }
+plan() { quorate plan -var release=3.6.14 >/dev/null; }
 
+plan
 for ((round = 1; round <= rounds; round++)); do
-  begin=$EPOCHREALTIME
-  logins
-  took "$begin" >>"$WORK/logins"
-  begin=$EPOCHREALTIME
-  quorate plan -var release=3.1.20 >/dev/null
-  took "$begin" >>"$WORK/plan"
+  for kind in logins plan; do
+    begin=$EPOCHREALTIME
+    "$kind"
+    echo "$kind $(seconds_since "$begin")" >>"$WORK/rows"
+  done
 done
-printf 'plan on three cold hosts: %s s (median, slowest); three parallel logins: %s s; %s runs\n' \
-  "$(median <"$WORK/plan")" "$(median <"$WORK/logins")" "$rounds"
+echo "medians of $rounds runs: plan $(median plan 2) s, three parallel logins $(median logins 2) s"

@@ -2,11 +2,11 @@
 # Compares `drift -all` on many declared clusters against plain `ssh true` logins to the same targets at the same
 # parallelism.
 #
-#   tests/bench/fleet-sweep.sh [CLUSTERS [PARALLELISM [RUNS]]]      default 100, 10 and 9; needs root for the lab
+#   tests/bench/fleet-sweep.sh [CLUSTERS [PARALLELISM [RUNS [SWEEPS]]]]      default 100, 10, 9 and "first later fresh"
 #
 # Every cluster has three members with SSH names of their own, which all lead to the lab's three hosts. The first sweep
 # starts from an empty state, so it also hashes every binary. A later sweep has its cache. A fresh job starts with an empty
-# directory, and shares its state in S3 with an earlier one. Prints each run, then the medians.
+# directory, and shares its state in S3 with an earlier one. Prints each run, then the medians. Needs root.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
@@ -16,7 +16,7 @@ QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/specs/s3.sh
 . "$TESTS/specs/s3.sh"
 
-clusters=${1:-100} parallelism=${2:-10} runs=${3:-9} version=3.5.33
+clusters=${1:-100} parallelism=${2:-10} runs=${3:-9} sweeps=${4:-first later fresh} version=3.5.33
 need_root
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
@@ -73,17 +73,17 @@ log_in() {
     ssh -F ssh_config "$1-h3" true && wait $one && wait $two' sh || fail "a login failed"
 }
 
-sweep earlier job
+[[ $sweeps != *fresh* ]] || sweep earlier job
 for ((round = 1; round <= runs; round++)); do
   rm -rf "$WORK"/{spec,job}/.quorate
   sweep first spec
   log_in
-  sweep later spec
-  sweep fresh job
-  tail -n 4 "$WORK/rows"
+  [[ $sweeps != *later* ]] || sweep later spec
+  [[ $sweeps != *fresh* ]] || sweep fresh job
+  tail -n "$(wc -w <<<"logins $sweeps")" "$WORK/rows"
 done
 
 echo "$clusters clusters, $parallelism at a time, $runs runs: $((clusters * 3)) logins take $(median logins 2) s"
-for name in first later fresh; do
+for name in $sweeps; do
   echo "$name sweep: $(median "$name" 2) s, $(ratio "$name" logins 2) times the logins, $(largest "$name" 3) MB"
 done

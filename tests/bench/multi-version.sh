@@ -5,7 +5,7 @@
 #   tests/bench/multi-version.sh [RUNS] 2.1.1 3.5.33     uses the v2 API, which 3.4 is configured to keep serving
 #
 # The first version is installed without quorate, as a systemd unit with flags, and gets health requests as from
-# monitoring. Soak is off and backups are verified by hash. For each run and rung, prints the total seconds, split into
+# monitoring. Soak is off, and the rest is the default. For each run and rung, prints the total seconds, split into
 # etcd's wait for the cluster version, raft no-ops, backup and the rest, and the longest write stall. Ends with the
 # medians.
 QUORATE_PROFILE=release
@@ -18,7 +18,8 @@ runs=${1:-5} from=${2:-3.4.23} to=${3:-3.7.1}
 api=v3 more=()
 if [[ $from == 2.* ]]; then api=v2 more=('v2_settle = "0s"' 'settings_policy = "rewrite"' 'via = { "3.4" = "3.4.23" }'); fi
 need_root
-(cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
+# shellcheck source=tests/bench/lib.sh
+. "$TESTS/bench/lib.sh"
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 2.3.8 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
 start_lab 3
 
@@ -50,7 +51,7 @@ for ((round = 1; round <= runs; round++)); do
   lab_etcd "$from"
   # Flush the installation's pending writes to the shared disk, which would slow the members down.
   sync
-  use_lab_spec "climb$round" adopt 'soak = "0s"' 'verify = "hash"' "${more[@]}"
+  use_lab_spec "climb$round" adopt 'soak = "0s"' "${more[@]}"
   # shellcheck disable=SC2153 # from etcd.env
   url=${ENDPOINTS%%,*}
   for _ in $(seq 20); do "${IN_NET[@]}" curl -fsS -m 5 -o "$WORK/health" "$url/health"; done

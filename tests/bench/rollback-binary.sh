@@ -16,7 +16,8 @@ QUORATE_PROFILE=release
 
 runs=${1:-7}
 need_root
-(cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
+# shellcheck source=tests/bench/lib.sh
+. "$TESTS/bench/lib.sh"
 
 http_get() { "${IN_NET[@]}" curl -fsS -m 1 "http://10.77.0.1${1#h}:2379/$2" 2>/dev/null; }
 runs_new() { http_get "$1" version | grep 3.2.32; }

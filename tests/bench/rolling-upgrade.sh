@@ -6,7 +6,7 @@
 # Each run installs FROM on bare hosts and upgrades to TO under a writing client, once with the script in tests/baseline and
 # once with quorate. ANSIBLE=1 adds the playbook, which needs 3.1 or later. Soak is off, and the rest is the default. With
 # MEGABYTES, the members start with that much data in values of 8 KB, and each one's downtime is measured too. That needs
-# 3.4 or later, and twelve times as much disk space. Prints each run, then a table of medians. Needs root for the lab.
+# 3.4 or later, and fifteen times as much disk space. Prints each run, then a table of medians. Needs root for the lab.
 set -euo pipefail
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
@@ -47,18 +47,24 @@ make_snapshot() {
   rm -rf "$WORK/loader"
 }
 
-# Gives every member the snapshot as its data.
+# Gives every member the snapshot as its data. Each host restores it once, and keeps the result for later runs.
 load() {
-  local host address peers
+  local host address peers pid pids=() kept=/var/tmp/restored
   peers=$(awk '{ printf "%s%s=http://%s:2380", (NR > 1 ? "," : ""), $1, $2 }' "$LAB_DIR/hosts")
-  for host in h1 h2 h3; do on_host "$host" "systemctl stop $UNIT"; done
   while read -r host address _; do
-    on_host "$host" "set -e; cat >/var/tmp/large.db; owner=\$(stat -c %u:%g $DATA); rm -rf $DATA
-      ${BINARY%/*}/etcdctl snapshot restore /var/tmp/large.db --skip-hash-check --data-dir $DATA --name $host --initial-cluster $peers \
-        --initial-advertise-peer-urls http://$address:2380 >/dev/null 2>&1
-      rm /var/tmp/large.db; chown -R \$owner $DATA; echo ETCD_QUOTA_BACKEND_BYTES=$quota >>/etc/default/etcd
-      systemctl start --no-block $UNIT" <"$WORK/large.db"
+    on_host "$host" "set -e; systemctl stop $UNIT; owner=\$(stat -c %u:%g $DATA); rm -rf $DATA
+      if [ ! -d $kept ]; then
+        cat >$kept.db
+        ${BINARY%/*}/etcdctl snapshot restore $kept.db --skip-hash-check --data-dir $kept --name $host --initial-cluster $peers \
+          --initial-advertise-peer-urls http://$address:2380 >/dev/null 2>&1
+        rm $kept.db
+      fi
+      cp -a $kept $DATA; chown -R \$owner $DATA; echo ETCD_QUOTA_BACKEND_BYTES=$quota >>/etc/default/etcd" <"$WORK/large.db" &
+    pids+=($!)
   done <"$LAB_DIR/hosts"
+  for pid in "${pids[@]}"; do wait "$pid"; done
+  sync
+  for host in h1 h2 h3; do on_host "$host" "systemctl start --no-block $UNIT"; done
   for address in ${ENDPOINTS//,/ }; do wait_for 120 "$address serves" net curl -fsS -m 2 "$address/health"; done
   wait_for 20 "the cluster version is set" lab_cluster_version_is "${from%.*}"
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares a static pod's downtime when quorate changes its version with editing the tag in the manifest in place.
 #
-#   tests/bench/static-pod.sh [ROUNDS]
+#   tests/bench/static-pod.sh [ROUNDS [SOAK]]      default 5, and the default soak
 #
 # Three kubeadm hosts have the images of two patch releases. Each round changes one follower's tag by hand and back, then
 # has quorate take all three members to the other release and roll them back. Downtime is the longest time in
@@ -15,7 +15,7 @@ QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/specs/containers.sh
 . "$TESTS/specs/containers.sh"
 
-rounds=${1:-5} current=3.5.16 other=3.5.33
+rounds=${1:-5} soak=${2:-} current=3.5.16 other=3.5.33
 need_root
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
@@ -33,6 +33,7 @@ edit_tag() {
 start_lab 3 --containers
 lab_install static-pods "$current" --preload "$other"
 import_lab bench
+sed -i "s/soak = .*/${soak:+soak = \"$soak\"}/" "$SPEC/cluster.hcl"
 for ((round = 1; round <= rounds; round++)); do
   host=$(follower)
   downtimes in-place 2381 "$host" edit_tag "$host" "$other"
