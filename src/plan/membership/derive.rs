@@ -89,16 +89,14 @@ pub(crate) fn derived_cluster(
         Some(others) if others == value => value.to_owned(),
         _ => model.substitute(value, new),
     };
+    // The new host is checked before it has a container, so paths must be the host's.
+    let container = facts.container.as_ref().filter(|container| container.file_kind.starts_container());
+    let on_host = |value: &str| container.map_or(value.to_owned(), |it| super::trial::with_host_paths(value, it));
     let mut settings = BTreeMap::new();
     for (name, value) in flags(facts, version, knowledge) {
         if !NOT_COPIED.contains(&name) && !name.starts_with("discovery") {
             let others = other.map(|other| other.option(name).map_or("", |option| option.value.as_str()));
-            let container = facts.container.as_ref().filter(|container| container.file_kind.starts_container());
-            let value = adapt(value, others);
-            settings.insert(
-                name.to_owned(),
-                container.map_or(value.clone(), |it| super::trial::with_host_paths(&value, it)),
-            );
+            settings.insert(name.to_owned(), on_host(&adapt(value, others)));
         }
     }
     for (name, own_url) in [("listen-client-urls", &new.client_url), ("listen-peer-urls", &new.peer_url)] {
@@ -106,7 +104,7 @@ pub(crate) fn derived_cluster(
         let urls = urls.filter(|urls| own_url.is_none() && urls.split(',').all(|url| can_listen(url, new)));
         settings.extend(urls.map(|urls| (name.to_owned(), urls)));
     }
-    settings.extend(cluster.settings.clone());
+    settings.extend(cluster.settings.iter().map(|(name, value)| (name.clone(), on_host(value))));
 
     let url = |listed: Option<&String>, option: &str| {
         let configured = || facts.option(option)?.value.split(',').next();

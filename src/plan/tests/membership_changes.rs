@@ -129,6 +129,27 @@ fn a_new_member_of_an_adopted_cluster_is_derived_from_the_others() {
 }
 
 #[test]
+fn declared_paths_of_a_new_container_are_checked_on_its_host() {
+    use crate::facts::inventory::{ContainerFacts, Engine, Mount};
+    let container = ContainerFacts {
+        engine: Engine::Docker,
+        image: "a/etcd:3.5.33".to_owned(),
+        file_kind: crate::facts::settings::SettingsKind::ContainerUnit,
+        mounts: vec![Mount { inner: "/certs".to_owned(), host: "/etc/ssl/etcd".to_owned() }],
+        name: None,
+        ports: None,
+        project: None,
+        env_file: None,
+    };
+    let Situation { cluster, inventory, .. } = with_members("3.5.33", 4)
+        .every_facts(|facts| facts.container = Some(container.clone()))
+        .setting("cert-file", "/certs/server.crt")
+        .not_created("m4");
+    let derived = crate::plan::membership::derived_cluster(&cluster, &inventory, &cluster.members[3], &KNOWLEDGE);
+    assert_eq!(derived.unwrap().settings["cert-file"], "/etc/ssl/etcd/server.crt");
+}
+
+#[test]
 fn dead_members_leave_first_and_the_leader_last() {
     let situation =
         with_members("3.5.33", 6).not_created("m6").absent("m2").absent("m3").absent("m5").unreachable("m5");
