@@ -220,7 +220,7 @@ impl ComposeFacts {
 /// It has no digest, because the file also defines other services, whose changes are not drift.
 impl ServiceFacts for ComposeFacts {
     fn is_starting(&self) -> bool {
-        self.is_restarting
+        self.is_starting
     }
 
     fn is_enabled(&self) -> bool {

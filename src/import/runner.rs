@@ -64,7 +64,7 @@ pub(super) fn candidates<'a>(host: &'a HostFacts, target: Option<&Target>) -> Ve
     let (with_urls, without_urls): (Vec<_>, Vec<_>) =
         host.processes.iter().partition(|process| process.listen_client_urls.is_some());
     let publishes = |process: &&EtcdProcess| {
-        host.launch.launchers.iter().any(|it| it.pid == process.pid && it.published.contains(&port))
+        host.launch.launchers.iter().any(|it| it.pid == Some(process.pid) && it.published.contains(&port))
     };
     if let Some(process) = host.processes.iter().find(publishes) {
         return vec![process];
@@ -172,7 +172,7 @@ fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<Run
 }
 
 /// Returns what would run etcd on a host where none is running, and where the requested unit does not exist.
-fn stopped_runner(host: &HostFacts) -> Option<RunBy> {
+pub(super) fn stopped_runner(host: &HostFacts) -> Option<RunBy> {
     if host.member.is_some() || !host.processes.is_empty() {
         return None;
     }
@@ -271,10 +271,10 @@ pub(super) fn explain_no_member(view: &MemberView, target: Option<&Target>, requ
                 process.pid, process.exe
             )
             .into(),
-            None => {
+            None => super::container::explain_stopped(view).unwrap_or_else(|| {
                 let unit = target.and_then(|target| request.unit_of(target)).unwrap_or(default_unit);
                 format!("{host}: no etcd is running, under {unit} or otherwise").into()
-            }
+            }),
         },
         (Some(facts), RunBy::Container(_)) => {
             let advice = facts.launch.problem.iter().flat_map(Hinted::hints).collect();

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::text::quoted;
 use super::*;
-use crate::facts::inventory::EtcdProcess;
+use crate::facts::inventory::{EtcdProcess, Launcher};
 use crate::plan::tests::builders::*;
 use crate::spec::model::{Cluster, Connection, Runtime};
 use crate::spec::{Inputs, load};
@@ -148,6 +148,47 @@ fn member_in_a_container_is_not_adopted() {
     let error = spec_text(&named(), &contained.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.12: process 700 runs /usr/bin/etcd in a container"), "{error}");
     assert!(error.contains("\n  do: have a systemd unit, a Compose file"), "{error}");
+}
+
+/// No member runs, and m1 has stopped containers, each with its name and perhaps its Compose file.
+fn with_stopped_containers(containers: &[(&str, Option<&str>)]) -> Situation {
+    let launcher = |&(name, file): &(&str, Option<&str>)| Launcher {
+        pid: None,
+        unit: None,
+        compose: file.map(|file| (file.to_owned(), name.to_owned())),
+        name: name.to_owned(),
+        published: Vec::new(),
+    };
+    let down = healthy("3.5.33").down("m1").down("m2").down("m3");
+    down.every_host(|host| (host.member, host.unit) = (None, None))
+        .host("m1", |host| host.launch.launchers = containers.iter().map(launcher).collect())
+}
+
+fn runtime_block(situation: &Situation) -> String {
+    follow(&named(), &situation.inventory).unwrap().unwrap_or_else(named).run_by.spec_block()
+}
+
+#[test]
+fn a_stopped_container_shows_what_starts_the_members() {
+    assert!(runtime_block(&with_stopped_containers(&[("db", None)])).contains("name = \"db\""));
+    let services = with_stopped_containers(&[("e2", Some("/srv/c.yml")), ("e1", Some("/srv/c.yml"))]);
+    assert!(runtime_block(&services).contains("compose_file = \"/srv/c.yml\""));
+    assert_eq!(follow(&named(), &services.inventory).unwrap().unwrap().targets[0].container.as_deref(), Some("e1"));
+    let by_unit = with_stopped_containers(&[("", None)])
+        .host("m1", |host| host.launch.launchers[0].unit = Some("etcd.service".to_owned()));
+    assert_eq!(runtime_block(&by_unit), "  runtime \"container\" {\n    unit = \"etcd.service\"\n  }\n");
+}
+
+#[test]
+fn a_stopped_container_that_may_be_a_leftover_is_not_adopted() {
+    let several = with_stopped_containers(&[("backup", None), ("db", None)]);
+    let error = follow(&named(), &several.inventory).unwrap_err();
+    assert!(error.to_string().contains("any of backup, db could be the member"), "{error}");
+    for mut other in [healthy("3.5.33"), healthy("3.5.33").down("m2")] {
+        let mut situation = with_stopped_containers(&[("db", None)]);
+        *situation.view("m2") = other.view("m2").clone();
+        assert!(runtime_block(&situation).contains("runtime \"systemd\""));
+    }
 }
 
 /// Each member runs under its own unit, and none of these units was observed. A template unit has an instance for any

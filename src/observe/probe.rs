@@ -24,6 +24,7 @@ pub const SCRIPT: &str = concat!(
     include_str!("runtimes/static_pod/probe.sh"),
     include_str!("probe/compose.sh"),
     include_str!("runtimes/container/probe.sh"),
+    include_str!("runtimes/container/stopped.sh"),
     include_str!("probe/data.sh"),
     include_str!("probe/files.sh"),
     include_str!("probe/exit.sh"),

@@ -19,7 +19,7 @@ pub struct PublishedPort {
 /// What was observed of Docker and podman on a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LaunchFacts {
-    /// What has started each etcd that runs in one of their containers.
+    /// What starts each etcd container. Stopped ones are reported only where the declared member was not found running.
     pub(crate) launchers: Vec<Launcher>,
     /// The Compose service or the bare container that the spec names.
     pub(crate) compose: Option<ComposeFacts>,
@@ -43,7 +43,8 @@ pub(crate) struct StartScript {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Launcher {
-    pub pid: u32,
+    /// `None` if etcd is not running.
+    pub pid: Option<u32>,
     pub unit: Option<String>,
     /// The first Compose file, and the service.
     pub compose: Option<(String, String)>,
@@ -61,7 +62,8 @@ pub(crate) struct ComposeFacts {
     pub service: Option<String>,
     /// Its container exists, with a restart policy.
     pub is_enabled: bool,
-    pub is_restarting: bool,
+    /// The engine is starting the container, or takes it to be running.
+    pub is_starting: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -124,7 +124,7 @@ main() {
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' container='' brief='' own_uid=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
-    reported_pids='' running='' running_words='' spaces=''
+    reported_pids='' runs_etcd='' live_containers='' running='' running_words='' spaces=''
     digested='' digested_inodes='' requested='' measured='' goarch='' known_digests='' known_versions=''
     account='' account_group='' account_groups='' account_ids='' gid=''
     if [ "$mode" = look ]; then
@@ -156,6 +156,7 @@ main() {
     if [ "$mode" != look ]; then
         report_processes
         case $mode in systemd | container) report_containers ;; esac
+        [ "$mode" != systemd ] || [ -n "$runs_etcd$brief" ] || report_stopped_launchers
         report_store
         report_lock
         # Starting a member for the first time requires knowing which ports are in use.

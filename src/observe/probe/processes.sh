@@ -173,6 +173,7 @@ report_process() {
         process) [ "$pid" != "$file_pid" ] || is_ours=yes ;;
     esac
     if [ "$is_ours" = yes ]; then
+        [ "$process_kind" != etcd ] || runs_etcd=yes
         if [ -n "$inode" ]; then
             want_digest "$inode" "/proc/$pid/exe" "$print"
             running=$running$inode$nl

@@ -95,7 +95,8 @@ impl RuntimeObserver for Container {
                 file: self.compose_file.clone(),
                 service: launch.as_ref().ok().and_then(|launch| launch.name.clone()),
                 is_enabled: !["", "no"].contains(&policy.as_str()),
-                is_restarting: status == "restarting",
+                // podman has no status "restarting", and passes through the others instead.
+                is_starting: ["restarting", "stopped", "initialized", "running"].contains(&status.as_str()),
             });
         }
         if let Ok(launch) = &launch {

@@ -1,5 +1,13 @@
 # Reports how Docker or podman runs etcd.
 
+# What `container inspect` prints of a container and of what starts it.
+launcher_format="name={{.Name}}
+image={{.Config.Image}}
+unit={{index .Config.Labels \"PODMAN_SYSTEMD_UNIT\"}}
+compose-files={{index .Config.Labels \"$compose_label.project.config_files\"}}
+compose-dir={{index .Config.Labels \"$compose_label.project.working_dir\"}}
+compose-service={{index .Config.Labels \"$compose_label.service\"}}"
+
 # Sets $cgroup_engine, $cgroup_container and $cgroup_unit from the cgroups of a process.
 read_cgroups() { # PID
     cgroup_engine='' cgroup_container='' cgroup_unit=''
@@ -52,17 +60,13 @@ report_containers() {
     for pid in $reported_pids; do
         read_cgroups "$pid"
         [ "${#cgroup_container}" = 64 ] || continue
-        inspected=$(timeout 10 "$cgroup_engine" container inspect --format "name={{.Name}}
-image={{.Config.Image}}
-image-id={{.Image}}
+        live_containers=$live_containers$cgroup_container$nl
+        inspected=$(timeout 10 "$cgroup_engine" container inspect --format "image-id={{.Image}}
 command={{json .Config.Cmd}}
 {{range .Config.Env}}env={{json .}}{{println}}{{end}}ports={{json .NetworkSettings.Ports}}
 once={{index .Config.Labels \"quorate.once\"}}
 mounts={{json .Mounts}}
-unit={{index .Config.Labels \"PODMAN_SYSTEMD_UNIT\"}}
-compose-files={{index .Config.Labels \"$compose_label.project.config_files\"}}
-compose-dir={{index .Config.Labels \"$compose_label.project.working_dir\"}}
-compose-service={{index .Config.Labels \"$compose_label.service\"}}" "$cgroup_container" 2>/dev/null) || continue
+$launcher_format" "$cgroup_container" 2>/dev/null) || continue
         if [ "$mode" = container ]; then
             inspected_value image-id
             inspected=$inspected$nl$(timeout 10 "$cgroup_engine" image inspect --format \
@@ -118,7 +122,8 @@ report_compose() { # FILE
 report_container_state() { # ENGINE CONTAINER
     own_engine=$1 own_container=$2
     own_state=$(timeout 10 "$1" container inspect --format \
-        '{{.State.Status}} {{.State.OOMKilled}} {{.State.ExitCode}} {{.HostConfig.RestartPolicy.Name}}' -- "$2" 2>/dev/null) || return 0
+        '{{.State.Status}} {{.State.OOMKilled}} {{.State.ExitCode}} {{.RestartCount}} {{.Id}} {{.HostConfig.RestartPolicy.Name}}' \
+        -- "$2" 2>/dev/null) || return 0
     emit launch-state "${own_state%% *}" "${own_state##* }"
 }
 
@@ -127,7 +132,13 @@ report_container_exit() {
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     set -- $words
     case ${1:-created}:${2-}:${3-} in
-        created:* | running:* | *:0) ;;
+        # podman restarts a container at once, and then no longer has its exit status.
+        created:* | initialized:* | running:*)
+            [ "${4:-0}" != 0 ] && ! in_list "$live_containers" "$5" || return 0
+            emit ended unknown
+            timeout 5 "$own_engine" logs --tail 3000 -- "$own_container" 2>&1 | report_exit_reason no
+            ;;
+        *:0) ;;
         *:true:*) emit ended memory ;;
         *:137 | *:143) emit ended signal "$(($3 - 128))" ;;
         *)
@@ -154,6 +165,17 @@ report_bare() {
             return 0
         done
     done
+    [ -n "$brief" ] || report_stopped_containers ''
+}
+
+# Sets $script to the script that the unit runs, if any. It is the program, or the first argument of a shell.
+find_unit_script() {
+    script=
+    for file in $exec_words; do
+        case $file in */sh | */bash | */dash) continue ;; esac
+        [ ! -f "$file" ] || [ "$(head -c 4 "$file" | tr -d '\0' | cut -c 2-4)" = ELF ] || script=$file
+        break
+    done
 }
 
 # The container runtime. $name is the unit and $dir is the Compose file. Either may be a dash.
@@ -173,12 +195,8 @@ report_launch() {
     source_path=$(systemctl show --no-pager -p SourcePath -- "$name" 2>/dev/null)
     case $source_path in SourcePath=/*) report_launch_file "${source_path#*=}" ;; esac
     for file in $unit_files; do report_launch_file "$file"; done
-    # The script is the program, or the first argument of a shell.
-    for file in $exec_words; do
-        case $file in */sh | */bash | */dash) continue ;; esac
-        [ ! -f "$file" ] || [ "$(head -c 4 "$file" | tr -d '\0' | cut -c 2-4)" = ELF ] || report_launch_file "$file"
-        break
-    done
+    find_unit_script
+    report_launch_file "$script"
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     if grep -aqsE -e "(-v|--volume|source|src)[= ]+[\"']?[^/\"' ]" /dev/null $launch_files; then
         for engine_name in docker podman; do

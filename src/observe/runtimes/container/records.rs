@@ -16,6 +16,8 @@ use crate::units::{absolute, host_text};
 pub struct LaunchRecords {
     /// The container of each etcd process.
     pub(super) containers: BTreeMap<u32, Inspected>,
+    /// What would start an etcd container that is not running. Of a unit that creates its container, only `unit` is set.
+    stopped: Vec<Inspected>,
     /// Files that may start the container, in the order in which they are read.
     pub(super) files: Vec<(String, String)>,
     /// The directory of each named volume that has a permanent one.
@@ -44,6 +46,7 @@ impl LaunchRecords {
                 self.containers
                     .extend(record.text.parse::<u32>().ok().zip(Some(Inspected(Properties::parse(&body())))));
             }
+            "launch-stopped" => self.stopped.push(Inspected(Properties::parse(&body()))),
             "launch-file" => {
                 self.files.extend(String::from_utf8(record.blob.clone()).ok().map(|text| (record.text.clone(), text)));
             }
@@ -80,14 +83,15 @@ impl LaunchRecords {
     }
 
     pub fn launchers(&self) -> Vec<Launcher> {
-        let launcher = |(&pid, container): (&u32, &Inspected)| Launcher {
+        let launcher = |pid, container: &Inspected| Launcher {
             pid,
             unit: container.unit().map(str::to_owned),
             compose: container.compose().map(|(files, service)| (files[0].to_owned(), service.to_owned())),
             name: container.name().to_owned(),
             published: container.published(),
         };
-        self.containers.iter().map(launcher).collect()
+        let running = self.containers.iter().map(|(&pid, container)| launcher(Some(pid), container));
+        running.chain(self.stopped.iter().map(|container| launcher(None, container))).collect()
     }
 
     /// Returns `None` for a source that has no known directory on the host.
