@@ -11,6 +11,16 @@ import_lab() {
   sed -i 's/^  rollout {$/&\n    soak = "0s"/' "$SPEC/cluster.hcl"
 }
 
+# starts_from_import LINE: imports from h1 while no member runs. The spec must have LINE, and its apply must start the cluster.
+starts_from_import() {
+  SPEC=$WORK/stopped
+  mkdir "$SPEC"
+  run_expect 2 quorate import "-ssh-config=$LAB_DIR/ssh_config" 10.77.0.11
+  assert_contains "$(<"$SPEC/cluster.hcl")" "$1"
+  apply_spec
+  run_expect 0 quorate status
+}
+
 # add_to_cluster LINE: adds a line at the end of the cluster block.
 add_to_cluster() { sed -i "0,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
 

@@ -56,6 +56,8 @@ rest_only_in_full_suite
 restores
 run_expect 0 quorate apply -auto-approve -replace=second
 run_expect 0 quorate drift
+on_host h1 "cd $DIR && docker compose --progress quiet stop"
+starts_from_import 'container = "third"'
 
 log "a member next to its application, with the tag in .env"
 on_host h1 "mkdir /opt/vectors && echo TAG=3.5.33-0 >/opt/vectors/.env"

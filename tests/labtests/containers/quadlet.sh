@@ -10,6 +10,8 @@
 
 start_lab 1 --containers
 lab_install containers 3.5.33 quadlet --preload 3.6.14 --set enable-v2=false
+on_host h1 systemctl stop etcd
+starts_from_import 'runtime "container" { unit = "etcd.service" }'
 import_lab quadlet
 allow_downtime
 lab_etcdctl put fruit apple >/dev/null

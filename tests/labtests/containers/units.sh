@@ -15,6 +15,8 @@
 start_lab 3 --tls --containers
 lab_install containers 3.5.33 kubespray,docker,podman --tls --set enable-v2=false
 "$TESTS/lab/registry" 3.6.14
+each_lab_host on_host_first 'systemctl stop etcd'
+starts_from_import 'runtime "container" { unit = "etcd.service" }'
 import_lab units
 
 # refused_after_edit FILE SED-SCRIPT WORD...: edits a file on h1, and undoes that after the plan has been refused.
