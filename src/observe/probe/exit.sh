@@ -54,10 +54,21 @@ report_process_exit() {
     fi
 }
 
+# systemd forgets an exit status when it restarts the unit, and a container engine or ExecStartPre can take most of a restart loop.
+# Its message "Scheduled restart job" names the invocation that ended.
+report_exit_before_restart() {
+    start=$(timeout 2 journalctl -q --no-pager -b -n 1 -o export _PID=1 "UNIT=$unit_id" \
+        MESSAGE_ID=5eb03494b6584870a536b337290809b3 2>/dev/null | sed -n 's/^INVOCATION_ID=//p')
+    [ -n "$start" ] || return 0
+    emit ended unknown
+    timeout 2 journalctl -q --no-pager -o cat -n 3000 "_SYSTEMD_INVOCATION_ID=$start" 2>/dev/null | report_exit_reason no
+}
+
 report_unit_exit() {
     command -v systemctl >/dev/null 2>&1 || return 0
-    output=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id -- "$name" 2>/dev/null)
-    how='' status='' start='' last_pid='' unit_id=''
+    output=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id \
+        -p ActiveState -p NRestarts -- "$name" 2>/dev/null)
+    how='' status='' start='' last_pid='' unit_id='' is_up='' was_restarted=''
     for line in $output; do
         case $line in
             Result=oom-kill) how=memory ;;
@@ -68,9 +79,14 @@ report_unit_exit() {
             InvocationID=*) start=${line#*=} ;;
             ExecMainPID=*) last_pid=${line#*=} ;;
             Id=*) unit_id=${line#*=} ;;
+            ActiveState=active | ActiveState=activating) is_up=yes ;;
+            NRestarts=[1-9]*) was_restarted=yes ;;
         esac
     done
-    [ -n "$how" ] || return 0
+    if [ -z "$how" ]; then
+        [ -z "$is_up" ] || [ -z "$was_restarted" ] || report_exit_before_restart
+        return 0
+    fi
     emit ended "$how" "$status"
     [ "$how" = status ] && [ "$status" != 0 ] || return 0
     # Read what it logged since that start. journalctl searches from the end, which can be slow if the journal is
