@@ -47,7 +47,7 @@ pub(crate) use fatal::{Crash, fatal_message, peer_error};
 pub use feature::{ClientApi, Feature, FeatureFact, Features};
 pub use files::option_types;
 pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};
-pub(crate) use listeners::may_lose_plain_listener;
+pub(crate) use listeners::{may_lose_plain_listener, plain_listener_fix};
 pub use log::{LogClass, LogLevel, LogMoment, LogPattern, LogVerdict};
 pub use release::{Defect, Line, ReleaseStatus, Support, Weight};
 pub use requirement::{Check, Cure, Hazard, HazardKind, Requirement, Severity, When};

@@ -112,6 +112,9 @@ pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered
         pending,
     };
     let mut plan = planner.first_due(PHASES)?;
+    if plan.kind.creates_cluster() {
+        urls::shared_port::check_creation(input.cluster)?;
+    }
     plan.warnings.extend(urls::notes(&planner.input));
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
     for name in replaced {

@@ -28,21 +28,6 @@ kill_in_any_run() {
 }
 newest_journal_has() { grep -E "$1" "$(journal)" || ! kill -0 "$RUN"; }
 
-# A race in 3.4.23 can give a member's plain listener to its TLS server, which rightly stops the run. This does what the plan
-# advises for that, and fails on anything else.
-apply_again_after_lost_listeners() {
-  local try
-  for try in $(seq 30); do
-    if quorate apply -auto-approve -var ready_timeout=10s >"$WORK/run" 2>&1 </dev/null; then
-      echo "note: the apply succeeded in try $try"
-      return
-    fi
-    assert_contains "$(<"$WORK/run")" "grpc: Server.Serve failed to complete"
-    assert_contains "$(<"$WORK/run")" "runs with its old options again"
-  done
-  fail "a member lost its plain listener in every try"
-}
-
 # Issues writer.pem. With authentication, etcd's gateway rejects a certificate that has a common name.
 issue_for_writer() {
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=writer -CA "$SPEC/ca.pem" -CAkey "$SPEC/ca-key.pem" \

@@ -2,7 +2,7 @@
 
 use super::{Engine, Failure, can_roll_back};
 use crate::execute::manual_recovery;
-use crate::plan::model::{Action, Gate, ReplacementKind, Step, StepId};
+use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId};
 use crate::units::{MemberName, Span};
 
 impl Engine<'_> {
@@ -120,6 +120,12 @@ impl Engine<'_> {
         }
         if let Some(readd) = &action.readd {
             return manual_recovery::steps_for_readding(action, readd);
+        }
+        // No option in the spec is at fault, and reverting the files by hand would leave the member list behind.
+        if self.plan.kind == Kind::Urls {
+            let member = &action.member;
+            let first = format!("fix what the log of {member} reports, and restart it if it runs without responding");
+            return vec![first, self.rerun_hint()];
         }
         if let Some(change) = action.settings.as_ref().filter(|_| action.keeps_its_binary()) {
             let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();

@@ -575,6 +575,10 @@ plan_rules! {
         "Each member's URLs have its declared address, and the scheme that `tls` asks for.",
         "Quorate changes them by editing the member's options and restarting it.",
         "Run `quorate apply`. An adopted cluster needs settings = \"rewrite\" in its `rollout` block.";
+    SharedClientPort: "shared-client-port",
+        "A client port serves both HTTP and HTTPS only on etcd 3.4.25, 3.5.8 or later.",
+        "Earlier releases often start without plain gRPC there. The move to TLS and tls = \"optional\" need such a port.",
+        "Upgrade in one apply, and change TLS in the next.";
     PeerUrlListed: "peer-url-listed",
         "The member list has the peer URLs of each member's options, and other hosts can reach them.",
         "A member at a wrong URL stays healthy over its own connections, but gets no snapshot, and two of them cannot reach each other.",

@@ -6,10 +6,10 @@ mod address;
 mod edit;
 pub(crate) mod list;
 pub(crate) mod repair;
+pub(crate) mod shared_port;
 mod stage;
 
 use crate::facts::inventory::Observed;
-use crate::knowledge::may_lose_plain_listener;
 use crate::plan::maintenance::{self, Job};
 use crate::plan::membership::steps::action;
 use crate::plan::model::{MembershipChange, Note, Operation, PeerUrlChange};
@@ -60,6 +60,7 @@ pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
         };
         findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(text);
     }
+    shared_port::warn(input.cluster, &survey, &mut findings);
     findings.warnings
 }
 
@@ -78,6 +79,7 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<P
     let (stage, wanted) = wanted(locator, &survey);
     let edits = edit::all(input, wanted, &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);
+    shared_port::check_edits(stage, input.cluster, &edits, &mut findings);
     let pass = Pass::new(input, &survey, edits);
     let moves_down = pass.down.iter().filter(|member| pass.update(member).is_some()).count();
     if !pass.has_quorum && moves_down > 1 {
@@ -329,11 +331,6 @@ fn client_warning(stage: Stage, locator: Locator<'_>, edits: &[Edit<'_>]) -> Opt
                 .to_owned()
         }
         (Stage::Clients, _) => "the members will also serve plain HTTP, to clients without a certificate".to_owned(),
-        (Stage::ServeTls, _) if edits.iter().filter_map(|edit| edit.after.binary.version.as_ref()).any(may_lose_plain_listener) => {
-            "before 3.4.25 and 3.5.8, etcd sometimes starts without HTTP if the port also serves HTTPS. If a restart fails \
-             that way, apply again. Upgrade before you leave tls = \"optional\" in place for long"
-                .to_owned()
-        }
         (Stage::ServeTls | Stage::PeerTls, _) => return None,
     };
     Some(Note::new(PlanRule::ClientUrls, text))

@@ -29,12 +29,7 @@ start_writer plain "$plain"
 declare_ca ca 'tls = "optional"'
 drift_has urls-as-declared
 show_plan
-if [[ $version == 3.4.23 ]]; then
-  assert_contains "$OUT" "sometimes starts without HTTP"
-  apply_again_after_lost_listeners
-else
-  kill_in_any_run outcome update-peer-urls
-fi
+kill_in_any_run outcome update-peer-urls
 converge
 stop_writer plain
 assert_not_contains "$(listed peerURLs)" http:

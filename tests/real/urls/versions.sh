@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Runs tls.sh and tests/real/security/users.sh on the other minor versions.
 # suite: full
-# runs: alone
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
 for version in 3.7.1 3.6.14 3.4.23; do
   log "$version"
-  "$TESTS/real/urls/tls.sh" "$version"
+  # shared-port.sh covers TLS on 3.4.23.
+  [[ $version == 3.4.23 ]] || "$TESTS/real/urls/tls.sh" "$version"
   "$TESTS/real/security/users.sh" "$version"
 done

@@ -1,0 +1,69 @@
+//! Keeps HTTP and HTTPS off one client port on the releases that cannot serve both reliably.
+//!
+//! Another restart is no cure: a busy host loses the race at nearly every start, including that of a rollback or a reboot.
+
+use super::Stage;
+use super::edit::Edit;
+use super::list::{self, LISTEN_CLIENT};
+use crate::knowledge::plain_listener_fix;
+use crate::plan::prelude::*;
+use crate::spec::model::TlsMode;
+
+const EXPECTED: &str = "a member must serve its clients after every start";
+
+fn shares_port(facts: &MemberFacts) -> bool {
+    let urls = list::urls(facts, LISTEN_CLIENT);
+    urls.iter().filter_map(|url| url.strip_prefix("http:")).any(|rest| urls.contains(&format!("https:{rest}")))
+}
+
+fn defect(version: &Version) -> String {
+    format!("etcd {version} often starts without plain gRPC on a port that serves both HTTP and HTTPS")
+}
+
+/// Returns the member's version and the release that fixes it, if its next start may meet the defect.
+fn exposed(facts: &MemberFacts) -> Option<(&Version, Version)> {
+    let version = facts.binary.version.as_ref().filter(|_| shares_port(facts))?;
+    Some((version, plain_listener_fix(version)?))
+}
+
+/// Refuses a stage whose gates or clients would depend on such a port. One that moves a member or leads to HTTPS alone goes ahead.
+pub(super) fn check_edits(stage: Option<Stage>, cluster: &Cluster, edits: &[Edit<'_>], findings: &mut Findings) {
+    let needs_plain = match stage {
+        None | Some(Stage::Addresses) => false,
+        Some(Stage::ServeTls) => true,
+        Some(Stage::PeerTls | Stage::Clients) => cluster.tls() == Some(TlsMode::Optional),
+    };
+    if let Some((version, fixed)) = edits.iter().find_map(|edit| exposed(&edit.after)).filter(|_| needs_plain) {
+        findings.rule(PlanRule::SharedClientPort).refuse(Finding {
+            observed: format!("{}, which this change of TLS needs", defect(version)),
+            expected: EXPECTED,
+            hint: format!(
+                "undo the edit of the `certificates` block, upgrade to {fixed} or later, and then make it again"
+            ),
+        });
+    }
+}
+
+pub(crate) fn check_creation(cluster: &Cluster) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    if let Some(fixed) = plain_listener_fix(&cluster.version).filter(|_| cluster.tls() == Some(TlsMode::Optional)) {
+        findings.rule(PlanRule::SharedClientPort).refuse(Finding {
+            observed: format!("{}, which tls = \"optional\" needs", defect(&cluster.version)),
+            expected: EXPECTED,
+            hint: format!("declare version {fixed} or later, or tls = \"required\""),
+        });
+    }
+    findings.stop_if_refused()
+}
+
+/// Warns about members that already have such a port, and keep it under the declared version. A refusal would block their repair.
+pub(super) fn warn(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+    let stays = cluster.tls() != Some(TlsMode::Required)
+        && survey.members.iter().filter_map(|member| member.facts()).any(shares_port);
+    if let Some(fixed) = plain_listener_fix(&cluster.version).filter(|_| stays) {
+        findings.rule(PlanRule::SharedClientPort).warn(format!(
+            "{}. Restart a member that runs without responding, and use version {fixed} or later",
+            defect(&cluster.version)
+        ));
+    }
+}
