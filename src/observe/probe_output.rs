@@ -352,6 +352,7 @@ impl ProbeOutput {
             key if Managed::KEYS.contains(&key) => self.managed.get_or_insert_default().apply(record),
             key if key.starts_with("manifest") => self.pod.apply(record),
             key if key.starts_with("launch-") => self.launch.apply(record),
+            "process-exited" => self.processes.retain(|process| first.parse() != Ok(process.pid)),
             "more-processes" => self.more_processes = true,
             "kept-settings" => self.kept_settings.push((record.text.clone(), record.blob.clone())),
             "beside" => {
@@ -628,6 +629,11 @@ mod tests {
             record("cmdline", "", b""),
         ]);
         assert!(output.processes.is_empty());
+
+        let process = |text| [record("process", text, b""), record("cmdline", "", b"etcd\0")];
+        let records = ["7 100 etcd 999", "8 100 etcd 999"].into_iter().flat_map(process);
+        let output = ProbeOutput::read(&records.chain([record("process-exited", "7", b"")]).collect::<Vec<_>>());
+        assert_eq!(output.processes.iter().map(|process| process.pid).collect::<Vec<_>>(), [8]);
     }
 
     #[test]

@@ -159,6 +159,7 @@ main() {
         [ "$mode" != systemd ] || [ -n "$runs_etcd$brief" ] || report_stopped_launchers
         report_store
         report_lock
+        [ "$mode" != container ] || report_exited_processes
         # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
             report_listening

@@ -120,11 +120,30 @@ report_compose() { # FILE
 
 # Reports the state and the restart policy of the member's container, and remembers them for report_container_exit.
 report_container_state() { # ENGINE CONTAINER
-    own_engine=$1 own_container=$2
+    own_engine=$1
     own_state=$(timeout 10 "$1" container inspect --format \
-        '{{.State.Status}} {{.State.OOMKilled}} {{.State.ExitCode}} {{.RestartCount}} {{.Id}} {{.HostConfig.RestartPolicy.Name}}' \
+        '{{.State.Status}} {{.State.OOMKilled}} {{.State.ExitCode}} {{.RestartCount}} {{.Id}} log={{.HostConfig.LogConfig.Type}} {{.HostConfig.RestartPolicy.Name}}' \
         -- "$2" 2>/dev/null) || return 0
     emit launch-state "${own_state%% *}" "${own_state##* }"
+}
+
+# To print the end of a log in the journal, podman reads all of it, which takes too long after minutes in a restart loop.
+print_container_log() { # ID log=DRIVER
+    if [ "$own_engine $2" = 'podman log=journald' ]; then
+        timeout 5 journalctl -q --no-pager -o cat -n 3000 "CONTAINER_ID_FULL=$1" 2>/dev/null | grep -av '^$'
+    else
+        timeout 5 "$own_engine" logs --tail 3000 -- "$1" 2>&1
+    fi
+}
+
+# In a restart loop, a process often exits while the engine is asked about it. It must not count as a member that hangs.
+report_exited_processes() {
+    live_containers=
+    for pid in $reported_pids; do
+        [ -d "/proc/$pid" ] || emit process-exited "$pid"
+        read_cgroups "$pid"
+        live_containers=$live_containers$cgroup_container$nl
+    done
 }
 
 report_container_exit() {
@@ -136,14 +155,14 @@ report_container_exit() {
         created:* | initialized:* | running:*)
             [ "${4:-0}" != 0 ] && ! in_list "$live_containers" "$5" || return 0
             emit ended unknown
-            timeout 5 "$own_engine" logs --tail 3000 -- "$own_container" 2>&1 | report_exit_reason no
+            print_container_log "$5" "$6" | report_exit_reason no
             ;;
         *:0) ;;
         *:true:*) emit ended memory ;;
         *:137 | *:143) emit ended signal "$(($3 - 128))" ;;
         *)
             emit ended status "$3"
-            timeout 5 "$own_engine" logs --tail 3000 -- "$own_container" 2>&1 | report_exit_reason yes
+            print_container_log "$5" "$6" | report_exit_reason yes
             ;;
     esac
 }
