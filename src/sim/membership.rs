@@ -187,7 +187,13 @@ impl Sim {
                     }
                     self.follow_membership_hints(&refusals);
                 }
-                Applied::Ended(_) => self.install_compatible_binaries(),
+                Applied::Ended(_) => {
+                    // The diagnosis of a failed start advises to replace a member whose data is damaged.
+                    if self.world.present().any(|no| self.world.members[no].is_damaged) {
+                        self.replace_left_out();
+                    }
+                    self.install_compatible_binaries();
+                }
                 Applied::Stale | Applied::Locked | Applied::Choices { .. } => {}
             }
         }

@@ -5,6 +5,9 @@ use crate::sim::member_list::{moved_peer_url, peer_url};
 use crate::sim::world::{MemberNo, TICK, World};
 use crate::spec::model::SettingsPolicy;
 
+/// In entries per tick.
+const FAST_REPLICATION: usize = 100;
+
 impl World {
     /// The files change only while the member is down, so they show what its process has.
     fn listens_at_moved_url(&self, no: MemberNo) -> bool {
@@ -40,6 +43,10 @@ impl Sim {
         self.world.advance(50 * TICK);
         self.activate_membership_faults();
         let has_faults = !self.world.faults.is_empty();
+        if !has_faults {
+            // A crash can leave a member down for a minute, and it must then catch up within one attempt's ready_timeout.
+            self.world.rate = FAST_REPLICATION;
+        }
         self.run_with_faults(Command::Apply);
         self.world.heal();
         self.fuse = None;

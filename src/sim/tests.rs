@@ -48,10 +48,10 @@ const MEMBERSHIP: [Work; 5] = [Work::Add, Work::Remove, Work::Replace, Work::Rec
 
 /// Regression seeds for membership changes.
 #[rustfmt::skip]
-const MEMBERSHIP_REGRESSIONS: [(Work, u64); 13] = [
+const MEMBERSHIP_REGRESSIONS: [(Work, u64); 14] = [
     (Work::Add, 1989), (Work::Add, 5542), (Work::Remove, 328), (Work::Remove, 3542),
     (Work::Replace, 4022), (Work::Replace, 4127), (Work::Replace, 4496), (Work::Replace, 4588), (Work::Replace, 4961),
-    (Work::Replace, 5561), (Work::Recover, 5467), (Work::Recover, 5509), (Work::Recover, 7503),
+    (Work::Replace, 5561), (Work::Recover, 111), (Work::Recover, 5467), (Work::Recover, 5509), (Work::Recover, 7503),
 ];
 
 /// The number of seeds for each kind of membership change, by default and in the full suite.

@@ -72,6 +72,9 @@ on_host "${source##* }" umount --lazy /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "the member is running, but /var/lib/etcd no longer contains its data; the member was not stopped"
 for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount --lazy /srv/data"; done
+ENDPOINTS=$(tr , '\n' <<<"$ENDPOINTS" | grep -vF "10.77.0.1${source: -1}:" | paste -sd,) lab_at_version 3.1.20
+# The backup's source had its data, so it is upgraded if its turn came first.
+run_expect 0 quorate apply -auto-approve -var release=3.1.20
 lab_at_version 3.1.20
 
 log "a watchdog that restarts a stopped member"
