@@ -45,7 +45,9 @@ pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
     for refusal in refusals {
         let symptom = PlanRule::from_name(&refusal.rule).and_then(symptom_of);
         let cause = symptom.and_then(|symptom| cause_of(causes, symptom, refusal.member.as_ref()));
-        if let Some(cause) = cause.filter(|cause| !is_planned(cause)) {
+        // A member that waits for stopped ones to give it a quorum has nothing of its own to repair.
+        let is_awaited = |cause: &Cause| cause.kind == CauseKind::Stopped && refusal.is(PlanRule::MemberAnswers);
+        if let Some(cause) = cause.filter(|cause| !is_planned(cause) || is_awaited(cause)) {
             refusal.fix = cause.hint();
         }
     }

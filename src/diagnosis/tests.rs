@@ -163,6 +163,15 @@ fn two_lost_hosts() {
 }
 
 #[test]
+fn a_refusal_of_a_member_without_quorum_advises_to_start_the_others() {
+    let status = assert_causes(&cluster().silent("m1").down("m2").down("m3"), &[(Kind::Stopped, "Start")]);
+    let mut refusals = cluster().silent("m1").plan().unwrap_err();
+    advise_refusals(&status.causes, &mut refusals);
+    let refusal = refusals.iter().find(|refusal| refusal.rule == "member-answers").unwrap();
+    assert_eq!(refusal.fix, status.causes[0].hint());
+}
+
+#[test]
 fn members_that_never_started() {
     let voter = cluster().also_listed(|fourth| fourth.name.clear());
     assert_causes(&voter, &[(Kind::VoterNeverStarted, "AddMember, apply")]);

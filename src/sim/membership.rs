@@ -222,7 +222,8 @@ impl Sim {
             "member-found",
             "member-has-data",
         ];
-        if !refusals.iter().any(|refusal| rules.contains(&refusal.rule.as_str())) {
+        let awaits_quorum = |refusal: &Refusal| refusal.rule == "member-answers" && self.world.leader().is_none();
+        if !refusals.iter().any(|refusal| rules.contains(&refusal.rule.as_str()) || awaits_quorum(refusal)) {
             return self.follow_hints(refusals);
         }
         let list = self.world.list();

@@ -48,8 +48,8 @@ const MEMBERSHIP: [Work; 5] = [Work::Add, Work::Remove, Work::Replace, Work::Rec
 
 /// Regression seeds for membership changes.
 #[rustfmt::skip]
-const MEMBERSHIP_REGRESSIONS: [(Work, u64); 14] = [
-    (Work::Add, 1989), (Work::Add, 5542), (Work::Remove, 328), (Work::Remove, 3542),
+const MEMBERSHIP_REGRESSIONS: [(Work, u64); 15] = [
+    (Work::Move, 396), (Work::Add, 1989), (Work::Add, 5542), (Work::Remove, 328), (Work::Remove, 3542),
     (Work::Replace, 4022), (Work::Replace, 4127), (Work::Replace, 4496), (Work::Replace, 4588), (Work::Replace, 4961),
     (Work::Replace, 5561), (Work::Recover, 111), (Work::Recover, 5467), (Work::Recover, 5509), (Work::Recover, 7503),
 ];
