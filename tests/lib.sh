@@ -11,6 +11,7 @@ set -euo pipefail
   BUILD=${CARGO_TARGET_DIR:-$REPO/target}/${QUORATE_PROFILE:-debug}
   QUORATE=$BUILD/quorate
   WRITER=$BUILD/examples/writer
+  LOAD=$BUILD/examples/load
 }
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/quorate-test.XXXXXX")
 

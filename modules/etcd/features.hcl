@@ -247,7 +247,7 @@ feature "members-by-database" {
 
 feature "watch-fragments" {
   in      = "3.4+"
-  what    = "A watch can ask for large responses in parts. The change log and the restore of keys need this version."
+  what    = "A watch can ask for large responses in parts, which is too slow to use. The change log and the restore of keys need this version, because they are tested on no earlier one."
   sources = ["code v3.4.23:etcdserver/api/v3rpc/watch.go"]
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
+use super::damage::{self, Stamp};
 use super::manifest::{Broken, CHECKSUM_FILE, FILE, Listing, MAX_MANIFEST_SIZE, Manifest, StoredBackup};
 use super::{BackupError, directory, unfinished};
 use crate::s3::{Bucket, Listed, Object, S3Error};
@@ -66,7 +67,8 @@ fn read_backup(
     let text = manifest?.ok_or_else(|| missing(FILE))?.bytes;
     let manifest = Manifest::parse(&text, checksum?.map(|object| object.bytes).as_deref(), &path)?;
     let backup = StoredBackup { path: path.clone(), manifest };
-    backup.check_is(id, |name| files.get(name).map(|object| object.size).ok_or_else(|| missing(name)))?;
+    let stamp_of = |name: &str| files.get(name).map(Stamp::of_object);
+    backup.check_is(id, stamp_of(damage::MARKER), |name| stamp_of(name).ok_or_else(|| missing(name)))?;
     Ok(backup)
 }
 

@@ -174,9 +174,10 @@ impl Source<'_> {
             Err(error) => damaged(error.to_string()),
         };
         let stored: Box<dyn Read> = match self.folder {
-            Folder::Dir(_) => {
-                Box::new(std::fs::File::open(&path).map_err(|error| BackupError::damaged(&path, &error))?)
-            }
+            Folder::Dir(_) => Box::new(std::fs::File::open(&path).map_err(|error| match error.kind() {
+                io::ErrorKind::NotFound => BackupError::damaged(&path, &error),
+                _ => BackupError::file(&path, &error),
+            })?),
             Folder::Bucket(bucket) => Box::new(bucket.download(&part.stored_name(), part.stored_size().0)),
         };
         let (mut from, size, sha256, has_trailer) = match &part.encrypted {

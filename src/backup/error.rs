@@ -65,6 +65,8 @@ pub enum BackupError {
     NoIdentity { path: PathBuf, recipients: String },
     #[error("{path} is not encrypted to any of the given identities")]
     WrongIdentity { path: PathBuf },
+    #[error("cannot write {path}: {reason}")]
+    Export { path: PathBuf, reason: String },
     #[error(transparent)]
     Log(#[from] super::log::LogError),
 }
@@ -82,6 +84,7 @@ impl Hinted for BackupError {
             }
             Self::WrongIdentity { .. } => "use the private key of one of the recipients in the backup's manifest.json",
             Self::File { .. } => "check that the backup directory exists, is writable and has enough disk space",
+            Self::Export { .. } => "give -out a new file name, in a writable directory with enough disk space",
             Self::Damaged { .. } => {
                 "use another backup (see `quorate backup list`), and find out what changed this one"
             }

@@ -8,7 +8,7 @@ use super::network::Network;
 use super::open::Opened;
 use super::test_restore::{Release, Start, TestRestore};
 use super::{BackupError, Manifest, Tools, archive, v3};
-use crate::etcd::{Consistency, HashKv, KeyDigest, V2Tree};
+use crate::etcd::{Consistency, EtcdError, HashKv, KeyDigest, V2Tree};
 use crate::units::{Bytes, Minor, Revision};
 
 /// What every restored member must contain.
@@ -89,7 +89,8 @@ async fn read_v3(trial: &TestRestore) -> Result<ExaminedV3, BackupError> {
     let keys = trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?;
     let hash_kv = match trial.client.hash_kv(revision).await {
         Ok(hash) => Some(hash),
-        Err(error) if error.is_unsupported() => None,
+        // Older versions have no hash for the revision of a compaction.
+        Err(error) if error.is_unsupported() || matches!(error, EtcdError::Compacted { .. }) => None,
         Err(error) => return Err(BackupError::from_restored_copy(error)),
     };
     let alarms = trial.client.alarms().await.map_err(BackupError::from_restored_copy)?;

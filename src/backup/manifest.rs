@@ -10,6 +10,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::damage::{self, Stamp};
 use super::{BackupError, directory};
 use crate::etcd::{KeyDigest, snapshot};
 use crate::spec::model::Verify;
@@ -150,11 +151,13 @@ impl std::fmt::Display for Check {
 }
 
 impl StoredBackup {
-    /// Checks that this is the backup `id`, and that its files have their recorded sizes, without reading them.
+    /// Checks that this is the backup `id`, and that its files have their recorded sizes and were not found damaged,
+    /// without reading them. `marker` is the stamp of its damage marker, if it has one.
     pub(super) fn check_is(
         &self,
         id: &str,
-        size_of: impl Fn(&str) -> Result<u64, BackupError>,
+        marker: Option<Stamp>,
+        stamp_of: impl Fn(&str) -> Result<Stamp, BackupError>,
     ) -> Result<(), BackupError> {
         if self.manifest.id != id {
             let owner = crate::etcd::quote_untrusted(self.manifest.id.as_bytes());
@@ -163,13 +166,19 @@ impl StoredBackup {
                 reason: format!("its manifest belongs to backup {owner}"),
             });
         }
+        let mut is_marked = marker.is_some();
         for part in self.manifest.parts() {
             let (name, size) = (part.stored_name(), part.stored_size());
-            let (path, found) = (self.path.join(&name), size_of(&name)?);
-            if found != size.0 {
-                let reason = format!("damaged: {found} bytes, but {} were written", size.0);
+            let (path, found) = (self.path.join(&name), stamp_of(&name)?);
+            if found.size != size.0 {
+                let reason = format!("damaged: {} bytes, but {} were written", found.size, size.0);
                 return Err(BackupError::Damaged { path, reason });
             }
+            is_marked &= marker.is_some_and(|marker| marker.marks(found));
+        }
+        if is_marked {
+            let reason = "damaged: it did not match its SHA-256 when it was last read".to_owned();
+            return Err(BackupError::Damaged { path: self.path.clone(), reason });
         }
         Ok(())
     }
@@ -338,9 +347,10 @@ pub fn list(dir: &Path) -> Result<Listing, BackupError> {
 fn read_backup(path: PathBuf, id: &str) -> Result<StoredBackup, BackupError> {
     let manifest = Manifest::read(&path)?;
     let backup = StoredBackup { path, manifest };
-    backup.check_is(id, |name| {
+    let marker = backup.path.join(damage::MARKER).metadata().ok().as_ref().map(Stamp::of_file);
+    backup.check_is(id, marker, |name| {
         let path = backup.path.join(name);
-        Ok(path.metadata().map_err(|error| BackupError::damaged(&path, &error))?.len())
+        Ok(Stamp::of_file(&path.metadata().map_err(|error| BackupError::damaged(&path, &error))?))
     })?;
     Ok(backup)
 }

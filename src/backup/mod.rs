@@ -20,9 +20,11 @@ mod assemble;
 mod bucket;
 mod compat;
 mod copy;
+mod damage;
 mod directory;
 mod error;
 mod examine;
+mod export;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 mod identities;
@@ -39,6 +41,8 @@ mod removed;
 mod rename;
 mod repository;
 pub(crate) mod retention;
+pub(crate) mod saved_keys;
+mod shrink;
 mod snapshot_file;
 mod take;
 mod test_restore;
@@ -62,6 +66,7 @@ pub use compat::*;
 pub use directory::{orphans, remove_orphan};
 pub use error::BackupError;
 pub use examine::{Examined, ExaminedV3, examine};
+pub(crate) use export::export;
 pub(crate) use identities::Identities;
 pub use manifest::{
     Broken, Check, EncryptedFile, Encryption, Listing, Manifest, Pruning, StoredBackup, V2Content, V3Content,
@@ -74,6 +79,7 @@ pub use relay::relay_if_asked;
 pub use removed::removed_members;
 pub(crate) use rename::rename;
 pub(crate) use repository::{PlainCopy, Repository};
+pub(crate) use shrink::{Shrunk, fit_quota};
 pub use take::{Taken, take};
 pub use unfinished::{begin_restore, end_restore, unfinished_restore};
 pub(crate) use v3_compare::LiveMember;

@@ -7,13 +7,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::copy::{self, Folder, Source, in_background};
+use super::copy::{self, Folder, Job, Source, in_background};
+use super::damage::{self, Stamp};
 use super::directory::{self, PartDir};
 use super::identities::Identities;
-use super::manifest::{self, Listing, Manifest, StoredBackup, decide_pruning};
+use super::manifest::{self, Listing, Manifest, Part, StoredBackup, decide_pruning};
 use super::open::{self, BackupFile, Opened, Origin};
 use super::v3_compare::LiveMember;
 use super::{BackupError, Progress, Request, Taken, bucket, take, unfinished};
+use crate::atomic_file::{self, Kind};
 use crate::s3::Bucket;
 use crate::spec::model::{BackupPolicy, S3Location};
 use crate::units::{Bytes, ClusterName};
@@ -154,14 +156,51 @@ impl Repository {
         if self.is_plain_and_local(backup) {
             return manifest::verify_plain(backup).await;
         }
-        let (folder, parts, identities) = (self.folder(backup), backup.manifest.parts(), identities.clone());
-        in_background(&|_| (), move |job| {
-            let sources = parts.iter().map(|part| Source { folder: &folder, part, job });
-            sources
-                .map(|source| source.copy(&identities, &mut std::io::sink(), PathBuf::new()))
-                .try_for_each(|read| read.map(drop))
+        let (this, backup, identities) = (self.clone(), backup.clone(), identities.clone());
+        in_background(&|_| (), move |job| this.read_files(&backup, &identities, job)).await
+    }
+
+    /// Like [`Self::verify`], on the calling thread.
+    pub(super) fn read_files(
+        &self,
+        backup: &StoredBackup,
+        identities: &Identities,
+        job: &Job,
+    ) -> Result<(), BackupError> {
+        let folder = self.folder(backup);
+        for part in &backup.manifest.parts() {
+            Source { folder: &folder, part, job }.copy(identities, &mut std::io::sink(), PathBuf::new())?;
+        }
+        Ok(())
+    }
+
+    /// Returns the stamps of those of a backup's data files that exist.
+    pub(super) fn stamps(&self, backup: &StoredBackup) -> Result<Vec<Stamp>, BackupError> {
+        let names: Vec<String> = backup.manifest.parts().iter().map(Part::stored_name).collect();
+        Ok(match self.folder(backup) {
+            Folder::Dir(dir) => {
+                names.iter().filter_map(|name| Some(Stamp::of_file(&dir.join(name).metadata().ok()?))).collect()
+            }
+            Folder::Bucket(folder) => {
+                folder.list("")?.iter().filter(|object| names.contains(&object.key)).map(Stamp::of_object).collect()
+            }
         })
-        .await
+    }
+
+    /// Makes every later listing show the backup as broken, until its files are written again.
+    pub fn mark_damaged(&self, backup: &StoredBackup) -> Result<(), BackupError> {
+        match self.folder(backup) {
+            Folder::Dir(dir) => {
+                let path = dir.join(damage::MARKER);
+                atomic_file::write(&path, b"\n", Kind::Private).map_err(|error| BackupError::file(path, &error))
+            }
+            Folder::Bucket(folder) => Ok(folder.put(damage::MARKER, b"\n".to_vec())?),
+        }
+    }
+
+    /// Whether a broken backup is known to be of this cluster. Clusters may share a directory, but not a folder in S3.
+    pub(super) fn is_of_cluster(&self, id: &str, cluster: &ClusterName) -> bool {
+        self.bucket.is_some() || Manifest::read(&self.path.join(id)).is_ok_and(|manifest| manifest.cluster == *cluster)
     }
 
     /// Verifies a backup, and makes its data available as plain local files.

@@ -3,13 +3,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::StoredBackup;
 use crate::spec::model::Retention;
-use crate::units::Timestamp;
+use crate::units::{ClusterName, Timestamp};
 
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The Unix epoch was a Thursday.
 const DAYS_SINCE_MONDAY: u64 = 3;
+
+/// Returns the ID and the time of each backup that is of this cluster.
+pub(crate) fn times_of<'a>(backups: &'a [StoredBackup], cluster: &ClusterName) -> Vec<(&'a str, Timestamp)> {
+    let own = backups.iter().map(|kept| &kept.manifest).filter(|manifest| manifest.cluster == *cluster);
+    own.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
+}
 
 /// As in restic, keeps the newest backup of each of the last hours, days and weeks that have one, in UTC. Returns the
 /// reason for each.

@@ -30,6 +30,7 @@ mod screen;
 mod service;
 pub mod session;
 mod signals;
+mod source;
 mod specs;
 mod typed;
 mod usage;

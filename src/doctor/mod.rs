@@ -124,7 +124,7 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
         unchecked.push(format!("the disk of {}: its metrics have no samples", member.name));
     }
     if survey.by_hash().is_none_or(|groups| groups.values().map(Vec::len).sum::<usize>() < members.len()) {
-        unchecked.push("whether the members' data is equal: not all returned a hash at the same revision".to_owned());
+        unchecked.push("whether the members' data is equal: not all were hashed at the same revision".to_owned());
     }
     if let Err(why) = &input.newest_backup {
         unchecked.push(format!("the backups: {why}"));

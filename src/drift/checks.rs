@@ -47,6 +47,7 @@ checks! {
     RunFinished: "run-finished", Warning, Undeclared;
     BackupRecent: "backup-recent", Warning, Undeclared;
     LogCurrent: "log-current", Warning, Undeclared;
+    LogIntact: "log-intact", Warning, Undeclared;
     AuthAsDeclared: "auth-as-declared", Warning, Undeclared;
     AuthUndeclared: "auth-undeclared", Warning, Undeclared;
     // Checks of each member.
@@ -244,9 +245,16 @@ pub const RULES: &[Rule] = described! {
         "Requests fail or wait during each election.",
         "Run `quorate doctor` to find the slow member or link.";
     "log-current",
-        "A cluster that has a change log has had it written within 30 seconds, or three times `log_interval`.",
+        "The store of the backups can be read, and a change log in it can restore all but the last 30 seconds, or three \
+         times `log_interval`.",
         "Writes after its end cannot be restored, and etcd may compact them before the follower is back.",
         "Check the service that runs `quorate backup -follow`, and read its log.";
+    "log-intact",
+        "No backup of a cluster with a change log is damaged, and nothing that the log recorded within `keep_log` is lost.",
+        "A lost period cannot be restored, and whatever damaged one file may damage more.",
+        "Find out what changed the store. Copy the file back if you have it elsewhere, or else remove a damaged backup. A \
+         lost period is reported until it is older than `keep_log`; to accept it sooner, add \"log-intact\" to `ignore` in \
+         the `drift` block.";
     "member-restartable",
         "The member passes every other check that `plan` makes before it restarts a member.",
         "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",

@@ -9,9 +9,9 @@ use crate::facts::inventory::{EtcdFacts, Inventory, ListedMember, MemberView};
 use crate::knowledge::Feature;
 use crate::plan::checks::health;
 use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{alarm_hint, links};
+use crate::plan::{MAX_CHEAP_HASH, alarm_hint, links};
 use crate::spec::model::{DriftPolicy, Toggle};
-use crate::units::{Bytes, MemberId, MemberName, Minor, Version};
+use crate::units::{MemberId, MemberName, Minor, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     let mut record = |check, judged| judge.record(check, None, judged);
@@ -38,9 +38,6 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         record(Check::DataEqual, Err(why));
     }
 }
-
-/// Hashing reads the whole database, which takes a member less than a second at this size.
-const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);
 
 /// Returns whether a check asks the members for the hashes of their data.
 pub(crate) fn compares_hashes(policy: &DriftPolicy, inventory: &Inventory) -> bool {

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::drift::judge::{FindingText, Judge, Judged, one};
-use crate::drift::{Check, Finding, Input, LastRun, RunOutcome};
+use crate::drift::{Check, Finding, Input, LastRun, LogDamage, RunOutcome};
 use crate::plan::data_swap::{self, Notes};
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
@@ -20,18 +20,35 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         judge.record(Check::BackupRecent, None, newest_backup(input, max_age));
     }
     if let Some(until) = &input.memory.log_until {
-        judge.record(Check::LogCurrent, None, until.clone().and_then(|until| log_current(input, until)));
+        judge.record(Check::LogCurrent, None, log_current(input, until));
+        judge.record(Check::LogIntact, None, log_intact(input));
     }
 }
 
-fn log_current(input: &Input<'_>, until: OffsetDateTime) -> Judged {
-    let (lag, timeout) =
-        (Duration::try_from(input.now - until).unwrap_or_default(), input.cluster.backup.retention.log_timeout());
+/// A store that cannot be read is a finding, because nothing can be restored from it either.
+fn log_current(input: &Input<'_>, until: &Result<OffsetDateTime, String>) -> Judged {
+    let timeout = input.cluster.backup.retention.log_timeout();
+    let until = match until {
+        Ok(until) => *until,
+        Err(why) => {
+            let text = FindingText::new("the backups and any change log can be restored", why);
+            return one(Some(text.with_hints(&input.memory.backup_hints)));
+        }
+    };
+    let lag = Duration::try_from(input.now - until).unwrap_or_default();
     one((lag > timeout).then(|| {
         let end = until.replace_nanosecond(0).unwrap_or(until).format(&Rfc3339).unwrap_or_default();
         let declared = format!("a change log no more than {} behind", Span::from(timeout));
-        FindingText::new(declared, format!("it ends at {end}, {} ago", format_duration(lag)))
+        FindingText::new(declared, format!("what it can restore ends at {end}, {} ago", format_duration(lag)))
     }))
+}
+
+fn log_intact(input: &Input<'_>) -> Judged {
+    let damage = input.memory.log_damage.as_ref().ok_or("the store of the backups cannot be read")?;
+    let finding = |damage: &LogDamage| {
+        FindingText::new("the backups and the change log are intact", damage.to_string()).about(&damage.part)
+    };
+    Ok(damage.iter().map(finding).collect())
 }
 
 fn replacement(input: &Input<'_>) -> Judged {

@@ -36,6 +36,8 @@ pub use checks::{Check, RULES, Severity};
 pub(crate) use cluster::compares_hashes;
 pub use compat::*;
 
+pub use crate::facts::log_damage::LogDamage;
+
 use crate::diagnosis::{self, Cause};
 use crate::drift::prelude::*;
 use crate::facts::inventory::Inventory;
@@ -68,8 +70,11 @@ pub struct Memory {
     pub newest_backup: Result<Option<NewestBackup>, String>,
     /// What to do if the backups cannot be read.
     pub backup_hints: Vec<String>,
-    /// The time up to which the change log has every write, if there is a log, or why it cannot be read.
+    /// The time up to which the change log can restore every write, or why it can restore nothing. `None` if the store is
+    /// known to have no log.
     pub log_until: Option<Result<OffsetDateTime, String>>,
+    /// `None` if there is no log, or it cannot be read.
+    pub log_damage: Option<Vec<LogDamage>>,
     /// The baseline of the members' startup options, if an earlier check recorded one.
     pub as_left: Option<Baseline>,
 }

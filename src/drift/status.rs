@@ -152,8 +152,14 @@ pub(crate) fn with_baseline(
     let survey = Survey::from_inventory(inventory);
     // This judges any hashes that the observation has.
     let policy = DriftPolicy { compare_hashes: Toggle::On, ..DriftPolicy::default() };
-    let memory =
-        Memory { last_run: Ok(None), newest_backup: Ok(None), backup_hints: Vec::new(), log_until: None, as_left };
+    let memory = Memory {
+        last_run: Ok(None),
+        newest_backup: Ok(None),
+        backup_hints: Vec::new(),
+        log_until: None,
+        log_damage: None,
+        as_left,
+    };
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
     let Drift { findings: mut wrong, causes, .. } = drift::find(&input);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.

@@ -34,6 +34,7 @@ pub(crate) fn scenario(situation: Situation) -> DriftScenario {
         newest_backup: Ok(None),
         backup_hints: Vec::new(),
         log_until: None,
+        log_damage: None,
         as_left: Some(as_left),
     };
     DriftScenario { situation, policy: DriftPolicy::default(), memory }

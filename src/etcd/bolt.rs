@@ -67,6 +67,12 @@ impl Meta {
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Forward,
+    Backward,
+}
+
 /// The root page of a bucket.
 pub(super) struct Bucket(Vec<u8>);
 
@@ -123,7 +129,7 @@ impl Bolt {
         bucket: &Bucket,
         visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
     ) -> Result<Option<T>, BoltError> {
-        self.scan(bucket, |index, count| count - 1 - index, visit)
+        self.scan(bucket, Direction::Backward, visit)
     }
 
     /// Visits keys and values from the first to the last. Keys that are out of order are corruption.
@@ -138,20 +144,23 @@ impl Bolt {
             key.clone_into(&mut previous);
             visited.map_or_else(ControlFlow::Break, ControlFlow::Continue)
         };
-        self.scan(bucket, |index, _| index, in_order)?.map_or(Ok(()), Err)
+        self.scan(bucket, Direction::Forward, in_order)?.map_or(Ok(()), Err)
     }
 
-    /// `order` returns which of a page's elements to visit at each turn, given their number.
-    fn scan<T>(
+    /// Visits keys and values until `visit` breaks.
+    pub(super) fn scan<T>(
         &self,
         bucket: &Bucket,
-        order: fn(usize, usize) -> usize,
+        direction: Direction,
         mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
     ) -> Result<Option<T>, BoltError> {
         let (mut page, mut pending, mut pages_read) = (bucket.0.clone(), Vec::new(), 0);
         loop {
             let count = usize::from(u16::from_ne_bytes(field(&page, 10)?));
-            let elements = (0..count).map(|turn| PAGE_HEADER + order(turn, count) * ELEMENT);
+            let elements = (0..count).map(|turn| match direction {
+                Direction::Forward => PAGE_HEADER + turn * ELEMENT,
+                Direction::Backward => PAGE_HEADER + (count - 1 - turn) * ELEMENT,
+            });
             match u16::from_ne_bytes(field(&page, 8)?) {
                 BRANCH_PAGE => {
                     for element in elements.rev() {

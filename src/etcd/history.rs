@@ -12,7 +12,7 @@ use prost::Message as _;
 
 use super::bolt::{BoltError, field};
 use super::bolt_writer::BoltWriter;
-use super::snapshot_db::{COMPACTION_KEYS, SnapshotDb, is_deletion, position, revision_of};
+use super::snapshot_db::{COMPACTION_KEYS, SnapshotDb, is_deletion, is_no_space, position, revision_of};
 use super::{HashKv, Transaction};
 use crate::units::Revision;
 
@@ -72,6 +72,7 @@ pub(crate) struct History {
     pub ttls: BTreeMap<i64, i64>,
     revision: Revision,
     compacted: Revision,
+    keeps_no_space: bool,
 }
 
 impl History {
@@ -85,7 +86,7 @@ impl History {
         })?;
         let (revision, compacted) = (base.revisions()?.current, base.compacted()?);
         let appended = BufWriter::with_capacity(BUFFER_SIZE, scratch);
-        Ok(Self { base, appended, index, ttls: BTreeMap::new(), revision, compacted })
+        Ok(Self { base, appended, index, ttls: BTreeMap::new(), revision, compacted, keeps_no_space: true })
     }
 
     pub(crate) fn revision(&self) -> Revision {
@@ -158,6 +159,18 @@ impl History {
         Ok(checkpoints.iter().zip(states).map(hash).collect())
     }
 
+    /// Returns what `HashKV` would return for `revision` after a compaction just before it. That depends on the keys at
+    /// that revision, and not on their history. Returns `None` if it is compacted, or there are no keys.
+    pub(crate) fn hash_of_keys(&self, revision: Revision) -> Result<Option<HashKv>, BoltError> {
+        let wanted = HashKv { revision, compact_revision: Revision(revision.0.saturating_sub(1)), hash: 0 };
+        Ok(self.hashes(&[wanted])?.pop().flatten().map(|hash| HashKv { hash, ..wanted }))
+    }
+
+    /// Makes [`Self::write`] leave out the NOSPACE alarms.
+    pub(crate) fn disarm_no_space(&mut self) {
+        self.keeps_no_space = false;
+    }
+
     /// Writes the database, compacted at `compacted` unless the base was at a later revision.
     pub(crate) fn write(&self, compacted: Revision, to: File) -> Result<File, BoltError> {
         let compacted = compacted.max(self.compacted);
@@ -173,6 +186,8 @@ impl History {
                 self.base.bolt.for_each(&bucket, |key, value| Ok(_ = entries.insert(key.to_vec(), value.to_vec())))?;
                 if name == b"lease" {
                     self.update_leases(&mut entries);
+                } else if name == b"alarm" && !self.keeps_no_space {
+                    entries.retain(|alarm, _| !is_no_space(alarm));
                 } else if name == b"meta" && compacted.0 > 0 {
                     entries.extend(COMPACTION_KEYS.map(|key| (key.into(), position(compacted, 0, false))));
                 }

@@ -1,11 +1,13 @@
 //! Reads chosen keys and their leases, and writes keys that have not changed since.
 
+use std::ops::Range;
+
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
 use super::pages::Pages;
 use super::v3::origin;
-use crate::units::Revision;
+use crate::units::{Bytes, Revision};
 
 /// etcd's default limit of 128 operations covers a transaction and those in it.
 const MAX_PUTS: usize = 64;
@@ -29,6 +31,15 @@ pub(crate) enum PutOutcome {
 }
 
 impl ConditionalPut {
+    /// Estimates the space that the put takes in etcd's database. A leaf holds two records at least, in whole pages.
+    pub(crate) fn stored_size(&self) -> Bytes {
+        const PAGE_SIZE: u64 = 4096;
+        /// The record's position, its numbers and its entry in the leaf.
+        const OVERHEAD: u64 = 64;
+        let size = (self.key.len() + self.value.len()) as u64 + OVERHEAD;
+        Bytes(if size < PAGE_SIZE / 4 { size * 4 / 3 } else { (2 * size).next_multiple_of(PAGE_SIZE) / 2 })
+    }
+
     fn operation(&self) -> pb::RequestOp {
         use pb::request_op::Request;
         let compare = pb::Compare {
@@ -43,16 +54,17 @@ impl ConditionalPut {
 }
 
 impl Client {
-    /// Returns the keys from `start` up to, but not including, `end`, as of a revision that this member has.
+    /// Returns the wanted keys of a range, as of a revision that this member has.
     pub(crate) async fn keys_in(
         &self,
-        (start, end): (Vec<u8>, Vec<u8>),
+        Range { start, end }: Range<Vec<u8>>,
         revision: Revision,
+        is_wanted: impl Fn(&[u8]) -> bool,
     ) -> Result<Vec<pb::KeyValue>, EtcdError> {
         let ends = [end];
         let (mut pages, mut keys) = (Pages::starting_at(self, start, &ends), Vec::new());
         while let Some(page) = pages.next(Some(revision)).await? {
-            keys.extend(page.keys);
+            keys.extend(page.keys.into_iter().filter(|record| is_wanted(&record.key)));
             if page.range.end == ends[0] {
                 break;
             }

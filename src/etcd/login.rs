@@ -30,6 +30,7 @@ use super::{AuthState, Endpoint};
 /// etcd's response to a login while authentication is disabled.
 const NOT_ENABLED: &str = "authentication is not enabled";
 const HAS_NO_PASSWORD: &str = "no password user";
+const NO_SUCH_TOKEN: &str = "quorate-checks-whether-authentication-is-enabled";
 const AUTHENTICATE: &str = "Authenticate";
 
 /// The credentials of an etcd user.
@@ -174,28 +175,40 @@ impl Client {
         }
     }
 
-    /// Determines whether authentication is enabled, by an anonymous serializable read. If that succeeds for a client
-    /// with a certificate, the state is unknown, because the certificate may name a user. Do not use the AuthStatus
-    /// call: it appends a raft entry on which members below 3.5 panic.
+    /// Determines whether authentication is enabled, by anonymous serializable reads. For a client with a certificate,
+    /// the state may stay unknown, because the certificate may name a user. Do not use the AuthStatus call: it appends
+    /// a raft entry on which members below 3.5 panic.
     pub async fn auth_state(&self) -> Result<AuthState, EtcdError> {
-        let inner = &self.inner;
-        let name = "Range (one key)";
-        let request = pb::RangeRequest { key: b"\0".to_vec(), serializable: true, ..pb::RangeRequest::default() };
-        let read = inner.grpc.call(&inner.endpoint, name, inner.endpoint.deadline, |channel| async move {
-            pb::kv_client::KvClient::with_origin(channel, origin()).range(request).await
-        });
-        let has_certificate = inner.endpoint.tls.as_ref().is_some_and(|tls| tls.cert_pem.is_some());
-        match read.await {
-            Err(EtcdError::Denied { .. }) => Ok(AuthState::On),
-            Err(error) => Err(error),
-            Ok(_) if !has_certificate => Ok(AuthState::Off),
-            Ok(_) => Ok(AuthState::Unknown),
+        let has_certificate = self.tls().is_some_and(|tls| tls.cert_pem.is_some());
+        match self.read_with_token(None).await {
+            Err(EtcdError::Denied { .. }) => return Ok(AuthState::On),
+            Err(error) => return Err(error),
+            Ok(()) if !has_certificate => return Ok(AuthState::Off),
+            Ok(()) => {}
         }
+        // A token counts before a certificate. Since 3.4.28 and 3.5.10, a member ignores it if authentication is
+        // disabled. Before, it rejects a wrong one either way.
+        match self.read_with_token(Some(HeaderValue::from_static(NO_SUCH_TOKEN))).await {
+            Ok(()) => Ok(AuthState::Off),
+            Err(EtcdError::Denied { .. } | EtcdError::Refused { .. }) => Ok(AuthState::Unknown),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn read_with_token(&self, token: Option<HeaderValue>) -> Result<(), EtcdError> {
+        let inner = &self.inner;
+        let request = pb::RangeRequest { key: b"\0".to_vec(), serializable: true, ..pb::RangeRequest::default() };
+        let read = |mut channel: Channel| async move {
+            channel.token = token;
+            pb::kv_client::KvClient::with_origin(channel, origin()).range(request).await
+        };
+        inner.grpc.call(&inner.endpoint, "Range (one key)", inner.endpoint.deadline, read).await.map(drop)
     }
 
     /// Determines whether authentication is enabled, by a login with an empty name. This works on versions that check
     /// in this order (`login-tells-off` in the knowledge). It appends no raft entry, because the name is rejected
-    /// first.
+    /// first. If authentication is disabled, the call counts toward the alert `etcdHighNumberOfFailedGRPCRequests`, so
+    /// it is the last resort.
     pub async fn auth_state_by_login(&self) -> Result<AuthState, EtcdError> {
         let anonymous = Login { user: String::new(), password: String::new() };
         match self.authenticate(&anonymous, self.inner.endpoint.deadline).await {
@@ -239,7 +252,7 @@ impl Client {
     }
 
     /// Checks that the client may take a snapshot, which needs the root role, the highest privilege that quorate uses.
-    /// Only the start of the response is read.
+    /// Only the start of the response is read, which etcd counts as a failed request.
     pub async fn may_take_snapshots(&self) -> Result<(), EtcdError> {
         self.begin_snapshot().await.map(drop)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::http::HttpRequest;
 use super::{Client, EtcdError};
-use crate::units::{Bytes, Histogram, MemberId};
+use crate::units::{Bytes, Histogram, MemberId, Revision};
 
 /// All counters and histograms run from the start of the process.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -26,6 +26,9 @@ pub struct Metrics {
     pub(crate) quota: Option<Bytes>,
     /// Rises with each change to users and roles.
     pub(crate) auth_revision: Option<u64>,
+    pub(crate) keys: Option<u64>,
+    /// The revision of the last compaction (3.4+).
+    pub(crate) compacted: Option<Revision>,
 }
 
 impl Metrics {
@@ -40,6 +43,11 @@ impl Metrics {
             }
         }
         metrics
+    }
+
+    /// Authentication cannot be enabled without the user root, and adding a user raises the revision above 1.
+    pub(crate) fn shows_no_users(&self) -> bool {
+        self.auth_revision.is_some_and(|revision| revision <= 1)
     }
 
     fn add(&mut self, name: &str, labels: &str, value: u64) -> Option<()> {
@@ -64,6 +72,8 @@ impl Metrics {
             "etcd_debugging_mvcc_watch_stream_total" => self.watch_streams = Some(value),
             "etcd_server_quota_backend_bytes" => self.quota = Some(Bytes(value)).filter(|_| value > 0),
             "etcd_debugging_auth_revision" => self.auth_revision = Some(value),
+            "etcd_debugging_mvcc_keys_total" => self.keys = Some(value),
+            "etcd_debugging_mvcc_compact_revision" => self.compacted = Some(Revision(value)),
             "process_start_time_seconds" => self.started_at = Some(value),
             _ => {}
         }

@@ -8,6 +8,7 @@
 
 mod accounts;
 mod admin;
+mod backlog;
 mod bolt;
 mod bolt_writer;
 mod client;
@@ -54,7 +55,8 @@ use std::time::Duration;
 
 pub(crate) use accounts::{Accounts, AuthRequest};
 pub(crate) use admin::EtcdAdmin;
-pub(crate) use bolt::BoltError;
+pub(crate) use backlog::Backlog;
+pub(crate) use bolt::{BoltError, Direction};
 pub use client::Client;
 pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
 pub(crate) use error::quote_untrusted;
@@ -72,7 +74,7 @@ pub(crate) use metrics::Metrics;
 pub(crate) use snapshot_db::SnapshotDb;
 pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Node, V2Tree};
-pub(crate) use watch::{Change, Transaction, Watch, Watched};
+pub(crate) use watch::{Change, MAX_REVISION_SIZE, MAX_WATCHED_BACKLOG, Transaction, Watch, WatchEnd, Watched};
 
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 

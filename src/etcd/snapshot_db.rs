@@ -36,6 +36,11 @@ pub(super) fn is_deletion(position: &[u8]) -> bool {
     position.get(17) == Some(&b't')
 }
 
+/// Each key of the `alarm` bucket is a message.
+pub(super) fn is_no_space(alarm: &[u8]) -> bool {
+    pb::AlarmMember::decode(alarm).is_ok_and(|raised| raised.alarm() == pb::AlarmType::Nospace)
+}
+
 /// The revisions that a snapshot ends at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SnapshotRevisions {
@@ -153,6 +158,15 @@ impl SnapshotDb {
                 true => ControlFlow::Break(()),
                 false => ControlFlow::Continue(()),
             }
+        })?;
+        Ok(found.is_some())
+    }
+
+    pub(crate) fn has_no_space_alarm(&self) -> Result<bool, BoltError> {
+        let Some(alarms) = self.bolt.bucket("alarm")? else { return Ok(false) };
+        let found = self.bolt.scan_backwards(&alarms, |alarm, _| match is_no_space(alarm) {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
         })?;
         Ok(found.is_some())
     }

@@ -1,20 +1,35 @@
 //! Follows every change to the v3 key space, in whole revisions.
+//!
+//! A watch is cheap for etcd only while it is current, and only without fragments:
+//!
+//! - To cut a response into fragments, etcd measures the fragment again after each event. That takes a minute of CPU time
+//!   for 50,000 small events (`sendFragments`).
+//! - For a watch that is behind, etcd decodes all remaining history, sends 1,000 revisions of it, and repeats. Writes on
+//!   that member wait during each round (`syncWatchers`).
+//!
+//! So responses are received whole, and a long backlog is read from a snapshot ([`super::backlog`]).
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
 
 use futures_util::{FutureExt as _, StreamExt as _, stream};
-use tonic::Status;
+use prost::Message as _;
+use tonic::{Code, Status};
 
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::{self, pb};
 use super::stream::Fault;
 use super::v3::{FIRST_KEY, NO_END, origin};
-use crate::units::{Revision, Timestamp};
+use crate::units::{Bytes, Revision, Timestamp};
 
 const CALL: &str = "Watch";
-/// A fragment is about as large as etcd's request limit, which an operator may raise.
-const MAX_MESSAGE_SIZE: usize = 128 * 1024 * 1024;
-/// Responses that have arrived are returned together, up to this many bytes.
-const BATCH_SIZE: usize = 1024 * 1024;
+/// The largest response of a watch, and so the largest revision that can be read. It is held in memory about three times.
+pub(crate) const MAX_REVISION_SIZE: Bytes = Bytes::mebi(256);
+/// The most revisions that a watch is asked to catch up with.
+pub(crate) const MAX_WATCHED_BACKLOG: u64 = 5_000;
+/// Revisions that have arrived are returned together, up to this many bytes.
+pub(super) const BATCH_SIZE: usize = 1024 * 1024;
 
 /// One revision. Change logs store this message.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -40,23 +55,45 @@ pub(crate) struct Change {
     pub record: pb::KeyValue,
 }
 
+impl Change {
+    /// A watch adds the revision to the record of a deletion, which is dropped here.
+    pub(super) fn new(is_deletion: bool, record: pb::KeyValue) -> Self {
+        let record = if is_deletion { pb::KeyValue { key: record.key, ..Default::default() } } else { record };
+        Self { is_deletion, record }
+    }
+}
+
 pub(crate) enum Watched {
     /// In ascending order, and not empty.
     Revisions(Vec<Transaction>),
-    /// The watch has ended, because the history before this revision is gone.
+    Ended(WatchEnd),
+}
+
+/// Why no more revisions follow, although the member works.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WatchEnd {
+    /// The history before this revision is gone.
     Compacted(Revision),
+    /// What comes next exceeds [`MAX_REVISION_SIZE`].
+    TooLarge,
+    /// The backlog has grown so long that catching up would stall the member's writes.
+    FarBehind,
 }
 
 pub(crate) struct Watch {
     client: Client,
-    responses: tonic::Streaming<pb::WatchResponse>,
+    /// Dropping the stream cancels the watch, so etcd stops working on it as soon as it has ended.
+    state: State,
     fault: Fault,
-    /// The last of these may be continued by the next fragment.
-    received: Vec<Transaction>,
-    is_last_partial: bool,
+    received: VecDeque<Transaction>,
+    /// The encoded size of `received`.
     size: usize,
+}
+
+enum State {
+    Open(Box<tonic::Streaming<pb::WatchResponse>>),
     /// What follows the received revisions.
-    end: Option<Result<Revision, EtcdError>>,
+    Ended(Result<WatchEnd, EtcdError>),
 }
 
 impl Client {
@@ -65,54 +102,72 @@ impl Client {
         let (key, range_end) = (FIRST_KEY.to_vec(), NO_END.to_vec());
         // Revision 0 would mean the future only.
         let start_revision = self.signed(CALL, from)?.max(1);
-        let create_request = Some(pb::WatchCreateRequest { key, range_end, start_revision, fragment: true });
+        let create_request = Some(pb::WatchCreateRequest { key, range_end, start_revision });
         let call = |channel, request| async move {
             let api = pb::watch_client::WatchClient::with_origin(channel, origin());
+            let mut api = api.max_decoding_message_size(MAX_REVISION_SIZE.0 as usize);
             let requests = stream::iter([request]).chain(stream::pending());
-            let mut responses = api.max_decoding_message_size(MAX_MESSAGE_SIZE).watch(requests).await?.into_inner();
+            let mut responses = api.watch(requests).await?.into_inner();
             // A denial arrives as a canceled watch, and must lead to a login.
             match responses.message().await? {
                 Some(created) if !created.canceled => Ok(tonic::Response::new(responses)),
-                refused => Err(Status::aborted(refused.map(|it| it.cancel_reason).unwrap_or_default())),
+                refused => Err(Status::aborted(refused.map(|response| response.cancel_reason).unwrap_or_default())),
             }
         };
         let request = pb::WatchRequest { create_request };
         let (responses, fault) = self.call_with_login(CALL, request, self.deadline(), call).await?;
-        Ok(Watch {
-            client: self.clone(),
-            responses,
-            fault,
-            received: Vec::new(),
-            is_last_partial: false,
-            size: 0,
-            end: None,
-        })
+        let state = State::Open(Box::new(responses));
+        Ok(Watch { client: self.clone(), state, fault, received: VecDeque::new(), size: 0 })
     }
 }
 
 impl Watch {
     /// Waits for the next revisions, without a timeout. Nothing is lost if the wait is canceled.
     pub(crate) async fn next(&mut self) -> Result<Watched, EtcdError> {
-        loop {
-            let whole = self.received.len() - usize::from(self.is_last_partial);
-            let response = match &self.end {
-                Some(end) if whole == 0 => return end.clone().map(Watched::Compacted),
-                None if whole == 0 => Some(self.responses.message().await),
-                None if self.size < BATCH_SIZE => self.responses.message().now_or_never(),
-                _ => None,
-            };
-            let Some(response) = response else {
-                self.size = 0;
-                return Ok(Watched::Revisions(self.received.drain(..whole).collect()));
-            };
-            self.end = match response.and_then(|it| it.ok_or_else(|| Status::unavailable("the watch has ended"))) {
-                Ok(response) if response.compact_revision > 0 => {
-                    Some(self.client.revision(CALL, response.compact_revision))
-                }
-                Ok(response) if response.canceled => Some(Err(self.error(&Status::aborted(response.cancel_reason)))),
-                Ok(response) => self.add(response).err().map(Err),
-                Err(status) => Some(Err(self.error(&status))),
-            };
+        while self.received.is_empty() {
+            if let State::Ended(end) = &self.state {
+                return end.clone().map(Watched::Ended);
+            }
+            self.receive().await;
+        }
+        while self.size < BATCH_SIZE && self.is_open() && self.receive().now_or_never().is_some() {}
+        let (mut batch, mut batch_size) = (Vec::new(), 0);
+        while let Some(transaction) = self.received.pop_front_if(|_| batch_size < BATCH_SIZE) {
+            batch_size += transaction.encoded_len();
+            batch.push(transaction);
+        }
+        self.size -= batch_size;
+        Ok(Watched::Revisions(batch))
+    }
+
+    /// Keeps the watch current while its owner is busy, by receiving into memory. The watch ends if that takes too much.
+    pub(crate) async fn read_ahead(&mut self) -> Infallible {
+        while self.is_open() {
+            self.receive().await;
+            if self.size as u64 > MAX_REVISION_SIZE.0 {
+                self.state = State::Ended(Ok(WatchEnd::FarBehind));
+            }
+        }
+        std::future::pending().await
+    }
+
+    fn is_open(&self) -> bool {
+        matches!(self.state, State::Open(_))
+    }
+
+    async fn receive(&mut self) {
+        let State::Open(responses) = &mut self.state else { return };
+        let end = match responses.message().await {
+            Ok(Some(response)) => self.add(response).transpose(),
+            Ok(None) => Some(Err(self.error(&Status::unavailable("the watch has ended")))),
+            // The first is this client's limit, and the second is etcd's own of 2 GB.
+            Err(status) if matches!(status.code(), Code::OutOfRange | Code::ResourceExhausted) => {
+                Some(Ok(WatchEnd::TooLarge))
+            }
+            Err(status) => Some(Err(self.error(&status))),
+        };
+        if let Some(end) = end {
+            self.state = State::Ended(end);
         }
     }
 
@@ -120,22 +175,30 @@ impl Watch {
         grpc::explain(&self.client.inner.endpoint, &self.fault, CALL, status)
     }
 
-    fn add(&mut self, response: pb::WatchResponse) -> Result<(), EtcdError> {
-        let at = Timestamp::now().0;
+    /// A response has whole revisions.
+    fn add(&mut self, response: pb::WatchResponse) -> Result<Option<WatchEnd>, EtcdError> {
+        if response.compact_revision > 0 {
+            return Ok(Some(WatchEnd::Compacted(self.client.revision(CALL, response.compact_revision)?)));
+        }
+        if response.canceled {
+            return Err(self.error(&Status::aborted(response.cancel_reason)));
+        }
+        let (at, mut transactions) = (Timestamp::now().0, Vec::<Transaction>::new());
         for event in response.events {
             let is_deletion = event.r#type() == pb::event::EventType::Delete;
             let record = event.kv.unwrap_or_default();
             let revision = self.client.revision(CALL, record.mod_revision)?.0;
-            self.size += prost::Message::encoded_len(&record);
-            let record = if is_deletion { pb::KeyValue { key: record.key, ..Default::default() } } else { record };
-            let change = Change { is_deletion, record };
-            match self.received.last_mut().filter(|last| self.is_last_partial && last.revision == revision) {
+            let change = Change::new(is_deletion, record);
+            match transactions.last_mut().filter(|last| last.revision == revision) {
                 Some(last) => last.changes.push(change),
-                None => self.received.push(Transaction { revision, at, changes: vec![change], not_before: 0 }),
+                None => transactions.push(Transaction { revision, at, changes: vec![change], not_before: 0 }),
             }
-            self.is_last_partial = true;
         }
-        self.is_last_partial &= response.fragment;
-        Ok(())
+        let newest = self.client.revision(CALL, response.header.unwrap_or_default().revision)?;
+        let backlog = transactions.last().map_or(0, |last| newest.0.saturating_sub(last.revision));
+        self.size += transactions.iter().map(Transaction::encoded_len).sum::<usize>();
+        self.received.extend(transactions);
+        // Twice the limit, so that a watch that began within it can finish.
+        Ok((backlog > 2 * MAX_WATCHED_BACKLOG).then_some(WatchEnd::FarBehind))
     }
 }

@@ -4,6 +4,7 @@ pub(crate) mod auth;
 mod compat;
 pub mod inventory;
 pub(crate) mod kubeadm;
+pub(crate) mod log_damage;
 pub(crate) mod log_end;
 pub(crate) mod peer_identity;
 pub(crate) mod service;

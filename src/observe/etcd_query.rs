@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::{AuthState, Client, Consistency, EtcdError, Health, NOT_FOR_LEARNERS, V2Content, VersionAnswer};
+use crate::etcd::{
+    AuthState, Client, Consistency, EtcdError, Health, Metrics, NOT_FOR_LEARNERS, V2Content, VersionAnswer,
+};
 use crate::facts::inventory::{Alarm, EtcdFacts, Observed, Unobserved};
 use crate::knowledge::{ClientApi, Feature, Features, Knowledge};
 use crate::spec::model::Toggle;
@@ -157,15 +159,23 @@ async fn query_v3(
         let (health, alarms) = request.await.unzip();
         Ok((version, health, alarms.flatten()))
     };
-    let (version, status, list, keys, v2_keys, auth, metrics) = tokio::join!(
+    let from_metrics = async {
+        let metrics = client.metrics().await.ok();
+        let (keys, auth) =
+            tokio::join!(key_count(client, metrics.as_ref()), auth_state(client, metrics.as_ref(), features));
+        (keys, auth.ok(), metrics)
+    };
+    let (version, status, list, v2_keys, contents) = tokio::join!(
         version_and_health,
         client.status(),
         client.member_list(),
-        when(depth.contents, client.count_keys(Consistency::Serializable)),
         async { if features.has(Feature::V2Api) { when(depth.contents, client.v2_content()).await } else { None } },
-        when(depth.contents, auth_state(client, features)),
-        when(depth.contents, client.metrics()),
+        when(depth.contents, from_metrics),
     );
+    let (keys, auth, metrics) = match contents {
+        Some((keys, auth, metrics)) => (Some(keys), auth, metrics),
+        None => (None, None, None),
+    };
     let ((version, mut health, mut alarms), status) = (version?, status?);
     // A learner serves few calls. Its refusal of the others says nothing about its health; what counts is whether it
     // follows a leader.
@@ -184,10 +194,10 @@ async fn query_v3(
     {
         health = Some(Ok(Health::Healthy));
     }
-    let (auth, metrics) = (auth.and_then(Result::ok), metrics.and_then(Result::ok));
     let denied = match [denial(&keys), denial(&v2_keys), denial(&alarms)].into_iter().flatten().next() {
         None if matches!(auth, Some(AuthState::On | AuthState::Unknown)) => {
-            denial(&Some(client.may_take_snapshots().await))
+            let has_quorum = !status.is_learner && matches!(health, Some(Ok(Health::Healthy)));
+            denial(&Some(has_root_role(client, has_quorum).await))
         }
         denied => denied,
     };
@@ -368,11 +378,33 @@ async fn health_by_log(client: &Client, depth: Depth) -> Result<Health, EtcdErro
     health
 }
 
-async fn auth_state(client: &Client, features: &Features) -> Result<AuthState, EtcdError> {
+/// Up to this many keys are counted by a request. It walks the member's whole index, and writes wait meanwhile.
+const MAX_COUNTED_KEYS: u64 = 20_000;
+
+async fn key_count(client: &Client, metrics: Option<&Metrics>) -> Result<u64, EtcdError> {
+    match metrics.and_then(|metrics| metrics.keys) {
+        Some(keys) if keys > MAX_COUNTED_KEYS => Ok(keys),
+        _ => client.count_keys(Consistency::Serializable).await,
+    }
+}
+
+async fn auth_state(client: &Client, metrics: Option<&Metrics>, features: &Features) -> Result<AuthState, EtcdError> {
+    if metrics.is_some_and(Metrics::shows_no_users) {
+        return Ok(AuthState::Off);
+    }
     match client.auth_state().await {
         Ok(AuthState::Unknown) if features.has(Feature::LoginTellsOff) => client.auth_state_by_login().await,
         state => state,
     }
+}
+
+/// Listing the users needs the same role as a snapshot, and does not look like a failure in etcd's metrics. But it needs
+/// a quorum.
+async fn has_root_role(client: &Client, has_quorum: bool) -> Result<(), EtcdError> {
+    if has_quorum && client.users().await.is_ok() {
+        return Ok(());
+    }
+    client.may_take_snapshots().await
 }
 
 /// Returns the error message if the request was denied.

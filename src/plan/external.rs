@@ -34,8 +34,9 @@ pub(crate) fn check_command(cluster: &Cluster, command: HostCommand) -> Result<(
         HostCommand::Restart => ("a restart stops each member", HINT),
         HostCommand::Restore => (
             "a restore of the whole cluster stops all members",
-            "to bring back keys without a stop, add -prefix or -key. Otherwise restore the backup's snapshot file with the \
-             tool that runs the cluster",
+            "to bring back keys without a stop, add -prefix, -key or -namespace. Otherwise write a snapshot file, as with \
+             `quorate backup export -to-time=latest -out=etcd.db` or a backup's ID, and restore that with the tool that runs \
+             the cluster",
         ),
         HostCommand::Recover => ("a recovery stops all members", HINT),
         HostCommand::Rollback => ("a rollback stops members", HINT),

@@ -122,7 +122,7 @@ pub struct Input<'a> {
 
 pub use checks::declared::{InvalidSetting, invalid_settings as slips_of_settings};
 pub(crate) use checks::disk_space::HEADROOM as DISK_HEADROOM;
-pub(crate) use checks::health::{NO_SPACE, QUOTA_SHARE_PERCENT, alarm_hint, query_failure_hint};
+pub(crate) use checks::health::{MAX_CHEAP_HASH, NO_SPACE, QUOTA_SHARE_PERCENT, alarm_hint, query_failure_hint};
 pub(crate) use checks::options::host_of;
 pub(crate) use checks::restartable::restart_refusals;
 pub use create::refused as refused_creation;

@@ -269,7 +269,9 @@ impl Plan {
             let in_backup_dir = backup.path == self.declared.backup.dir.join(&backup.id);
             if in_backup_dir { backup.id.clone() } else { backup.path.display().to_string() }
         });
-        let bump = self.restored_from().and_then(|backup| backup.bump_revision);
+        // Kubernetes data gets a bump unless 0 is given.
+        let is_kubernetes = |backup: &RestoreSource| backup.v3.as_ref().is_some_and(|v3| v3.kubernetes);
+        let bump = self.restored_from().and_then(|backup| backup.bump_revision.or(is_kubernetes(backup).then_some(0)));
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
         std::iter::once(self.kind.command().to_owned())

@@ -66,6 +66,7 @@ impl Session {
         let run = async |events: Events<'_>| {
             let mut ran = match plan.kind {
                 Kind::Restore => self.execute_restore(plan, &live, stop, events).await,
+                Kind::RestoreKeys => self.execute_key_restore(plan, &live, stop, events).await,
                 _ => self.execute(plan, &live, stop, events).await,
             };
             frontend.report(Progress::RunEnded);

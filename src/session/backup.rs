@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::execute::StopSignal;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::steps::backup;
+use crate::session::change_log;
 use crate::session::prelude::*;
 use crate::units::{Bytes, Revision};
 
@@ -44,8 +45,15 @@ impl Session {
             events(event);
         };
         let ran = self.execute(&plan, &live, stop, &watch).await;
+        let taken = taken.into_inner().ok().flatten();
+        if let Some(backup) = taken.as_ref().filter(|_| !self.is_for_follower)
+            && let Some(client) = live.observation.clients.get(&backup.member)
+            && let Err(problem) = change_log::add_base(&self.cluster, client, backup).await
+        {
+            events(Event::Notice { text: format!("the backup is not a base of the change log: {}", problem.seen) });
+        }
         live.close().await;
-        match (ran?.ending, taken.into_inner().ok().flatten()) {
+        match (ran?.ending, taken) {
             (Ending::Succeeded, Some(summary)) => Ok(summary),
             (Ending::Failed { reason, todo, .. }, _) => Err(SessionError::BackupFailed { reason, todo }),
             (Ending::Interrupted { signal }, _) => Err(SessionError::BackupStopped { signal }),

@@ -1,6 +1,7 @@
-//! Gathers what `doctor` examines: two observations, the hosts' clocks, and one snapshot. Nothing is changed.
+//! Gathers what `doctor` examines: two observations, the hosts' clocks, and snapshots. Nothing is changed.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::time::Instant;
 
 use futures_util::future::join_all;
@@ -8,14 +9,17 @@ use time::OffsetDateTime;
 
 use crate::backup::BackupError;
 use crate::doctor::{self, ClockOffset, Keys, Report};
-use crate::etcd::SnapshotDb;
+use crate::drift;
+use crate::etcd::{Client, HashKv, History, SnapshotDb};
+use crate::facts::inventory::Observed;
 use crate::host::{Command, Host};
 use crate::observe::{Observation, Purpose};
 use crate::plan::model::StepId;
 use crate::plan::survey::Survey;
 use crate::session::observe::{PROBE_DEADLINE, Scope};
 use crate::session::prelude::*;
-use crate::units::Span;
+use crate::spec::model::DriftPolicy;
+use crate::units::{Revision, Span};
 
 impl Session {
     /// Reads the keys from `backup` if one is named, and otherwise from a member.
@@ -40,10 +44,14 @@ impl Session {
         let mut after = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
         let (window, clocks) = (started.elapsed(), clocks(&live).await);
         // These load the members, so they follow the sample.
-        after.compare_hashes(&self.modules.knowledge).await;
+        let policy = DriftPolicy { compare_small: Toggle::On, ..self.drift.clone() };
+        let asks_for_hashes = drift::compares_hashes(&policy, &after.inventory);
+        if asks_for_hashes {
+            after.compare_hashes(&self.modules.knowledge).await;
+        }
         let keys = match from_backup {
             Some(keys) => Ok(keys),
-            None => self.keys_of_member(&after, events).await,
+            None => self.read_snapshots(&mut after, !asks_for_hashes, events).await,
         };
         let input = doctor::Input {
             cluster: &self.cluster,
@@ -74,32 +82,60 @@ impl Session {
         Ok(Keys { source: format!("backup {backup}"), usage: usage.map_err(|error| unusable(error.to_string()))? })
     }
 
-    /// Takes the snapshot from a follower if there is one. Its file has no name, so it cannot be left behind.
-    async fn keys_of_member(&self, observation: &Observation, events: Events<'_>) -> Result<Keys, String> {
+    /// Measures the keys in the snapshot of a follower, if there is one. With `hashes_all`, also computes each member's hash
+    /// from a snapshot of its own, one at a time, which does not make its clients wait as `HashKV` would.
+    async fn read_snapshots(
+        &self,
+        observation: &mut Observation,
+        hashes_all: bool,
+        events: Events<'_>,
+    ) -> Result<Keys, String> {
         let survey = Survey::from_inventory(&observation.inventory);
-        let with_database = survey.serving_voters().filter(|(_, etcd)| etcd.db_size.is_some());
-        let source =
-            with_database.min_by_key(|(_, etcd)| (etcd.unhealthy.is_some(), etcd.leader == Some(etcd.member_id)));
-        let source = source.and_then(|(view, _)| observation.clients.get_key_value(&view.name));
-        let (name, client) = source.ok_or("no member serves a v3 database")?;
-        let cannot_store = |error: std::io::Error| format!("cannot store a snapshot on this machine: {error}");
-        let dir = self.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
-        let mut file = tokio::fs::File::from_std(tempfile::tempfile_in(dir).map_err(cannot_store)?);
-        let progress = |done, total| {
-            events(Event::transfer(
-                (StepId(0), None),
-                format!("reading a snapshot of {name}"),
-                (done, Some(total)),
-                None,
-            ));
-        };
-        client.snapshot(&mut file, &progress).await.map_err(|error| error.advised().seen)?;
-        let usage = SnapshotDb::read_file(file.into_std().await, SnapshotDb::key_usage).await;
-        Ok(Keys {
-            source: format!("member {name}"),
-            usage: usage.map_err(|error| format!("the snapshot of {name}: {error}"))?,
-        })
+        let mut voters: Vec<_> = survey.serving_voters().filter(|(_, etcd)| etcd.db_size.is_some()).collect();
+        voters.sort_by_key(|(_, etcd)| (etcd.unhealthy.is_some(), etcd.leader == Some(etcd.member_id)));
+        let hashed_at = voters.iter().filter_map(|(_, etcd)| etcd.revision).min().filter(|_| hashes_all);
+        let names: Vec<MemberName> = voters.iter().map(|(view, _)| view.name.clone()).collect();
+        let mut keys = None;
+        for name in names.iter().take(if hashes_all { names.len() } else { 1 }) {
+            let Some(client) = observation.clients.get(name) else { continue };
+            let snapshot = self.snapshot_of(name, client, events).await;
+            if keys.is_none() {
+                keys = Some(key_usage(name, &snapshot).await);
+            }
+            let hash = match (snapshot, hashed_at) {
+                (Ok(snapshot), Some(revision)) => hash_of(snapshot, revision).await,
+                _ => None,
+            };
+            let view = observation.inventory.members.iter_mut().find(|view| view.name == *name);
+            if let Some(Observed::Known(etcd)) = view.map(|view| &mut view.etcd) {
+                etcd.hash_kv = hash.or(etcd.hash_kv);
+            }
+        }
+        keys.ok_or("no member serves a v3 database")?
     }
+
+    async fn snapshot_of(&self, name: &MemberName, client: &Client, events: Events<'_>) -> Result<File, String> {
+        let dir = self.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
+        let progress = |done, total| {
+            let what = format!("reading a snapshot of {name}");
+            events(Event::transfer((StepId(0), None), what, (done, Some(total)), None));
+        };
+        client.temporary_snapshot(&dir, &progress).await.map_err(|error| error.advised().seen)
+    }
+}
+
+async fn key_usage(name: &MemberName, snapshot: &Result<File, String>) -> Result<Keys, String> {
+    let unreadable = |error: &dyn std::fmt::Display| format!("the snapshot of {name}: {error}");
+    let file = snapshot.as_ref()?.try_clone().map_err(|error| unreadable(&error))?;
+    let usage = SnapshotDb::read_file(file, SnapshotDb::key_usage).await.map_err(|error| unreadable(&error))?;
+    Ok(Keys { source: format!("member {name}"), usage })
+}
+
+/// The report says so if a member has no hash.
+async fn hash_of(snapshot: File, revision: Revision) -> Option<HashKv> {
+    // Nothing is appended, so the second file stays empty.
+    let hash = move || History::open(snapshot, tempfile::tempfile()?)?.hash_of_keys(revision);
+    tokio::task::spawn_blocking(hash).await.ok()?.ok()?
 }
 
 async fn clocks(live: &Live) -> BTreeMap<MemberName, ClockOffset> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
-use crate::backup::log::ChangeLog;
+use crate::backup::log::{ChangeLog, LogError};
 use crate::diagnosis::{Cause, crash_loop};
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
@@ -21,7 +21,7 @@ use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
 use crate::units::Span;
-use crate::units::Timestamp;
+use crate::units::{Hinted, Timestamp};
 
 /// Long enough for an election, or a member's shutdown, to finish.
 const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -182,13 +182,22 @@ impl Session {
             Ok(run) => (Ok(run), None),
             Err(error) => (Err(error.explain().seen), Some(error)),
         };
-        let backup_hints = newest_backup.as_ref().err().map(|error| error.advice.clone()).unwrap_or_default();
+        // A store that has just failed is not waited for again.
+        let log = match &newest_backup {
+            Ok(_) => ChangeLog::of(&self.cluster).restorable().map_err(|error| error.advised()),
+            Err(error) => Err(error.clone()),
+        };
+        let backup_hints = log.as_ref().err().map(|error| error.advice.clone()).unwrap_or_default();
         let newest_backup = newest_backup.map_err(|error| error.seen);
-        // A log needs a backup, so a sweep asks the store about no other cluster.
-        let log = newest_backup.as_ref().is_ok_and(Option::is_some).then(|| ChangeLog::of(&self.cluster).catalog());
-        let log_until = log
-            .and_then(|log| log.map(|it| it.until().map(Timestamp::to_utc)).map_err(|it| it.to_string()).transpose());
-        (Memory { last_run, newest_backup, backup_hints, log_until, as_left }, error)
+        let (log_until, log_damage) = match log {
+            Err(error) => (Some(Err(error.seen)), None),
+            Ok(log) if log.catalog.is_empty() => (None, None),
+            Ok(log) => {
+                let until = log.until().map(Timestamp::to_utc).ok_or_else(|| LogError::NoLog.to_string());
+                (Some(until), Some(log.damage(Timestamp::now())))
+            }
+        };
+        (Memory { last_run, newest_backup, backup_hints, log_until, log_damage, as_left }, error)
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.

@@ -18,6 +18,7 @@ mod diagnosis;
 mod doctor;
 mod drift;
 mod error;
+mod export;
 pub(crate) mod fleet;
 pub(crate) mod follow;
 pub(crate) mod frontend;
@@ -44,6 +45,8 @@ pub(crate) mod restore_keys;
 mod rollback;
 mod rules;
 mod run;
+pub(crate) mod search_changes;
+mod sources;
 pub(crate) mod state_clusters;
 mod stored_ids;
 pub(crate) mod upgrade_path;
@@ -65,6 +68,7 @@ pub use compat::*;
 
 pub use clean::{Cleaned, Cleaning, Place};
 pub use error::SessionError;
+pub(crate) use export::Exported;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use history::outcome_after;
 pub(crate) use import::{Direct, import_any};
@@ -76,12 +80,12 @@ pub use observe::Live;
 pub use plan::Planned;
 pub use records::{Backups, BrokenBackup, Recorded, kept_backups, restored_at, rungs_before, unexpected_lines};
 use registry::Registry;
-pub(crate) use restore::Source;
 pub use rollback::RollbackPlanned;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use rollback::changes;
 pub use rules::{CommandRule, RULES};
 pub use run::Ran;
+pub(crate) use sources::Source;
 pub use stored_ids::StoredIds;
 
 /// The callback that receives a run's events.
@@ -110,6 +114,8 @@ pub struct Session {
     newest_backups: Option<Arc<newest_backups::NewestBackups>>,
     /// The files with the age identities that decrypt a backup.
     pub(crate) identity_files: Vec<PathBuf>,
+    /// Its backups are for a follower, which makes them bases of the change log itself.
+    pub(crate) is_for_follower: bool,
 }
 
 /// The etcd knowledge and the templates for new members: built in, optionally overlaid with the user's directory.
@@ -196,6 +202,7 @@ impl Session {
             until: None,
             newest_backups: None,
             identity_files: Vec::new(),
+            is_for_follower: false,
         }
     }
 }

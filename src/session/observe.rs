@@ -44,6 +44,7 @@ pub struct Live {
     /// The backup to restore, if any.
     pub(super) restore: Option<RestoreWorld>,
     pub(super) key_writes: Option<std::sync::Arc<crate::execute::restore_keys::KeyWrites>>,
+    pub(super) keys_from_history: Option<super::restore_keys::FromHistory>,
     pub(super) locks: HostLocks,
     pub(super) scope: Scope,
 }
@@ -119,7 +120,17 @@ impl Session {
         observation.inventory.addresses = baseline.addresses();
         self.find_moved_hosts(&mut observation.inventory, &hosts).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
-        Ok(Live { hosts, observation, gathered, releases: Vec::new(), restore: None, key_writes: None, locks, scope })
+        Ok(Live {
+            hosts,
+            observation,
+            gathered,
+            releases: Vec::new(),
+            restore: None,
+            key_writes: None,
+            keys_from_history: None,
+            locks,
+            scope,
+        })
     }
 
     async fn find_moved_hosts(&self, inventory: &mut Inventory, hosts: &Hosts) {

@@ -197,7 +197,7 @@ pub(super) fn needed_backups(
     for (id, record) in repository.unfinished_restores(&taken)? {
         needed.entry(id).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
     }
-    let (stored, now) = (times_of(&taken, cluster), Timestamp::now());
+    let (stored, now) = (retention::times_of(&taken, &cluster.name), Timestamp::now());
     for id in ChangeLog::of(cluster).needed_bases(&stored, now)? {
         needed.entry(id).or_insert_with(|| "a base of the change log".to_owned());
     }
@@ -221,12 +221,6 @@ pub(super) fn needed_backups(
         }
     }
     Ok(needed)
-}
-
-/// Returns the ID and the time of each backup that is of this cluster.
-pub(super) fn times_of<'a>(backups: &'a [StoredBackup], cluster: &Cluster) -> Vec<(&'a str, Timestamp)> {
-    let own = backups.iter().map(|kept| &kept.manifest).filter(|manifest| manifest.cluster == cluster.name);
-    own.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
 }
 
 fn restored_by(holder: Option<&Holder>) -> String {

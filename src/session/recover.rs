@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
+use crate::backup::log::ChangeLog;
 use crate::diagnosis::crash_loop;
 use crate::execute::ExecuteError;
 use crate::execute::world::{facts_of, site};
@@ -51,7 +52,7 @@ impl Session {
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
         let (forced, verdicts) = (self.forced_member(), BTreeMap::new());
         // A recovery must work while the store of the backups is down.
-        let newest = super::change_log::catalog(&self.cluster).ok().and_then(|catalog| catalog.ranges().pop());
+        let newest = ChangeLog::of(&self.cluster).restorable().ok().and_then(|mut log| log.ranges.pop());
         let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
         let request = Request { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
         let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;

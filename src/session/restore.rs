@@ -1,31 +1,21 @@
 //! On-demand restores. The backup is opened and test-restored, and the restore is then planned like any other
 //! operation.
 
-use std::path::Path;
-
-use crate::backup::log::{Catalog, ChangeLog, LogError, Route, Target, parse_replayed_id};
 use crate::backup::{
-    self, BackupError, Examined, Identities, Opened, Repository, StoredBackup, Tools, TrialListens, packed_set,
+    self, BackupError, Examined, Opened, Repository, Shrunk, StoredBackup, Tools, TrialListens, packed_set,
 };
 use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
 use crate::execute::world::RestoreWorld;
 use crate::knowledge::Feature;
 use crate::observe::login;
-use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId};
+use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{self, Begin, RestoreInput};
+use crate::session::Source;
 use crate::session::plan::Planned;
 use crate::session::prelude::*;
 use crate::session::run::Ran;
 use crate::spec::model::Verify;
-
-/// What to restore from.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Source {
-    /// An ID, a path or a URL.
-    Backup(String),
-    Log(Target),
-}
 
 impl Session {
     /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
@@ -38,7 +28,8 @@ impl Session {
         self.plan_restore_with_bump(&Source::Backup(backup_ref.to_owned()), start_mode, None, events).await
     }
 
-    /// As [`Self::plan_restore`], for a restore that raises the revision by `bump_revision`.
+    /// As [`Self::plan_restore`], for a restore that raises the revision by `bump_revision`. Without a number, it does
+    /// so for Kubernetes data.
     pub(crate) async fn plan_restore_with_bump(
         &self,
         source: &Source,
@@ -49,11 +40,14 @@ impl Session {
         self.check_hosts_are_ours(super::HostCommand::Restore)?;
         let opened = self.open_source(source, events).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
+        let mut live = self.observe(Toggle::Off).await?;
+        let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
+        let fitted = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await;
+        let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
         let source = |examined: &Examined, proof| RestoreSource {
             bump_revision,
-            ..self.restore_source(&opened, examined, proof, kubernetes)
+            ..self.restore_source(&opened, examined, proof, kubernetes, shrunk)
         };
-        let mut live = self.observe(Toggle::Off).await?;
         // Skip the download and the test restore if the plan would be refused for other reasons.
         let mut examined = Examined::by_manifest(&opened.kept.manifest);
         let mut plan = self.decide_restore(&mut live, &source(&examined, Proof::Manifest), start_mode, events).await?;
@@ -64,92 +58,6 @@ impl Session {
         live.restore =
             Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
         Ok(Planned { plan, live })
-    }
-
-    pub(super) async fn open_source(&self, source: &Source, events: Events<'_>) -> Result<Opened, SessionError> {
-        match source {
-            Source::Backup(backup_ref) => self.open_backup(backup_ref, events).await,
-            Source::Log(target) => self.replay(|catalog| catalog.route(*target), events).await,
-        }
-    }
-
-    async fn replay(
-        &self,
-        route: impl FnOnce(&Catalog) -> Result<Route, LogError>,
-        events: Events<'_>,
-    ) -> Result<Opened, SessionError> {
-        let route = super::change_log::catalog(&self.cluster).and_then(|catalog| Ok(route(&catalog)?));
-        let (route, repository) = (route.map_err(SessionError::NotRestorable)?, Repository::of(&self.cluster.backup));
-        let base = repository.get(&route.base.backup).map_err(SessionError::NotRestorable)?;
-        let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
-        let base = self.fetch_with(&repository, (base, &identities), events).await?;
-        let progress = |done| {
-            events(Event::transfer((StepId(0), None), "replaying the change log".to_owned(), (done, None), None))
-        };
-        let (log, scratch) = (ChangeLog::of(&self.cluster), self.state.scratch_dir()?);
-        log.restore((&route, base), &identities, &scratch, &progress).await.map_err(SessionError::NotRestorable)
-    }
-
-    /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
-    /// backup, an earlier run may have recorded its path.
-    pub(super) async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
-        let (repository, policy) = (Repository::of(&self.cluster.backup), &self.cluster.backup);
-        let path = Path::new(backup_ref);
-        if backup_ref.contains('/') || (path.exists() && !policy.dir.join(backup_ref).is_dir()) {
-            return self.open_at(path, events).await;
-        }
-        let not_there = match repository.get(backup_ref) {
-            Ok(backup) => return self.fetch(&repository, backup, events).await,
-            Err(error) => SessionError::NotRestorable(error),
-        };
-        if let Some((base, revision)) = parse_replayed_id(backup_ref) {
-            return self.replay(|catalog| catalog.route_from(base, Target::Revision(revision)), events).await;
-        }
-        let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
-            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;
-            let plan = self.state.run(run).ok()?.plan.ok()?;
-            let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
-            let is_elsewhere = backup.path != policy.dir.join(backup_ref);
-            (is_elsewhere && (backup.path.exists() || backup.path.starts_with("s3://"))).then(|| backup.path.clone())
-        });
-        if let Some(path) = recorded {
-            let opened = self.open_at(&path, events).await?;
-            // A nightly job may have overwritten a snapshot file.
-            if opened.kept.manifest.id == backup_ref {
-                return Ok(opened);
-            }
-        }
-        Err(not_there)
-    }
-
-    /// Opens a backup directory, the URL of a backup, or a snapshot file.
-    async fn open_at(&self, path: &Path, events: Events<'_>) -> Result<Opened, SessionError> {
-        match Repository::locate(path, self.cluster.s3_service()).map_err(SessionError::NotRestorable)? {
-            Some((repository, backup)) => self.fetch(&repository, backup, events).await,
-            None => backup::open_path(path, &self.state.scratch_dir()?).await.map_err(SessionError::NotRestorable),
-        }
-    }
-
-    async fn fetch(&self, from: &Repository, backup: StoredBackup, events: Events<'_>) -> Result<Opened, SessionError> {
-        let identities = match backup.manifest.encryption {
-            Some(_) => Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?,
-            None => Identities::default(),
-        };
-        self.fetch_with(from, (backup, &identities), events).await
-    }
-
-    async fn fetch_with(
-        &self,
-        from: &Repository,
-        (backup, identities): (StoredBackup, &Identities),
-        events: Events<'_>,
-    ) -> Result<Opened, SessionError> {
-        let total = Some(backup.manifest.size());
-        let progress = |done| {
-            let what = "reading the backup".to_owned();
-            events(Event::transfer((StepId(0), None), what, (done, total), None));
-        };
-        from.open(backup, identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
     }
 
     /// Returns the place of a backup, which need not be the spec's.
@@ -239,7 +147,14 @@ impl Session {
         examined.map_err(SessionError::NotRestorable)
     }
 
-    fn restore_source(&self, opened: &Opened, examined: &Examined, proof: Proof, kubernetes: bool) -> RestoreSource {
+    fn restore_source(
+        &self,
+        opened: &Opened,
+        examined: &Examined,
+        proof: Proof,
+        kubernetes: bool,
+        shrunk: Shrunk,
+    ) -> RestoreSource {
         let manifest = &opened.kept.manifest;
         let source = RestoreSource {
             id: manifest.id.clone(),
@@ -258,6 +173,8 @@ impl Session {
                 alarms: v3.alarms.clone(),
                 told_down_to: v3.told_down_to,
                 kubernetes,
+                without_history: shrunk.history,
+                without_no_space_alarm: shrunk.no_space_alarm,
             }),
             v2: opened.v2_archive.as_ref().map(|file| {
                 let recorded = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
@@ -284,8 +201,8 @@ impl Session {
     }
 }
 
-/// This only selects a hint, so an unreadable database is left for the test restore to report.
-async fn has_kubernetes_keys(opened: &Opened) -> bool {
+/// An unreadable database is left for the test restore to report.
+pub(super) async fn has_kubernetes_keys(opened: &Opened) -> bool {
     let Some(snapshot) = &opened.snapshot else { return false };
     SnapshotDb::read(&snapshot.path, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false)
 }

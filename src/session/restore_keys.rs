@@ -5,16 +5,20 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
+use crate::backup::BackupError;
 use crate::backup::log::{LogError, Target};
-use crate::backup::{BackupError, Opened};
+use crate::backup::saved_keys::SavedKeys;
 use crate::etcd::{Client, ConditionalPut, EtcdError, Record, SnapshotDb};
-use crate::execute::ExecuteError;
 use crate::execute::restore_keys::KeyWrites;
+use crate::execute::{ExecuteError, StopSignal};
+use crate::formats::kubernetes::{self, Lifecycle};
 use crate::plan::model::{KeyDiff, KeyFilter, KeyRestore, KeySource};
+use crate::plan::restore::keys::KeyEffects;
 use crate::plan::restore::{DATABASE_WARNING, keys};
+use crate::plan::rules::PlanRule;
 use crate::session::prelude::*;
-use crate::session::{Planned, Source, run};
-use crate::units::Revision;
+use crate::session::{Planned, Ran, Source, run};
+use crate::units::{Bytes, Revision};
 
 const PARALLEL_LEASE_READS: usize = 32;
 
@@ -26,6 +30,37 @@ pub(crate) struct KeyRequest {
     pub overwrites: bool,
 }
 
+/// The chosen keys as the source has them.
+struct Wanted {
+    keys: Keys,
+    source: KeySource,
+    /// The ID of the stored backup that they come from.
+    backup: Option<String>,
+    /// Where to keep them, if they come from the cluster's own history.
+    keep_in: Option<SavedKeys>,
+}
+
+enum Reading {
+    Done(Wanted),
+    NeedsCluster(Revision),
+}
+
+/// Keys from the cluster's own history, which a compaction can remove before the restore has finished.
+pub(super) struct FromHistory {
+    file: SavedKeys,
+    records: Vec<Record>,
+}
+
+impl FromHistory {
+    fn save(&self) -> Result<(), BackupError> {
+        self.file.save(self.records.clone())
+    }
+}
+
+fn etcd_error(error: EtcdError) -> SessionError {
+    ExecuteError::from(error).into()
+}
+
 impl Session {
     pub(crate) async fn plan_key_restore(
         &self,
@@ -34,50 +69,103 @@ impl Session {
     ) -> Result<Planned, SessionError> {
         let KeyRequest { source, filter, overwrites } = request;
         // A replay takes time, so it comes before the observation, unless the cluster's history may do.
-        let mut opened = match source {
-            Source::Log(Target::Revision(_)) => None,
-            _ => Some(self.open_source(source, events).await?),
+        let reading = match source {
+            Source::Log(Target::Revision(revision)) => Reading::NeedsCluster(*revision),
+            _ => Reading::Done(self.read_source(source, filter, events).await?),
         };
         let mut live = self.observe(Toggle::Off).await?;
         let through = self.decide(&mut live, events, |input, _| Ok(keys::member(input)?)).await;
         let through = through.map_err(|error| self.with_diagnosis(error, &live))?;
         let client = run::client(&live, &through)?;
-        let etcd = |error: EtcdError| SessionError::from(ExecuteError::from(error));
-        let now = client.linearizable_read().await.map_err(etcd)?;
-        let mut from_history = None;
-        if let Source::Log(Target::Revision(revision)) = *source {
-            from_history = match read_live(&client, filter, revision.min(now)).await {
-                Ok(keys) if revision <= now => Some((keys, KeySource { backup: None, revision, taken_at: None })),
-                Ok(_) | Err(EtcdError::Compacted { .. }) => None,
-                Err(error) => return Err(etcd(error)),
-            };
-            if from_history.is_none() {
-                opened =
-                    Some(self.open_source(source, events).await.map_err(|error| not_in_history(error, revision, now))?);
-            }
-        }
-        let (wanted, source) = match (from_history, &opened) {
-            (Some(read), _) => read,
-            (None, Some(opened)) => self.read_backup(opened, filter, events).await?,
-            (None, None) => return Err(SessionError::NotRestorable(LogError::NoLog.into())),
+        let wanted = match reading {
+            Reading::Done(wanted) => wanted,
+            Reading::NeedsCluster(revision) => self.read_revision(&client, revision, filter, events).await?,
         };
-        let current =
-            read_live(&client, filter, client.linearizable_read().await.map_err(etcd)?).await.map_err(etcd)?;
-        let leases = live_leases(&client, wanted.values()).await.map_err(etcd)?;
-        let (diff, puts) = compare((wanted, &current), &leases, *overwrites);
-        let restore = KeyRestore { through, filter: filter.clone(), overwrites: *overwrites, source, diff };
-        let plan = self.decide(&mut live, events, |input, gathered| keys::decide(input, &restore, gathered)).await?;
-        let source = opened.as_ref().and_then(Opened::stored).map(|backup| backup.manifest.id.clone());
-        live.key_writes = Some(Arc::new(KeyWrites { client, puts, source }));
-        Ok(Planned { plan, live })
+        let now = client.linearizable_read().await.map_err(etcd_error)?;
+        let current = read_live(&client, filter, now).await.map_err(etcd_error)?;
+        let leases = live_leases(&client, wanted.keys.values()).await.map_err(etcd_error)?;
+        let (diff, puts) = compare(&wanted.keys, &current, &leases, *overwrites);
+        let effects = effects(&client, &puts).await.map_err(etcd_error)?;
+        let from_history =
+            wanted.keep_in.map(|file| FromHistory { file, records: wanted.keys.into_values().collect() });
+        let restore =
+            KeyRestore { through, filter: filter.clone(), overwrites: *overwrites, source: wanted.source, diff };
+        let plan =
+            self.decide(&mut live, events, |input, gathered| keys::decide(input, &restore, &effects, gathered)).await;
+        match (&plan, &from_history) {
+            // The advice is to make room, which compacts the history, or to wait, during which it may be.
+            (Err(SessionError::Refused(refusals)), Some(from_history))
+                if refusals
+                    .iter()
+                    .any(|refusal| refusal.is(PlanRule::QuotaRoom) || refusal.is(PlanRule::ObjectsStay)) =>
+            {
+                from_history.save()?;
+            }
+            (Ok(plan), Some(from_history)) if plan.is_empty() => from_history.file.remove()?,
+            _ => {}
+        }
+        live.key_writes = Some(Arc::new(KeyWrites { client, puts, source: wanted.backup }));
+        live.keys_from_history = from_history;
+        Ok(Planned { plan: plan?, live })
     }
 
-    async fn read_backup(
+    /// Keeps keys from the cluster's own history from before the first write until after the last, so that the same
+    /// command can always finish.
+    pub(super) async fn execute_key_restore(
         &self,
-        opened: &Opened,
+        plan: &Plan,
+        live: &Live,
+        stop: StopSignal,
+        events: Events<'_>,
+    ) -> Result<Ran, SessionError> {
+        let Some(from_history) = &live.keys_from_history else { return self.execute(plan, live, stop, events).await };
+        from_history.save()?;
+        let ran = self.execute(plan, live, stop, events).await?;
+        if ran.ending == Ending::Succeeded
+            && let Err(error) = from_history.file.remove()
+        {
+            events(Event::Notice { text: format!("cannot remove the restore's copy of the keys: {error}") });
+        }
+        Ok(ran)
+    }
+
+    /// Reads from the cluster's history, or else from what an earlier attempt has kept of it, or else from the change log.
+    async fn read_revision(
+        &self,
+        client: &Client,
+        revision: Revision,
         filter: &KeyFilter,
         events: Events<'_>,
-    ) -> Result<(Keys, KeySource), SessionError> {
+    ) -> Result<Wanted, SessionError> {
+        let now = client.linearizable_read().await.map_err(etcd_error)?;
+        let cluster_id = client.status().await.map_err(etcd_error)?.cluster_id;
+        let file = SavedKeys::of(&self.state.scratch_dir()?, cluster_id, revision, filter);
+        let mut keys = None;
+        if revision <= now {
+            keys = match read_live(client, filter, revision).await {
+                Err(EtcdError::Compacted { .. }) => file.load()?.map(by_key),
+                read => Some(read.map_err(etcd_error)?),
+            };
+        }
+        if let Some(keys) = keys {
+            let source = KeySource { backup: None, revision, taken_at: None };
+            return Ok(Wanted { keys, source, backup: None, keep_in: Some(file) });
+        }
+        match self.read_source(&Source::Log(Target::Revision(revision)), filter, events).await {
+            Err(SessionError::NotRestorable(BackupError::Log(LogError::NoLog | LogError::NoRevision(_)))) => {
+                Err(SessionError::NotRestorable(LogError::NotInHistory { revision, now }.into()))
+            }
+            read => read,
+        }
+    }
+
+    async fn read_source(
+        &self,
+        source: &Source,
+        filter: &KeyFilter,
+        events: Events<'_>,
+    ) -> Result<Wanted, SessionError> {
+        let opened = self.open_source(source, events).await?;
         let (path, manifest, filter) = (&opened.kept.path, &opened.kept.manifest, filter.clone());
         let unusable =
             |why: &dyn std::fmt::Display| SessionError::NotRestorable(BackupError::not_a_snapshot(path, &why));
@@ -85,7 +173,7 @@ impl Session {
         let read = SnapshotDb::read(&snapshot.path, move |db| {
             Ok((db.current_keys(|key| filter.matches(key))?, db.revisions()?))
         });
-        let (keys, revisions) = read.await.map_err(|error| unusable(&error))?;
+        let (records, revisions) = read.await.map_err(|error| unusable(&error))?;
         if opened.is_database() {
             events(Event::Notice { text: DATABASE_WARNING.to_owned() });
         }
@@ -93,26 +181,23 @@ impl Session {
         let is_own = *path == self.cluster.backup.dir.join(&manifest.id);
         let backup = Some(if is_own { manifest.id.clone() } else { path.display().to_string() });
         let taken_at = Some(manifest.taken_at.clone()).filter(|_| !opened.is_snapshot_file());
-        Ok((
-            keys.into_iter().map(|it| (it.key.clone(), it)).collect(),
-            KeySource { backup, revision: revisions.current, taken_at },
-        ))
+        Ok(Wanted {
+            keys: by_key(records),
+            source: KeySource { backup, revision: revisions.current, taken_at },
+            backup: opened.stored().map(|backup| backup.manifest.id.clone()),
+            keep_in: None,
+        })
     }
 }
 
-fn not_in_history(error: SessionError, revision: Revision, now: Revision) -> SessionError {
-    match error {
-        SessionError::NotRestorable(BackupError::Log(LogError::NoLog | LogError::NoRevision(_))) => {
-            SessionError::NotRestorable(LogError::NotInHistory { revision, now }.into())
-        }
-        other => other,
-    }
+fn by_key(records: Vec<Record>) -> Keys {
+    records.into_iter().map(|record| (record.key.clone(), record)).collect()
 }
 
 async fn read_live(client: &Client, filter: &KeyFilter, revision: Revision) -> Result<Keys, EtcdError> {
     let mut keys = Keys::new();
     for range in filter.ranges() {
-        keys.extend(client.keys_in(range, revision).await?.into_iter().map(|it| (it.key.clone(), it)));
+        keys.extend(by_key(client.keys_in(range, revision, |key| filter.matches(key)).await?));
     }
     Ok(keys)
 }
@@ -128,24 +213,67 @@ pub(super) async fn live_leases(
     Ok(ttls.into_iter().flatten().collect())
 }
 
+/// Returns the puts in the order in which the keys were created. Kubernetes deletes an object whose owner does not exist,
+/// and an owner is older than what it owns.
 fn compare(
-    (wanted, current): (Keys, &Keys),
+    wanted: &Keys,
+    current: &Keys,
     leases: &BTreeMap<i64, i64>,
     overwrites: bool,
 ) -> (KeyDiff, Vec<ConditionalPut>) {
     let mut diff =
         KeyDiff { newer: current.keys().filter(|key| !wanted.contains_key(*key)).count(), ..KeyDiff::default() };
-    let mut puts = Vec::new();
-    for Record { key, value, lease, .. } in wanted.into_values() {
-        match current.get(&key) {
-            Some(now) if now.value == value && now.lease == lease => diff.equal += 1,
-            _ if lease != 0 && !leases.contains_key(&lease) => diff.lease_gone.add(&key),
-            Some(_) if !overwrites => diff.differ.add(&key),
-            now => {
-                if now.is_some() { &mut diff.overwrite } else { &mut diff.create }.add(&key);
-                puts.push(ConditionalPut { expected: now.map_or(0, |it| it.mod_revision), key, value, lease });
+    let mut written = Vec::new();
+    for record @ Record { key, value, lease, .. } in wanted.values() {
+        match current.get(key) {
+            Some(now) if now.value == *value && now.lease == *lease => diff.equal += 1,
+            _ if *lease != 0 && !leases.contains_key(lease) => diff.lease_gone.add(key),
+            Some(_) if !overwrites => diff.differ.add(key),
+            Some(now) => {
+                diff.overwrite.add(key);
+                written.push((record, now.mod_revision));
+            }
+            None => {
+                diff.create.add(key);
+                written.push((record, 0));
             }
         }
     }
-    (diff, puts)
+    written.sort_by_key(|(record, _)| record.create_revision);
+    let put = |(record, expected): (&Record, i64)| ConditionalPut {
+        key: record.key.clone(),
+        value: record.value.clone(),
+        lease: record.lease,
+        expected,
+    };
+    (diff, written.into_iter().map(put).collect())
+}
+
+async fn effects(client: &Client, puts: &[ConditionalPut]) -> Result<KeyEffects, EtcdError> {
+    let mut effects =
+        KeyEffects { size: Bytes(puts.iter().map(|put| put.stored_size().0).sum()), ..Default::default() };
+    let objects = || puts.iter().filter(|put| kubernetes::is_object(&put.key));
+    for put in objects().filter(|put| Lifecycle::of(&put.value).is_terminating()) {
+        effects.written_terminating.add(&put.key);
+    }
+    // Other programs also have keys under /registry/.
+    let is_kubernetes =
+        |put: &&ConditionalPut| put.value.starts_with(b"k8s") || Lifecycle::of(&put.value) != Lifecycle::Unreadable;
+    let namespaces: BTreeSet<&str> =
+        objects().filter(is_kubernetes).filter_map(|put| kubernetes::namespace_of(&put.key)).collect();
+    let written: BTreeSet<&[u8]> = objects().map(|put| put.key.as_slice()).collect();
+    for name in namespaces {
+        let key = kubernetes::namespace_key(name);
+        if written.contains(key.as_slice()) {
+            continue;
+        }
+        match client.get(&key).await? {
+            None => effects.missing_namespaces.push(name.to_owned()),
+            Some(now) if Lifecycle::of(&now.value).is_terminating() => {
+                effects.terminating_namespaces.push(name.to_owned())
+            }
+            Some(_) => {}
+        }
+    }
+    Ok(effects)
 }

@@ -126,6 +126,8 @@ impl Sim {
                 alarms: BTreeSet::new(),
                 told_down_to: None,
                 kubernetes: false,
+                without_history: false,
+                without_no_space_alarm: false,
             }),
             snapshot_file: None,
             bump_revision: None,

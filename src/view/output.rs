@@ -151,9 +151,20 @@ pub(crate) enum Output<'a> {
         /// What the change logs can restore, oldest first. There is a gap between any two ranges of a cluster.
         #[serde(skip_serializing_if = "<[_]>::is_empty")]
         ranges: &'a [crate::session::change_log::LogRange],
+        /// The damaged or missing files of the change logs and their backups.
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        damage: &'a [crate::session::change_log::ClusterDamage],
     },
     /// The revisions that changed some keys, oldest first: `backup log`.
-    BackupLog { count: usize, revisions: &'a [crate::backup::log::Found] },
+    BackupLog {
+        count: usize,
+        revisions: &'a [crate::backup::log::Found],
+        /// How to bring back what was deleted.
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        undo: &'a [crate::backup::log::Undo],
+    },
+    /// A snapshot file that was written: `backup export`.
+    BackupExport { export: &'a crate::session::Exported },
     /// One line of `backup -every` or `backup -follow`.
     BackupEvent {
         at: crate::units::Timestamp,

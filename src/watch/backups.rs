@@ -83,22 +83,28 @@ impl Board {
                 metrics.log = Some((*revision, *until));
                 return false;
             }
+            ServiceEvent::Checked { damaged } => {
+                metrics.damaged = Some(*damaged as u64);
+                return false;
+            }
             ServiceEvent::BackedUp { backup } => {
                 (metrics.newest, *failed_at) = (Some((now, backup.size)), None);
                 metrics.backups += 1;
                 logged.remove(&Task::Backup);
             }
-            ServiceEvent::StandingBy => metrics.log = None,
+            ServiceEvent::StandingBy => (metrics.log, metrics.damaged) = (None, None),
             ServiceEvent::NewTimeline { .. } => metrics.timelines += 1,
             ServiceEvent::Watching { .. } => drop(logged.remove(&Task::Watch)),
-            ServiceEvent::BackupDue { .. } => {}
+            ServiceEvent::BackupDue { .. } | ServiceEvent::CatchingUp { .. } | ServiceEvent::Damaged { .. } => {}
             ServiceEvent::Problem { task, message, .. } => {
                 if *task == Task::Backup {
                     (*failed_at, metrics.failures) = (Some(now), metrics.failures + 1);
                 } else {
                     metrics.log_errors += 1;
                 }
-                if logged.get(task).is_some_and(|(last, at)| last == message && now.since(*at) < REPEAT_DELAY) {
+                // These messages name the object or the revision at hand, which changes while the problem lasts.
+                let is_same = |last: &String| last == message || matches!(task, Task::Store | Task::Check);
+                if logged.get(task).is_some_and(|(last, at)| is_same(last) && now.since(*at) < REPEAT_DELAY) {
                     return false;
                 }
                 logged.insert(*task, (message.clone(), now));

@@ -3,7 +3,7 @@
 
 # Builds what is measured, unless QUORATE_BUILT=1 says that $BUILD has it.
 if [[ $QUORATE_PROFILE == release && -z ${QUORATE_BUILT:-} ]]; then
-  (cd "$REPO" && cargo build --release --bin quorate --example writer --example schema 2>&1 | tail -n 1)
+  (cd "$REPO" && cargo build --release --bin quorate --example writer --example load --example schema 2>&1 | tail -n 1)
 fi
 
 # column KIND FIELD: prints a field of the lines in $WORK/rows that begin with KIND, in ascending order.

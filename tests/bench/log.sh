@@ -20,11 +20,6 @@ changes=${1:-1000000} rounds=${2:-3}
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 [[ -x /usr/bin/time ]] || fail "needs GNU time"
-revision() { ctl m1 get x -w json | jq .header.revision; }
-now_ms() { date +%s%3N; }
-# The writer's own verification would take longer than its writes.
-write() { launch_writer "$1" "$(endpoint m1)" --api v3 --workers "$2" --readers 0 --interval-ms 0 && WRITING=$!; }
-stop_writing() { kill -9 "$WRITING" && { wait "$WRITING" 2>/dev/null || true; }; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
 use_members_spec log 3.5.33 'verify = "hash"' 'settings = { unsafe-no-fsync = "true" }'
@@ -35,14 +30,14 @@ port=$("$TESTS/tools/free-ports" 1)
 start_service follower -follow "-listen=127.0.0.1:$port"
 log_reaches 2
 
-write fast 64
+"$LOAD" fill "$(endpoint m1)" --prefix=/fast/ "--keys=$changes" --batch=1 --workers=64 >/dev/null &
+on_exit stop_child $!
 started=$SECONDS lag=0
 while (($(revision) < changes + 2)); do
   sleep 1
   until=$(curl -fsS "http://127.0.0.1:$port/metrics" | sed -n 's/^quorate_backup_log_until_seconds.* //p')
   lag=$(($(date +%s) - until > lag ? $(date +%s) - until : lag))
 done
-stop_writing
 echo "follower: $((changes / (SECONDS - started))) writes per second, at most $lag s behind, $(awk '/VmHWM/ { print $2 }' "/proc/$SERVICE/status") KB"
 log_reaches "$(revision)"
 stop_service
@@ -59,9 +54,7 @@ done
 use_members_spec empty 3.5.33 'settings = { unsafe-no-fsync = "true" }'
 declare_members m1
 run_expect 0 quorate apply -auto-approve
-write serial 1
-sleep 2
-first=$(revision) started=$(now_ms)
-sleep 15
-echo "one transaction each: $((changes * ($(now_ms) - started) / 1000 / ($(revision) - first))) s for $changes, at the rate of 15 s"
-stop_writing
+sample=$((changes / 20))
+seconds=$("$LOAD" fill "$(endpoint m1)" --prefix=/serial/ "--keys=$sample" --batch=1)
+awk -v s="$seconds" -v n="$changes" -v sample="$sample" \
+  'BEGIN { printf "one gRPC transaction each: %.0f s for %d, at the rate of %d\n", s * n / sample, n, sample }'

@@ -6,4 +6,3 @@ mod links;
 mod pages;
 mod reference;
 mod specs;
-mod words;

@@ -44,6 +44,9 @@ pub(super) struct Payload {
     pub ttls: BTreeMap<i64, i64>,
     #[prost(message, repeated, tag = "3")]
     pub checkpoints: Vec<Checkpoint>,
+    /// For each revision at which the follower noticed a compaction, the revision of that compaction.
+    #[prost(btree_map = "uint64, uint64", tag = "4")]
+    pub compactions: BTreeMap<u64, u64>,
 }
 
 /// What a member's `HashKV` returned.

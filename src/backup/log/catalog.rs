@@ -1,9 +1,10 @@
-//! What a change log covers, from the names of its objects alone.
+//! What a change log has stored, from a listing alone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::LogError;
+use super::Objects;
+use crate::backup::damage;
 use crate::units::{ClusterId, Revision, Timestamp};
 
 /// Later timelines sort after earlier ones.
@@ -46,7 +47,7 @@ pub(crate) struct Extent {
 }
 
 impl Extent {
-    pub(super) fn key(self, timeline: TimelineId) -> String {
+    pub fn key(self, timeline: TimelineId) -> String {
         format!("{timeline}/{:020}-{:020}-{}.seg", self.after.0, self.last.0, self.until.0)
     }
 
@@ -73,7 +74,7 @@ pub(crate) struct Base {
 }
 
 impl Base {
-    pub(super) fn key(&self, timeline: TimelineId) -> String {
+    pub fn key(&self, timeline: TimelineId) -> String {
         format!("{timeline}/{:020}-{}-{:08x}-{}.base", self.revision.0, self.at.0, self.setup, self.backup)
     }
 
@@ -88,91 +89,62 @@ impl Base {
 pub(super) struct Timeline {
     /// With their sizes.
     pub segments: BTreeMap<Extent, u64>,
+    /// The segments that were found damaged or gone. They are not among `segments`.
+    pub damaged: BTreeSet<Extent>,
     /// In ascending order.
     pub bases: Vec<Base>,
 }
 
+fn furthest<'a>(extents: impl Iterator<Item = &'a Extent>) -> Option<Extent> {
+    extents.max_by_key(|extent| (extent.last, extent.until)).copied()
+}
+
 impl Timeline {
-    /// Returns the segment that reaches furthest.
+    /// Returns the usable segment that reaches furthest.
     pub fn end(&self) -> Option<Extent> {
-        self.segments.keys().max_by_key(|extent| (extent.last, extent.until)).copied()
+        furthest(self.segments.keys())
     }
-}
 
-/// Revisions that can all be restored.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Range {
-    pub timeline: TimelineId,
-    /// Not empty. The range begins with the first.
-    pub bases: Vec<Base>,
-    pub last: Revision,
-    pub until: Timestamp,
-    /// Its timeline has later revisions, but a segment before them is missing.
-    pub ends_at_hole: bool,
-}
-
-impl Range {
-    fn route(&self, is_early_enough: impl Fn(&Base) -> bool, target: Target) -> Option<Route> {
-        let base = self.bases.iter().rfind(|base| is_early_enough(base))?.clone();
-        Some(Route { timeline: self.timeline, base, target })
+    /// Returns how far the timeline once reached.
+    pub fn recorded_end(&self) -> Option<Extent> {
+        furthest(self.segments.keys().chain(&self.damaged))
     }
-}
-
-/// A moment of the data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Target {
-    Revision(Revision),
-    Time(Timestamp),
-    Latest,
-}
-
-/// How to reach a moment.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Route {
-    pub timeline: TimelineId,
-    pub base: Base,
-    pub target: Target,
 }
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Catalog {
     pub(super) timelines: BTreeMap<TimelineId, Timeline>,
-    /// The newest base whose backup is gone.
-    missing: Option<(TimelineId, Base)>,
+    /// The keys of the damage markers whose segments have been written again.
+    pub(super) outdated_markers: Vec<String>,
 }
 
 impl Catalog {
     /// Other objects are ignored.
-    pub(super) fn from_objects(objects: impl IntoIterator<Item = (String, u64)>) -> Self {
-        let mut timelines: BTreeMap<TimelineId, Timeline> = BTreeMap::new();
-        for (key, size) in objects {
-            let Some((Some(id), name)) = key.split_once('/').map(|(id, name)| (TimelineId::parse(id), name)) else {
-                continue;
-            };
-            if let Some(extent) = Extent::parse(name).filter(|it| it.key(id) == key && it.after <= it.last) {
-                timelines.entry(id).or_default().segments.insert(extent, size);
-            } else if let Some(base) = Base::parse(name).filter(|base| base.key(id) == key) {
-                timelines.entry(id).or_default().bases.push(base);
+    pub(super) fn from_objects(objects: &Objects) -> Self {
+        let mut catalog = Self::default();
+        for (key, stamp) in objects {
+            let marked = key.strip_suffix(damage::MARKER).and_then(|key| key.strip_suffix('.'));
+            let own_key = marked.unwrap_or(key);
+            let Some((folder, name)) = own_key.split_once('/') else { continue };
+            let Some(id) = TimelineId::parse(folder) else { continue };
+            let extent = Extent::parse(name).filter(|extent| extent.key(id) == own_key && extent.after <= extent.last);
+            if let Some(extent) = extent {
+                let timeline = catalog.timelines.entry(id).or_default();
+                if marked.is_none() {
+                    timeline.segments.insert(extent, stamp.size);
+                } else if objects.get(own_key).is_none_or(|segment| stamp.marks(*segment)) {
+                    // The segment's key sorts first, so it has been added.
+                    timeline.segments.remove(&extent);
+                    timeline.damaged.insert(extent);
+                } else {
+                    catalog.outdated_markers.push(key.clone());
+                }
+            } else if let Some(base) = Base::parse(name).filter(|base| base.key(id) == *key) {
+                catalog.timelines.entry(id).or_default().bases.push(base);
             }
         }
-        timelines.values_mut().for_each(|timeline| timeline.bases.sort());
-        Self { timelines, missing: None }
-    }
-
-    /// Forgets the bases whose backups are gone or damaged.
-    pub fn with_backups(mut self, exists: impl Fn(&str) -> bool) -> Self {
-        for (id, timeline) in &mut self.timelines {
-            let last = timeline.bases.extract_if(.., |base| !exists(&base.backup)).last();
-            self.missing = last.map(|base| (*id, base)).or(self.missing);
-        }
-        self
-    }
-
-    /// Returns the missing backup without which the end of the log cannot be restored.
-    pub fn lost_base(&self) -> Option<&str> {
-        let (reached, (timeline, base)) =
-            (self.ranges().pop().map(|it| (it.timeline, it.last)), self.missing.as_ref()?);
-        (reached < Some((*timeline, base.revision))).then_some(&base.backup)
+        catalog.timelines.values_mut().for_each(|timeline| timeline.bases.sort());
+        catalog
     }
 
     pub fn is_empty(&self) -> bool {
@@ -193,92 +165,8 @@ impl Catalog {
         self.timelines.values().filter_map(Timeline::end).map(|extent| extent.until).max()
     }
 
-    pub fn bases(&self) -> impl Iterator<Item = &Base> {
-        self.timelines.values().flat_map(|timeline| &timeline.bases)
-    }
-
-    /// Returns the newest base, if the end of the log can be restored from it.
-    pub fn current_base(&self) -> Option<(TimelineId, Base)> {
-        let mut range =
-            self.ranges().pop().filter(|it| Some(it.timeline) == self.newest_timeline() && !it.ends_at_hole)?;
-        Some((range.timeline, range.bases.pop()?))
-    }
-
-    /// Oldest first.
-    pub fn ranges(&self) -> Vec<Range> {
-        let mut ranges: Vec<Range> = Vec::new();
-        for (id, timeline) in &self.timelines {
-            for base in &timeline.bases {
-                if let Some(range) = ranges.last_mut().filter(|it| it.timeline == *id && base.revision <= it.last) {
-                    range.until = range.until.max(base.at);
-                    range.bases.push(base.clone());
-                    continue;
-                }
-                let start = Extent { after: base.revision, last: base.revision, until: base.at };
-                let later = timeline.segments.keys().filter(|extent| extent.last >= base.revision);
-                let Extent { last, until, .. } =
-                    later.fold(
-                        start,
-                        |reached, next| if next.after <= reached.last { reached.joined(*next) } else { reached },
-                    );
-                let ends_at_hole = timeline.end().is_some_and(|end| end.last > last);
-                ranges.push(Range { timeline: *id, bases: vec![base.clone()], last, until, ends_at_hole });
-            }
-        }
-        ranges
-    }
-
-    /// A restore can bring a revision number back into use. It then means the newest one.
-    pub fn route(&self, target: Target) -> Result<Route, LogError> {
-        if let Some(backup) = self.lost_base().filter(|_| target == Target::Latest) {
-            return Err(LogError::BaseMissing(backup.to_owned()));
-        }
-        let ranges = self.ranges();
-        let newest = ranges.last().ok_or(LogError::NoLog)?;
-        let hole = |range: &Range| range.ends_at_hole.then_some(LogError::Hole { after: range.last });
-        match target {
-            Target::Latest => match hole(newest) {
-                Some(hole) => Err(hole),
-                None => newest.route(|_| true, Target::Revision(newest.last)).ok_or(LogError::NoLog),
-            },
-            Target::Revision(wanted) => {
-                for range in ranges.iter().rev() {
-                    let Some(route) = range.route(|base| base.revision <= wanted, target) else { continue };
-                    let is_in_timeline = self.timelines[&range.timeline].end().is_some_and(|end| wanted <= end.last);
-                    match hole(range) {
-                        _ if wanted <= range.last => return Ok(route),
-                        Some(hole) if is_in_timeline => return Err(hole),
-                        _ => {}
-                    }
-                }
-                Err(LogError::NoRevision(wanted))
-            }
-            Target::Time(wanted) => {
-                let mut begun =
-                    ranges.iter().rev().filter_map(|it| Some((it, it.route(|base| base.at <= wanted, target)?)));
-                let (range, route) = begun.next().ok_or(LogError::NoTime(wanted))?;
-                match hole(range) {
-                    _ if wanted <= range.until => Ok(route),
-                    Some(hole) => Err(hole),
-                    None if range == newest => Err(LogError::Ended { wanted, end: range.until }),
-                    None => Err(LogError::NoTime(wanted)),
-                }
-            }
-        }
-    }
-
-    pub fn route_from(&self, backup: &str, target: Target) -> Result<Route, LogError> {
-        let route = |(id, timeline): (&TimelineId, &Timeline)| {
-            let base = timeline.bases.iter().find(|base| base.backup == backup)?.clone();
-            Some(Route { timeline: *id, base, target })
-        };
-        self.timelines.iter().find_map(route).ok_or_else(|| LogError::NoBase(backup.to_owned()))
-    }
-
-    /// Returns the route from a base to the next one, or to the end of its timeline.
-    pub fn route_to_next_base(&self, backup: &str) -> Option<Route> {
-        let route = self.route_from(backup, Target::Latest).ok()?;
-        let next = self.timelines[&route.timeline].bases.iter().find(|base| **base > route.base);
-        Some(Route { target: next.map_or(Target::Latest, |next| Target::Revision(next.revision)), ..route })
+    /// Returns the marked bases, whether or not their backups exist.
+    pub fn bases(&self) -> impl Iterator<Item = (TimelineId, &Base)> {
+        self.timelines.iter().flat_map(|(id, timeline)| timeline.bases.iter().map(|base| (*id, base)))
     }
 }

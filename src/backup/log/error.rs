@@ -19,13 +19,15 @@ pub enum LogError {
     NoTime(Timestamp),
     #[error("the change log ends at {end}, before {wanted}")]
     Ended { wanted: Timestamp, end: Timestamp },
+    #[error("{wanted} is in the future: it is now {now}")]
+    Future { wanted: Timestamp, now: Timestamp },
     #[error("backup {0} is not a base of the change log")]
     NoBase(String),
-    #[error("the end of the change log cannot be restored, because its base, backup {0}, is missing or damaged")]
+    #[error("this part of the change log cannot be restored, because its base, backup {0}, is missing or damaged")]
     BaseMissing(String),
     #[error("the change log has no times between {from} and {to}, because its follower was not running or was behind")]
     NoTimes { from: Timestamp, to: Timestamp, revision: Revision },
-    #[error("a segment of the change log is missing after revision {after}")]
+    #[error("a segment of the change log is missing or damaged after revision {after}")]
     Hole { after: Revision },
     #[error("{path}: {flaw}")]
     Segment { path: PathBuf, flaw: Flaw, after: Revision },
@@ -53,34 +55,51 @@ pub enum Flaw {
     WrongIdentity,
 }
 
+impl Flaw {
+    /// The others are about the reader's keys.
+    pub(super) fn is_damage(self) -> bool {
+        !matches!(self, Self::NoIdentity | Self::WrongIdentity)
+    }
+}
+
 impl Hinted for LogError {
     fn hints(&self) -> Vec<String> {
-        vec![match self {
-            Self::NoLog => "restore a backup by its ID from `quorate backup list`. To record a log, run `quorate backup \
-                            -follow` as a service"
-                .to_owned(),
+        let hint = match self {
+            Self::NoLog => {
+                "restore a backup by its ID from `quorate backup list`. To record a log, run `quorate backup -follow` as \
+                 a service"
+            }
             Self::NoRevision(_) | Self::NoTime(_) | Self::NoBase(_) => {
-                "run `quorate backup list` to see the ranges that can be restored".to_owned()
+                "run `quorate backup list` to see the ranges that can be restored"
             }
             Self::NotInHistory { .. } => {
-                "see the available revisions with `quorate backup log`, or pass the ID of a backup from `quorate backup list`".to_owned()
+                "see the available revisions with `quorate backup log`, or pass the ID of a backup from `quorate backup \
+                 list`"
             }
             Self::BaseMissing(_) => {
-"put that backup back, or choose another backup or moment from `quorate backup list`".to_owned()
-}
-            Self::Ended { .. } => "use -to-time=latest for all that was recorded".to_owned(),
-            Self::NoTimes { revision, .. } => format!(
-                "use -to-revision={revision} for the start of that period, or find a later revision with `quorate backup log`"
+                "copy that backup back if you have it elsewhere, or choose another backup or moment from `quorate backup \
+                 list`"
+            }
+            Self::Ended { .. } => "use -to-time=latest for all that was recorded",
+            Self::Future { .. } => {
+                "check the time zone: Z means UTC, so end a local time with its offset, such as +01:00. Or give a \
+                 duration, such as -to-time=10m for ten minutes ago"
+            }
+            Self::NoTimes { revision, .. } => &format!(
+                "use -to-revision={revision} for the start of that period, or find a later revision with `quorate backup \
+                 log`"
             ),
-            Self::Segment { flaw: Flaw::NoIdentity | Flaw::WrongIdentity, .. } => {
-                "pass the private key with -identity=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY".to_owned()
+            Self::Segment { flaw, .. } if !flaw.is_damage() => {
+                "pass the private key with -identity=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY"
             }
             Self::Hole { after } | Self::Segment { after, .. } => {
-                format!("use -to-revision={after}, which is the last revision before it, or restore a later backup")
+                &format!("use -to-revision={after}, which is the last revision before it, or restore a later backup")
             }
-            Self::Differs { .. } => "restore a backup or an earlier revision instead. To check the members for different \
-                                     data, run `quorate doctor`"
-                .to_owned(),
-        }]
+            Self::Differs { .. } => {
+                "restore a backup or an earlier revision instead. To check the members for different data, run `quorate \
+                 doctor`"
+            }
+        };
+        vec![hint.to_owned()]
     }
 }

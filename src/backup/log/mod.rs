@@ -11,27 +11,36 @@ mod error;
 mod read;
 mod recorder;
 mod replay;
+mod restorable;
+mod scrub;
 mod search;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
+mod undo;
 mod upkeep;
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-pub(crate) use catalog::{Base, Catalog, Extent, Route, Target, TimelineId};
+pub(crate) use catalog::{Base, Catalog, Extent, TimelineId};
 pub use error::LogError;
 pub(crate) use recorder::{Position, Recorder, Sealed, tail_digest};
 pub(crate) use replay::{LogCheck, parse_replayed_id};
-pub(crate) use search::{Found, Search};
+pub(crate) use restorable::{Restorable, Route, Target};
+pub(crate) use scrub::Upkeep;
+pub(crate) use search::{Found, Matches, Recorded, Search};
+pub(crate) use undo::{Accident, Undo, UndoObstacle};
 
+use super::damage::{self, Stamp};
 use super::rename::Owner;
-use super::{BackupError, directory};
+use super::{BackupError, Repository, directory};
 use crate::atomic_file::{self, Kind};
 use crate::s3::Bucket;
 use crate::spec::model::{Cluster, Retention};
+use crate::units::ClusterName;
 
 /// The folder of all logs. It cannot be the name of a backup.
 pub(super) const FOLDER: &str = "_log";
@@ -46,7 +55,13 @@ pub(crate) struct ChangeLog {
     path: PathBuf,
     bucket: Option<Bucket>,
     retention: Retention,
+    cluster: ClusterName,
+    /// Where its bases are.
+    backups: Repository,
 }
+
+/// The objects of all timelines, by key.
+type Objects = BTreeMap<String, Stamp>;
 
 impl ChangeLog {
     pub fn of(cluster: &Cluster) -> Self {
@@ -56,11 +71,18 @@ impl ChangeLog {
     pub(super) fn at((cluster, policy): Owner<'_>) -> Self {
         let folder = format!("{FOLDER}/{cluster}");
         let bucket = policy.s3.as_ref().map(|location| Bucket::at(location).child(&folder));
-        Self { path: policy.dir.join(folder), bucket, retention: policy.retention }
+        Self {
+            path: policy.dir.join(folder),
+            bucket,
+            retention: policy.retention,
+            cluster: cluster.clone(),
+            backups: Repository::of(policy),
+        }
     }
 
+    /// Returns what is stored. [`Self::restorable`] decides what of it can be used.
     pub fn catalog(&self) -> Result<Catalog, BackupError> {
-        Ok(Catalog::from_objects(self.list()?))
+        Ok(Catalog::from_objects(&self.list()?))
     }
 
     pub fn add_segment(&self, sealed: Sealed) -> Result<(), BackupError> {
@@ -69,6 +91,19 @@ impl ChangeLog {
 
     pub fn add_base(&self, timeline: TimelineId, base: &Base) -> Result<(), BackupError> {
         self.put(&base.key(timeline), b"\n".to_vec())
+    }
+
+    /// Makes every later catalog leave the segment out, until it is written again.
+    fn mark_damaged(&self, segment: &str) -> Result<(), BackupError> {
+        self.put(&format!("{segment}.{}", damage::MARKER), b"\n".to_vec())
+    }
+
+    /// Marks the segment that this error is about, if it is damaged, and returns whether it did. An account that may only
+    /// read cannot.
+    pub fn note_damage(&self, error: &BackupError) -> bool {
+        let BackupError::Log(LogError::Segment { path, flaw, .. }) = error else { return false };
+        let key = path.strip_prefix(&self.path).ok().and_then(Path::to_str);
+        flaw.is_damage() && key.is_some_and(|key| self.mark_damaged(key).is_ok())
     }
 
     pub fn set_follower(&self, name: &str) -> Result<(), BackupError> {
@@ -89,29 +124,40 @@ impl ChangeLog {
     pub(super) fn move_to(&self, to: &Self) -> Result<(), BackupError> {
         let keys = self.list()?;
         to.copy_missing(self)?;
-        self.delete_in_order(keys.iter().map(|(key, _)| key))
+        self.delete_in_order(keys.keys())
     }
 
     fn copy_missing(&self, from: &Self) -> Result<(), BackupError> {
-        let there: std::collections::BTreeSet<_> = self.list()?.into_iter().collect();
-        let mut missing = from.list()?.into_iter().filter(|object| object.0 != FOLLOWER && !there.contains(object));
-        missing.try_for_each(|(key, _)| from.get(&key)?.map_or(Ok(()), |bytes| self.put(&key, bytes)))
+        let there = self.list()?;
+        // A marker sorts after its segment, so it still counts in the copy. An outdated one must not count again.
+        let objects = from.list()?;
+        let outdated = Catalog::from_objects(&objects).outdated_markers;
+        for (key, stamp) in &objects {
+            let is_there = there.get(key).is_some_and(|copy| copy.size == stamp.size);
+            if key != FOLLOWER
+                && !is_there
+                && !outdated.contains(key)
+                && let Some(bytes) = from.get(key)?
+            {
+                self.put(key, bytes)?;
+            }
+        }
+        Ok(())
     }
 
-    /// Returns the key and the size of each object in a timeline.
-    fn list(&self) -> Result<Vec<(String, u64)>, BackupError> {
+    fn list(&self) -> Result<Objects, BackupError> {
         if let Some(bucket) = &self.bucket {
-            return Ok(bucket.list("")?.into_iter().map(|object| (object.key, object.size)).collect());
+            return Ok(bucket.list("")?.iter().map(|object| (object.key.clone(), Stamp::of_object(object))).collect());
         }
         let entries = |dir: &Path| match std::fs::read_dir(dir) {
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(Vec::new()),
             found => found.and_then(Iterator::collect).map_err(|error| BackupError::file(dir, &error)),
         };
-        let mut objects = Vec::new();
+        let mut objects = Objects::new();
         for timeline in entries(&self.path)? {
             for file in entries(&timeline.path())? {
                 let key = format!("{}/{}", timeline.file_name().display(), file.file_name().display());
-                objects.extend(file.metadata().ok().map(|metadata| (key, metadata.len())));
+                objects.extend(file.metadata().ok().map(|metadata| (key, Stamp::of_file(&metadata))));
             }
         }
         Ok(objects)
@@ -134,6 +180,8 @@ impl ChangeLog {
     }
 
     fn put(&self, key: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
+        #[cfg(test)]
+        tests::damage::fail_if_asked(&self.path)?;
         if let Some(bucket) = &self.bucket {
             return Ok(bucket.put(key, bytes)?);
         }
@@ -146,6 +194,8 @@ impl ChangeLog {
     }
 
     fn delete(&self, key: &str) -> Result<(), BackupError> {
+        #[cfg(test)]
+        tests::damage::fail_if_asked(&self.path)?;
         if let Some(bucket) = &self.bucket {
             return Ok(bucket.delete(key)?);
         }

@@ -96,7 +96,7 @@ impl Recorder {
         (self.position.revision, self.position.tail) = (Revision(last.revision), Some(tail_digest(last)));
         // So that the time of the last write is soon covered, if no other follows.
         self.store_through(Timestamp(last.at));
-        self.open.extend(Payload { transactions, ttls, checkpoints: Vec::new() }.encode_to_vec());
+        self.open.extend(Payload { transactions, ttls, ..Payload::default() }.encode_to_vec());
         self.advance();
         if self.open.len() >= MAX_BLOCK_SIZE {
             self.seal_now()?;
@@ -107,6 +107,12 @@ impl Recorder {
     pub fn add_checkpoint(&mut self, HashKv { revision, hash, compact_revision }: HashKv) {
         let checkpoints = vec![Checkpoint { revision: revision.0, compacted: compact_revision.0, hash }];
         self.open.extend(Payload { checkpoints, ..Payload::default() }.encode_to_vec());
+    }
+
+    /// Notes that the cluster is compacted at this revision by now.
+    pub fn add_compaction(&mut self, compacted: Revision) {
+        let compactions = BTreeMap::from([(self.position.revision.max(compacted).0, compacted.0)]);
+        self.open.extend(Payload { compactions, ..Payload::default() }.encode_to_vec());
     }
 
     /// Notes the result of a linearizable read that was sent at `asked`.

@@ -68,6 +68,13 @@ impl Replay {
     }
 }
 
+/// A follower does not ask for the hashes of a large database. The next base then shows whether a replay is exact.
+fn checkpoint_of(snapshot: &Path, scratch: &Path) -> Result<Option<HashKv>, BackupError> {
+    let file = File::open(snapshot).map_err(|error| BackupError::file(snapshot, &error))?;
+    let history = rebuilt::open(file, (snapshot, scratch))?;
+    history.hash_of_keys(history.revision()).map_err(|error| rebuilt::error(snapshot, error))
+}
+
 impl ChangeLog {
     /// Returns the moment at the end of `route` as a backup. Its ID leads to the same data again.
     pub async fn restore(
@@ -106,10 +113,12 @@ impl ChangeLog {
         .await
     }
 
-    /// Replays `route`, and compares checkpoints on the way. Without the base, only checks that the segments are intact.
+    /// Replays `route`, and compares checkpoints on the way, and the result with the base at its end, if that is given.
+    /// Without its own base, only checks that the segments are intact.
     pub async fn verify(
         &self,
         (route, base): (&Route, Option<Opened>),
+        next_base: Option<Opened>,
         identities: &Identities,
         scratch: &Path,
     ) -> Result<LogCheck, BackupError> {
@@ -117,7 +126,10 @@ impl ChangeLog {
         let scratch = PartDir::temporary(scratch)?;
         in_background(&|_| (), move |job| {
             let Some(base) = base else { return log.check_segments(&route) };
-            let replay = log.replay((&route, &base), &identities, scratch.path(), job)?;
+            let at_end = next_base.as_ref().and_then(|next| next.snapshot.as_ref());
+            let at_end = at_end.map(|snapshot| checkpoint_of(&snapshot.path, scratch.path())).transpose()?.flatten();
+            let mut replay = log.replay((&route, &base), &identities, scratch.path(), job)?;
+            replay.checkpoints.extend(at_end.map(|checkpoint| (checkpoint.revision, checkpoint)));
             let checkpoints = Some(replay.compare(MAX_CHECKPOINTS, &base.kept.path)?);
             Ok(LogCheck { last_revision: replay.history.revision(), checkpoints })
         })
@@ -156,7 +168,7 @@ impl ChangeLog {
             Target::Revision(wanted) if wanted == start => return Ok(replay),
             _ => {}
         }
-        let mut is_reached = route.target == Target::Latest;
+        let (mut is_reached, mut compactions) = (route.target == Target::Latest, BTreeMap::new());
         self.read((route.timeline, start), |block| {
             job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
             let payload = block.payload(identities).map_err(Failed::Block)?;
@@ -180,12 +192,16 @@ impl ChangeLog {
             }
             let revision = replay.history.revision();
             let checkpoints = payload.checkpoints.into_iter().map(HashKv::from).filter(|it| it.revision >= start);
-            replay.checkpoints.extend(checkpoints.map(|checkpoint| (checkpoint.revision, checkpoint)));
+            for checkpoint in checkpoints {
+                replay.checkpoints.insert(checkpoint.revision, checkpoint);
+                compactions.insert(checkpoint.revision.0, checkpoint.compact_revision.0);
+            }
+            compactions.extend(payload.compactions);
             // Only blocks with a replayed revision count, so that a time and its revision give the same snapshot.
             if revision > before {
                 replay.history.ttls.extend(payload.ttls);
-                let last = replay.checkpoints.range(..=revision).next_back();
-                replay.compacted = last.map(|(_, checkpoint)| checkpoint.compact_revision).unwrap_or_default();
+                let last = compactions.range(..=revision.0).next_back();
+                replay.compacted = Revision(last.map_or(0, |(_, compacted)| *compacted));
             }
             is_done |= match route.target {
                 Target::Time(wanted) => block.extent().until >= wanted,

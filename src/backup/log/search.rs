@@ -1,10 +1,13 @@
 //! Finds the newest revisions that changed some keys.
 
+use std::ops::ControlFlow;
+
 use serde::Serialize;
 
-use super::{Catalog, ChangeLog, block};
+use super::undo::Deletions;
+use super::{Catalog, ChangeLog, Extent, TimelineId, Undo, block};
 use crate::backup::{BackupError, Identities};
-use crate::etcd::Transaction;
+use crate::etcd::{Change, Transaction};
 use crate::plan::model::{KeyFilter, key_name};
 use crate::units::{Revision, Timestamp};
 
@@ -15,10 +18,20 @@ pub(crate) struct Search {
     pub limit: usize,
 }
 
-/// What one revision did to the keys that were asked for.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "LoggedRevision"))]
-pub(crate) struct Found {
+/// Where a revision was read.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Recorded {
+    /// In the cluster's own history, which has no times.
+    InCluster,
+    InLog {
+        timeline: u32,
+        is_current: bool,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Moment {
     pub revision: Revision,
     /// When the follower received it. Null if it is from the cluster's own history, which has no times.
     pub at: Option<Timestamp>,
@@ -26,55 +39,99 @@ pub(crate) struct Found {
     pub timeline: Option<u32>,
     /// Its number means the same in the cluster, which has not been restored since.
     pub is_current: bool,
+}
+
+/// What one revision did to the keys that were asked for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "LoggedRevision"))]
+pub(crate) struct Found {
+    #[serde(flatten)]
+    pub moment: Moment,
     pub written: usize,
     pub deleted: usize,
     pub first_key: String,
 }
 
-impl Search {
-    pub fn examine(&self, transaction: &Transaction, timeline: Option<u32>) -> Option<Found> {
-        let changes =
-            || transaction.changes.iter().filter(|it| self.filter.is_empty() || self.filter.matches(&it.record.key));
-        let first = changes().find(|change| change.is_deletion || !self.only_deletions)?;
-        let deleted = changes().filter(|change| change.is_deletion).count();
-        Some(Found {
-            revision: Revision(transaction.revision),
-            at: timeline.map(|_| Timestamp(transaction.at)),
-            timeline,
-            is_current: true,
-            written: changes().count() - deleted,
-            deleted,
-            first_key: key_name(&first.record.key),
-        })
+/// Collects the result of a search from revisions that are added newest first.
+pub(crate) struct Matches {
+    search: Search,
+    /// Newest first.
+    found: Vec<Found>,
+    deletions: Deletions,
+}
+
+impl Matches {
+    pub fn new(search: Search) -> Self {
+        Self { deletions: Deletions::new(&search.filter), search, found: Vec::new() }
+    }
+
+    /// Breaks once no older revision is needed.
+    pub fn add(&mut self, transaction: &Transaction, recorded: Recorded) -> ControlFlow<()> {
+        let revision = Revision(transaction.revision);
+        let moment = match recorded {
+            Recorded::InCluster => Moment { revision, at: None, timeline: None, is_current: true },
+            Recorded::InLog { timeline, is_current } => {
+                Moment { revision, at: Some(Timestamp(transaction.at)), timeline: Some(timeline), is_current }
+            }
+        };
+        if self.found.len() < self.search.limit {
+            self.list(transaction, moment);
+        }
+        self.deletions.trace(transaction, moment);
+        if self.is_complete() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    fn list(&mut self, transaction: &Transaction, moment: Moment) {
+        let Search { filter, only_deletions, .. } = &self.search;
+        let matches = |change: &&Change| filter.is_empty() || filter.matches(&change.record.key);
+        let changes: Vec<&Change> = transaction.changes.iter().filter(matches).collect();
+        let Some(first) = changes.iter().find(|change| change.is_deletion || !only_deletions) else { return };
+        let deleted: Vec<&[u8]> =
+            changes.iter().filter(|change| change.is_deletion).map(|change| change.record.key.as_slice()).collect();
+        let (written, first_key) = (changes.len() - deleted.len(), key_name(&first.record.key));
+        self.found.push(Found { moment, written, deleted: deleted.len(), first_key });
+        self.deletions.add_listed(moment, &deleted);
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.found.len() >= self.search.limit && self.deletions.is_traced()
+    }
+
+    /// Returns the matches, oldest first, and how to undo the deletions among them.
+    pub fn finish(mut self) -> (Vec<Found>, Vec<Undo>) {
+        self.found.reverse();
+        (self.found, self.deletions.undos())
     }
 }
 
 impl ChangeLog {
-    /// Returns the matches, oldest first.
+    /// Adds the log's revisions to `matches`. `current` is the timeline that the cluster continues.
     pub fn search(
         &self,
-        catalog: Catalog,
-        search: &Search,
+        catalog: &Catalog,
+        current: Option<TimelineId>,
         identities: &Identities,
-    ) -> Result<Vec<Found>, BackupError> {
-        let mut found = Vec::new();
-        'timelines: for (id, timeline) in catalog.timelines.into_iter().rev() {
-            // Revisions above it have been examined.
-            let (mut floor, mut segments) = (Revision(u64::MAX), timeline.segments);
-            let mut extents: Vec<_> = Vec::new();
-            loop {
-                if !segments.is_empty() {
-                    extents = std::mem::take(&mut segments).into_keys().filter(|it| it.after < it.last).collect();
-                    extents.sort_by_key(|extent| extent.last);
-                }
-                let Some(extent) = extents.pop() else { break };
+        matches: &mut Matches,
+    ) -> Result<(), BackupError> {
+        let with_revisions = |catalog: &Catalog, id: TimelineId| {
+            let segments = catalog.timelines.get(&id).into_iter().flat_map(|timeline| timeline.segments.keys());
+            let mut extents: Vec<Extent> = segments.copied().filter(|extent| extent.after < extent.last).collect();
+            extents.sort_by_key(|extent| extent.last);
+            extents
+        };
+        for &id in catalog.timelines.keys().rev() {
+            let recorded = Recorded::InLog { timeline: id.number, is_current: current == Some(id) };
+            let mut extents = with_revisions(catalog, id);
+            // Revisions above it have been added, or are newer than the catalog.
+            let mut floor = extents.last().map(|extent| extent.last).unwrap_or_default();
+            while let Some(extent) = extents.pop() {
                 if extent.after >= floor {
                     continue;
                 }
                 let Some(bytes) = self.get(&extent.key(id))? else {
                     // It has been merged or pruned.
-                    segments = self.catalog()?.timelines.remove(&id).unwrap_or_default().segments;
-                    segments.remove(&extent);
+                    extents = with_revisions(&self.catalog()?, id);
+                    extents.retain(|other| *other != extent);
                     continue;
                 };
                 let flawed = |flaw| self.flawed((id, extent), flaw, extent.after);
@@ -82,17 +139,14 @@ impl ChangeLog {
                 blocks.sort_by_key(|block| block.extent().last);
                 for block in blocks.iter().rev() {
                     let transactions = block.payload(identities).map_err(flawed)?.transactions;
-                    let unseen = transactions.iter().rev().filter(|it| it.revision <= floor.0);
-                    found.extend(unseen.filter_map(|transaction| search.examine(transaction, Some(id.number))));
-                    floor = floor.min(block.extent().after);
-                    if found.len() >= search.limit {
-                        break 'timelines;
+                    let mut unseen = transactions.iter().rev().filter(|transaction| transaction.revision <= floor.0);
+                    if unseen.try_for_each(|transaction| matches.add(transaction, recorded)).is_break() {
+                        return Ok(());
                     }
+                    floor = floor.min(block.extent().after);
                 }
             }
         }
-        found.truncate(search.limit);
-        found.reverse();
-        Ok(found)
+        Ok(())
     }
 }

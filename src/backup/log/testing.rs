@@ -40,6 +40,6 @@ pub(crate) fn read_segment(bytes: &[u8], is_payload: bool) {
 #[cfg_attr(not(test), expect(dead_code))]
 pub(crate) fn seeds() -> [Vec<u8>; 2] {
     let transactions = vec![transaction(2, 1), transaction(3, 2)];
-    let payload = Payload { transactions, ttls: BTreeMap::from([(1, 60)]), checkpoints: Vec::new() }.encode_to_vec();
+    let payload = Payload { transactions, ttls: BTreeMap::from([(1, 60)]), ..Payload::default() }.encode_to_vec();
     [sealed(&payload), payload]
 }

@@ -1,12 +1,15 @@
 //! Records, merges, prunes and replays logs in a directory. tests/real/log has the tests with etcd.
 
+pub(super) mod damage;
+mod undo;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::error::Flaw;
 use super::testing::{TIMELINE, transaction};
 use super::*;
-use crate::backup::{Identities, Opened, Repository, open_path};
+use crate::backup::{Identities, Opened, open_path};
 use crate::etcd::{HashKv, SnapshotDb, empty_database};
 use crate::plan::model::KeyFilter;
 use crate::units::{Revision, Timestamp};
@@ -24,6 +27,23 @@ fn base(revision: u64, at: u64) -> Base {
     Base { revision: Revision(revision), at: Timestamp(at), setup: 0, backup: format!("b{at}") }
 }
 
+/// The log of cluster `test` among the backups in `dir`.
+fn log_in(dir: &Path) -> ChangeLog {
+    ChangeLog {
+        path: dir.join("_log/test"),
+        bucket: None,
+        retention: Retention::default(),
+        cluster: "test".parse().unwrap(),
+        backups: Repository::in_dir(dir),
+    }
+}
+
+/// As if the backup of every base existed.
+fn with_all_bases(catalog: Catalog) -> Restorable {
+    let ids = catalog.bases().map(|(_, base)| base.backup.clone()).collect();
+    Restorable::new(catalog, ids)
+}
+
 fn recorder(revision: u64) -> Recorder {
     Recorder::new(
         Position { timeline: TIMELINE, revision: Revision(revision), until: Timestamp(0), tail: None },
@@ -35,7 +55,7 @@ impl Fixture {
     /// Revision N is written in second N, and has its own segment.
     fn up_to(last: u64) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let log = ChangeLog { path: dir.path().join("log"), bucket: None, retention: Retention::default() };
+        let log = log_in(dir.path());
         log.add_base(TIMELINE, &base(1, SECOND)).unwrap();
         let mut fixture = Self { dir, log, recorder: recorder(1) };
         (2..=last).for_each(|revision| fixture.write(revision, revision * SECOND));
@@ -57,7 +77,7 @@ impl Fixture {
     }
 
     async fn restore(&self, target: Target) -> Result<Opened, BackupError> {
-        let (route, path) = (self.log.catalog()?.route(target)?, self.dir.path().join("db"));
+        let (route, path) = (with_all_bases(self.log.catalog()?).route(target)?, self.dir.path().join("db"));
         let mut database = empty_database();
         std::io::Seek::rewind(&mut database).unwrap();
         std::io::copy(&mut database, &mut std::fs::File::create(&path).unwrap()).unwrap();
@@ -93,7 +113,7 @@ async fn a_time_gives_the_same_snapshot_as_its_revision() {
     assert!(matches!(log.error(Target::Time(Timestamp(999))).await, LogError::NoTime(_)));
     assert!(matches!(log.error(Target::Time(Timestamp(DAY))).await, LogError::Ended { .. }));
     assert!(matches!(log.error(Target::Revision(Revision(10))).await, LogError::NoRevision(_)));
-    let without_base = log.log.catalog().unwrap().with_backups(|_| false);
+    let without_base = Restorable::new(log.log.catalog().unwrap(), Default::default());
     assert!(matches!(without_base.route(Target::Latest), Err(LogError::BaseMissing(_))));
     // The follower was down, so revision 10 may have been written at any time in between.
     log.write(10, 19 * SECOND);
@@ -124,7 +144,7 @@ async fn any_damage_is_an_error_that_names_the_last_good_revision() {
         assert!(matches!(log.error(target).await, LogError::Hole { after: Revision(2) }));
     }
     assert_eq!(log.value(Target::Revision(Revision(2))).await, "2");
-    assert_eq!(log.log.catalog().unwrap().current_base(), None);
+    assert_eq!(with_all_bases(log.log.catalog().unwrap()).current_base(), None);
 }
 
 #[tokio::test]
@@ -133,6 +153,25 @@ async fn a_checkpoint_that_differs_stops_a_restore() {
     log.recorder.add_checkpoint(HashKv { revision: Revision(3), hash: 1, compact_revision: Revision(0) });
     log.write(4, 4000);
     assert!(matches!(log.error(Target::Latest).await, LogError::Differs { revision: Revision(3), .. }));
+}
+
+#[tokio::test]
+async fn a_replay_is_compacted_where_the_cluster_was() {
+    let mut log = Fixture::up_to(5);
+    log.recorder.add_compaction(Revision(4));
+    (6..=7).for_each(|revision| log.write(revision, revision * SECOND));
+    for (revision, history) in [(4, vec![2, 3, 4]), (7, vec![5, 6, 7])] {
+        let snapshot = log.restore(Target::Revision(Revision(revision))).await.unwrap();
+        let read = SnapshotDb::read(&snapshot.snapshot.as_ref().unwrap().path, |db| {
+            let mut revisions = Vec::new();
+            db.visit_history(Revision(0)..=Revision(9), crate::etcd::Direction::Forward, |transaction| {
+                revisions.push(transaction.revision);
+                std::ops::ControlFlow::Continue(())
+            })?;
+            Ok(revisions)
+        });
+        assert_eq!(read.await.unwrap(), history);
+    }
 }
 
 #[tokio::test]
@@ -148,8 +187,9 @@ async fn overlaps_are_read_once_and_merged() {
         assert_eq!(log.segments().len(), segments);
         assert_eq!(log.value(Target::Revision(Revision(7))).await, "7");
         assert_eq!(log.value(Target::Latest).await, "320");
-        let found = log.log.search(log.log.catalog().unwrap(), &search, &Identities::default()).unwrap();
-        assert!(found.iter().map(|it| it.revision.0).eq(2..=320));
+        let mut matches = Matches::new(search.clone());
+        log.log.search(&log.log.catalog().unwrap(), None, &Identities::default(), &mut matches).unwrap();
+        assert!(matches.finish().0.iter().map(|found| found.moment.revision.0).eq(2..=320));
         log.log.merge(&log.log.catalog().unwrap(), Timestamp(321 * SECOND)).unwrap();
     }
 }
@@ -163,21 +203,21 @@ fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
     let segment =
         |hour: u64| Extent { after: Revision(hour), last: Revision(hour + 1), until: Timestamp((hour + 1) * HOUR) };
     let keys = (0..240).map(|hour| segment(hour).key(TIMELINE)).chain(bases.iter().map(|base| base.key(TIMELINE)));
-    let mut objects: BTreeMap<String, u64> = keys.map(|key| (key, 1)).collect();
+    let mut objects: Objects = keys.map(|key| (key, Stamp::default())).collect();
     let mut backups: Vec<_> = bases.iter().map(|base| (base.backup.as_str(), base.at)).collect();
-    let expired = |objects: &BTreeMap<_, _>, backups: &[_], day| {
+    let expired = |objects: &Objects, backups: &[_], day| {
         upkeep::expired(
-            &Catalog::from_objects(objects.clone()),
+            &Catalog::from_objects(objects),
             backups,
             (Timestamp(day * DAY), Duration::from_millis(7 * DAY)),
         )
     };
     for key in expired(&objects, &backups, 10) {
         objects.remove(&key).unwrap();
-        let ranges = Catalog::from_objects(objects.clone()).ranges();
+        let ranges = with_all_bases(Catalog::from_objects(&objects)).ranges;
         assert!(matches!(&ranges[..], [it] if it.bases[0].at.0 <= 3 * DAY && it.last.0 == 240), "{key}");
     }
-    let left: Vec<u64> = Catalog::from_objects(objects.clone()).bases().map(|base| base.revision.0).collect();
+    let left: Vec<u64> = Catalog::from_objects(&objects).bases().map(|(_, base)| base.revision.0).collect();
     assert_eq!(left, [72, 96, 120, 144, 168, 192, 204, 216, 234]);
     assert_eq!(objects.len(), left.len() + 169);
     // A stopped log has the newest data, until there is a later backup.
@@ -191,14 +231,14 @@ async fn format_1_is_replayed() {
     let (dir, compat) = (tempfile::tempdir().unwrap(), Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat"));
     let packed = std::fs::File::open(compat.join("log/backups.tar.gz")).unwrap();
     tar::Archive::new(flate2::read::GzDecoder::new(packed)).unpack(dir.path()).unwrap();
-    let log = ChangeLog { path: dir.path().join("_log/test"), bucket: None, retention: Retention::default() };
+    let log = log_in(dir.path());
     let (identities, repository) =
         (Identities::load(&[compat.join("ed257fed/identity.txt")]).unwrap(), Repository::in_dir(dir.path()));
-    let route = log.catalog().unwrap().route(Target::Latest).unwrap();
+    let route = log.restorable().unwrap().route(Target::Latest).unwrap();
     let base =
         repository.open(repository.get(&route.base.backup).unwrap(), &identities, dir.path(), &|_| ()).await.unwrap();
     let checked = log
-        .verify((&Route { target: Target::Latest, ..route.clone() }, Some(base.clone())), &identities, dir.path())
+        .verify((&Route { target: Target::Latest, ..route.clone() }, Some(base.clone())), None, &identities, dir.path())
         .await;
     assert!(checked.unwrap().checkpoints > Some(0));
     let restored = keys(&log.restore((&route, base), &identities, dir.path(), &|_| ()).await.unwrap()).await;

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use super::catalog::Timeline;
-use super::{Base, Catalog, ChangeLog, Extent, TimelineId, block};
-use crate::backup::BackupError;
+use super::{Base, Catalog, ChangeLog, Extent, Restorable, TimelineId, block};
+use crate::backup::{BackupError, damage, retention};
 use crate::units::Timestamp;
 
 const MAX_MERGED_SIZE: u64 = 8 * 1024 * 1024;
@@ -65,15 +65,20 @@ impl ChangeLog {
     pub fn needed_bases(&self, backups: &[(&str, Timestamp)], now: Timestamp) -> Result<Vec<String>, BackupError> {
         let catalog = self.catalog()?;
         let keys = expired(&catalog, backups, (now, self.retention.keep_log.duration()));
-        let bases =
-            catalog.timelines.iter().flat_map(|(id, timeline)| timeline.bases.iter().map(|base| (base.key(*id), base)));
-        Ok(bases.filter(|(key, _)| !keys.contains(key)).map(|(_, base)| base.backup.clone()).collect())
+        let needed = catalog.bases().filter(|(timeline, base)| !keys.contains(&base.key(*timeline)));
+        Ok(needed.map(|(_, base)| base.backup.clone()).collect())
     }
 
-    /// `backups` has the ID and the time of each backup of the cluster.
-    pub fn prune(&self, catalog: &Catalog, backups: &[(&str, Timestamp)], now: Timestamp) -> Result<(), BackupError> {
-        let keys = expired(catalog, backups, (now, self.retention.keep_log.duration()));
-        self.delete_in_order(&keys)?;
+    /// Removes what is older than `keep_log`, unless a restore may still need it.
+    pub fn prune(&self, now: Timestamp) -> Result<(), BackupError> {
+        let (catalog, backups) = (self.catalog()?, self.backups.list()?.complete);
+        let restoring = self.backups.unfinished_restores(&backups)?;
+        if catalog.bases().any(|(_, base)| restoring.contains_key(&base.backup)) {
+            return Ok(());
+        }
+        let times = retention::times_of(&backups, &self.cluster);
+        let keys = expired(&catalog, &times, (now, self.retention.keep_log.duration()));
+        self.delete_in_order(keys.iter().chain(&catalog.outdated_markers))?;
         for id in catalog.timelines.keys().filter(|id| self.bucket.is_none() && Some(**id) != catalog.newest_timeline())
         {
             // This fails unless it is empty.
@@ -83,29 +88,38 @@ impl ChangeLog {
     }
 }
 
-/// Returns the keys to remove, in order. Every moment of the last `keep` that can be restored stays so.
+/// Returns the keys to remove, in order. Every moment of the last `keep` that can be restored stays so. `backups` has the
+/// ID and the time of each usable backup of the cluster.
 pub(super) fn expired(
     catalog: &Catalog,
     backups: &[(&str, Timestamp)],
     (now, keep): (Timestamp, Duration),
 ) -> Vec<String> {
     let cutoff = now.minus(keep);
-    let ranges = catalog.clone().with_backups(|id| backups.iter().any(|(known, _)| *known == id)).ranges();
+    let ranges = Restorable::new(catalog.clone(), backups.iter().map(|(id, _)| (*id).to_owned()).collect()).ranges;
+    // However old it is, the log may have the newest copy of the data.
+    let is_obsolete = |until: Timestamp| until < cutoff && backups.iter().any(|(_, taken)| *taken > until);
     let mut keys = Vec::new();
-    for (&id, timeline @ Timeline { segments, bases }) in &catalog.timelines {
-        // However old it is, the log may have the newest copy of the data.
-        let is_obsolete = |until: Timestamp| until < cutoff && backups.iter().any(|(_, taken)| *taken > until);
+    for (&id, timeline @ Timeline { segments, damaged, bases }) in &catalog.timelines {
+        let has_ended = timeline.recorded_end().is_none_or(|end| is_obsolete(end.until));
         let own = ranges.iter().filter(|range| range.timeline == id && !is_obsolete(range.until));
         let kept: Vec<&Base> = own.flat_map(|range| kept_bases(&range.bases, cutoff, keep / KEPT_BASES)).collect();
-        // A marker without a backup stays until then, because the backup may only be unreadable for now.
+        // A marker without a backup stays while it would be needed. It shows what is lost, and the backup may come back.
         let is_usable = |base: &Base| ranges.iter().any(|range| range.bases.contains(base));
-        let unneeded = bases.iter().filter(|base| !kept.contains(base) && (is_usable(base) || base.at < cutoff));
-        keys.extend(unneeded.map(|base| base.key(id)));
-        let is_expired = |extent: &&Extent| match kept.first() {
+        let is_replaced = |base: &Base| bases.iter().any(|later| later > base && later.at <= cutoff);
+        let is_outdated = |base: &Base| base.at < cutoff && (has_ended || is_replaced(base));
+        let (unneeded, staying): (Vec<&Base>, Vec<&Base>) =
+            bases.iter().partition(|base| !kept.contains(base) && (is_usable(base) || is_outdated(base)));
+        keys.extend(unneeded.iter().map(|base| base.key(id)));
+        let is_expired = |extent: &&Extent| match staying.first() {
             Some(first) => extent.last <= first.revision && extent.until < first.at.min(cutoff),
-            None => timeline.end().is_some_and(|end| is_obsolete(end.until)),
+            None => has_ended,
         };
         keys.extend(segments.keys().filter(is_expired).map(|extent| extent.key(id)));
+        for segment in damaged.iter().filter(is_expired).map(|extent| extent.key(id)) {
+            let marker = format!("{segment}.{}", damage::MARKER);
+            keys.extend([segment, marker]);
+        }
     }
     keys
 }

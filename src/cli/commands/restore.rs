@@ -2,42 +2,33 @@
 
 use std::path::PathBuf;
 
-use crate::backup::log::Target;
 use crate::cli::approve::{self, Request};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::keys::KeyOptions;
 use crate::cli::prelude::*;
+use crate::cli::source::{SourceOptions, parse_number};
 use crate::plan::restore::Begin;
-use crate::session::Source;
 use crate::session::restore_keys::KeyRequest;
-use crate::units::{Age, Revision, Timestamp};
 
 /// Far below etcd's 63 bits, and exact in every JSON reader.
 const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
 
 /// Restore the cluster from a backup or to a moment, discarding all later writes, or restore only some keys.
 #[derive(Debug, Args)]
-#[command(group(clap::ArgGroup::new("source").required(true)))]
 pub(in crate::cli) struct RestoreArgs {
-    /// A backup ID, a backup directory or s3:// URL, a file from `etcdctl snapshot save`, or a member/snap/db.
-    #[arg(value_name = "BACKUP", group = "source")]
-    backup: Option<String>,
-    /// Restore this revision from the change log. Keys are read from the cluster's own history, if it still has it.
-    #[arg(long, value_name = "N", group = "source", value_parser = clap::value_parser!(u64).range(1..=i64::MAX as u64))]
-    to_revision: Option<u64>,
-    /// Restore this moment from the change log: a time in RFC 3339, a duration such as 10m for that long ago, or latest.
-    #[arg(long, value_name = "TIME", group = "source", value_parser = parse_time)]
-    to_time: Option<Target>,
+    #[command(flatten)]
+    source: SourceOptions,
     #[command(flatten)]
     keys: KeyOptions,
-    /// With -prefix or -key, also reset the keys that have changed. A backup saves their values first.
+    /// With -prefix, -key or -namespace, also reset the keys that have changed. A backup saves their values first.
     #[arg(long, requires = "keys")]
     overwrite: bool,
     /// A file with an age identity that decrypts the backup. Can be repeated.
     #[arg(long, value_name = "FILE")]
     identity: Vec<PathBuf>,
-    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Recommended for Kubernetes.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP), conflicts_with = "keys")]
+    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
+    /// billion, unless N is 0.
+    #[arg(long, value_name = "N", value_parser = parse_bump, conflicts_with = "keys")]
     bump_revision: Option<u64>,
     /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
     #[arg(long, alias = "anew", conflicts_with = "keys")]
@@ -46,16 +37,9 @@ pub(in crate::cli) struct RestoreArgs {
     run: RunOptions,
 }
 
-fn parse_time(text: &str) -> Result<Target, String> {
-    let ago = || text.parse::<Age>().ok().map(|age| Timestamp::now().minus(age.duration()));
-    match Timestamp::parse(text).or_else(ago) {
-        Some(time) => Ok(Target::Time(time)),
-        None if text == "latest" => Ok(Target::Latest),
-        None => {
-            Err("expected a time with its zone, such as 2026-01-31T10:15:00Z, a duration such as 10m, or latest"
-                .to_owned())
-        }
-    }
+fn parse_bump(text: &str) -> Result<u64, String> {
+    let bump = parse_number(text).filter(|bump| *bump <= MAX_REVISION_BUMP);
+    bump.ok_or_else(|| format!("expected a number from 0 to {MAX_REVISION_BUMP}"))
 }
 
 impl Command for RestoreArgs {
@@ -67,10 +51,8 @@ impl Command for RestoreArgs {
             "quorate restore -prefix=/app/ -to-time=10m",
             "Create the keys that are missing since ten minutes ago.",
         ),
-        example(
-            "quorate restore -bump-revision=1000000000 etcd.db",
-            "Restore a snapshot file of a Kubernetes cluster.",
-        ),
+        example("quorate restore -namespace=shop -to-revision=4711", "Bring back a Kubernetes namespace."),
+        example("quorate restore etcd.db", "Restore a file from `etcdctl snapshot save`."),
     ];
     const DOES_WORK: bool = true;
 
@@ -87,16 +69,10 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
     let identity_files: Vec<_> = args.identity.iter().map(|path| specs::expand_home(path)).collect();
     let (identities, filter) = (again::identity_options(&identity_files), args.keys.filter());
-    let (source, argument) =
-        match args.to_revision.map(|revision| Target::Revision(Revision(revision))).or(args.to_time) {
-            Some(target @ Target::Revision(revision)) => (Source::Log(target), format!("-to-revision={revision}")),
-            Some(target @ Target::Time(time)) => (Source::Log(target), format!("-to-time={time}")),
-            Some(target @ Target::Latest) => (Source::Log(target), "-to-time=latest".to_owned()),
-            None => (Source::Backup(args.backup.clone().unwrap_or_default()), args.backup.clone().unwrap_or_default()),
-        };
+    let source = args.source.source();
     let switches = [(args.from_scratch, "-from-scratch"), (args.overwrite, "-overwrite")];
     let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());
-    let options = switches.chain(bump).chain(filter.options()).chain(identities.clone()).chain([argument]);
+    let options = switches.chain(bump).chain(filter.options()).chain(identities.clone()).chain([source.argument()]);
     // A restore plan depends on a test restore of the backup, so it cannot be saved.
     let request = Request::new("restore", options, &args.run);
     // The plan for some keys is worth seeing without a terminal, too.

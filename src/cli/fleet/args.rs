@@ -6,6 +6,7 @@ use crate::cli::context::Context;
 use crate::cli::failure::{Failure, failure_of};
 use crate::cli::{session, specs};
 use crate::drift::sweep::Shard;
+use crate::session::Records;
 use crate::session::fleet::{Fleet, Selection, is_glob};
 
 const MAX_PARALLELISM: i64 = 256;
@@ -24,6 +25,35 @@ pub(crate) struct FleetOptions {
     /// Take share I of N of the selected clusters, counting from 0. Not for apply.
     #[arg(long, value_name = "I/N")]
     pub shard: Option<Shard>,
+}
+
+/// The options of a command that only reads stored records, and covers all clusters unless some are selected.
+#[derive(Debug, Args)]
+pub(crate) struct ClusterOptions {
+    /// Select all clusters of the spec, which is the default. A glob such as -cluster='eu-*' selects some.
+    #[arg(long, conflicts_with_all = ["cluster", "select"])]
+    all: bool,
+    /// Select the clusters with this label. Can be repeated, and all must match.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_label)]
+    select: Vec<(String, String)>,
+}
+
+impl ClusterOptions {
+    /// Returns whether a label or a glob selects among the declared clusters.
+    pub(in crate::cli) fn narrows(&self, context: &Context) -> bool {
+        !self.select.is_empty() || context.cluster.as_deref().is_some_and(is_glob)
+    }
+
+    pub(in crate::cli) fn open_records(&self, context: &Context) -> Result<Records, Failure> {
+        if !self.narrows(context) {
+            return session::open_records(context);
+        }
+        let selection = Selection { pattern: context.cluster.clone(), labels: self.select.clone(), shard: None };
+        let fleet = Fleet::open(&context.dir, &specs::inputs(context)?, &selection).map_err(failure_of)?;
+        let mut records = session::open_records(&Context { cluster: None, ..context.clone() })?;
+        records.clusters = fleet.clusters.into_iter().map(|selected| selected.cluster).collect();
+        Ok(records)
+    }
 }
 
 fn parse_label(text: &str) -> Result<(String, String), String> {

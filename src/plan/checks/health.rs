@@ -10,6 +10,9 @@ use crate::plan::prelude::*;
 use crate::plan::{external, links};
 use crate::units::{ClusterId, MemberId};
 
+/// `HashKV` reads the whole database, and the member's writes wait meanwhile. Below this size, that is some milliseconds.
+pub(crate) const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);
+
 /// A database at this percentage of its quota is too close to a NOSPACE alarm to start a run.
 pub const QUOTA_SHARE_PERCENT: u64 = 95;
 

@@ -30,6 +30,16 @@ pub fn running(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Byt
     effective(configured(facts), &etcd.server_version, knowledge)
 }
 
+/// Returns the quota of a member that has only the declared settings.
+pub fn declared(cluster: &Cluster, knowledge: &Knowledge) -> Option<Bytes> {
+    effective(cluster.settings.get(OPTION).map(String::as_str), &cluster.version, knowledge)
+}
+
+/// Returns the quota of a member that starts `version` with its present options.
+pub fn at_next_start(facts: &MemberFacts, version: &Version, knowledge: &Knowledge) -> Option<Bytes> {
+    effective(configured(&at_start(facts)), version, knowledge)
+}
+
 /// Returns each member's quota once it has started with the declared settings.
 pub fn after_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeMap<MemberName, Bytes> {
     let declared = cluster.settings.get(OPTION).map(String::as_str);
@@ -48,7 +58,7 @@ pub fn all_fit(survey: &Survey<'_>, quotas: &BTreeMap<MemberName, Bytes>) -> boo
         .all(|(view, etcd)| etcd.db_size.zip(quotas.get(&view.name)).is_none_or(|(size, quota)| has_room(size, *quota)))
 }
 
-fn has_alarm(survey: &Survey<'_>) -> bool {
+pub fn has_alarm(survey: &Survey<'_>) -> bool {
     survey.serving().flat_map(|(_, etcd)| &etcd.alarms).any(|alarm| alarm.kind == Alarm::NO_SPACE)
 }
 

@@ -1,40 +1,51 @@
 //! The restore of chosen keys into a running cluster.
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 
+use crate::formats::kubernetes;
 use crate::units::{MemberName, Revision};
 
-/// The keys that have one of the prefixes, or one of the names.
+/// The keys that have one of the prefixes or one of the names, or are of one of the Kubernetes namespaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeyFilter {
     pub(crate) prefixes: Vec<String>,
     pub(crate) keys: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) namespaces: Vec<String>,
 }
 
 impl KeyFilter {
     pub(crate) fn is_empty(&self) -> bool {
-        self.prefixes.is_empty() && self.keys.is_empty()
+        self.prefixes.is_empty() && self.keys.is_empty() && self.namespaces.is_empty()
     }
 
     pub(crate) fn matches(&self, key: &[u8]) -> bool {
-        self.prefixes.iter().any(|it| key.starts_with(it.as_bytes())) || self.keys.iter().any(|it| key == it.as_bytes())
+        let is_in_namespace = |namespace: &String| kubernetes::namespace_of(key) == Some(namespace);
+        self.prefixes.iter().any(|prefix| key.starts_with(prefix.as_bytes()))
+            || self.keys.iter().any(|name| key == name.as_bytes())
+            || self.namespaces.iter().any(is_in_namespace)
     }
 
-    /// Returns the first key of each range, and the first key after it. The ranges may overlap.
-    pub(crate) fn ranges(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-        let prefixes = self.prefixes.iter().map(|prefix| {
-            let mut end = prefix.clone().into_bytes();
+    /// Returns ranges that have all matching keys, and perhaps others. They may overlap.
+    pub(crate) fn ranges(&self) -> impl Iterator<Item = Range<Vec<u8>>> {
+        // The objects of a namespace are spread over the ranges of all resources.
+        let registry = (!self.namespaces.is_empty()).then_some(kubernetes::REGISTRY);
+        let prefixes = self.prefixes.iter().map(String::as_str).chain(registry).map(|prefix| {
+            let mut end = prefix.as_bytes().to_vec();
             // UTF-8 has no byte 0xff.
             end.iter_mut().rev().take(1).for_each(|last| *last += 1);
-            (prefix.clone().into_bytes(), end)
+            prefix.as_bytes().to_vec()..end
         });
-        prefixes.chain(self.keys.iter().map(|key| (key.clone().into_bytes(), format!("{key}\0").into_bytes())))
+        prefixes.chain(self.keys.iter().map(|key| key.clone().into_bytes()..format!("{key}\0").into_bytes()))
     }
 
     pub(crate) fn options(&self) -> impl Iterator<Item = String> {
         let prefixes = self.prefixes.iter().map(|prefix| format!("-prefix={prefix}"));
-        prefixes.chain(self.keys.iter().map(|key| format!("-key={key}")))
+        let namespaces = self.namespaces.iter().map(|namespace| format!("-namespace={namespace}"));
+        prefixes.chain(self.keys.iter().map(|key| format!("-key={key}"))).chain(namespaces)
     }
 }
 

@@ -79,6 +79,12 @@ pub struct SavedV3 {
     /// The keys look as if kube-apiserver wrote them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kubernetes: bool,
+    /// The snapshot was compacted at its revision, to fit the quota.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_history: bool,
+    /// The backup has a NOSPACE alarm, which was removed from the snapshot.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_no_space_alarm: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

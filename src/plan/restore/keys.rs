@@ -2,10 +2,12 @@
 
 use crate::plan::checks::health;
 use crate::plan::data_swap;
-use crate::plan::model::{KeyDiff, KeyRestore};
+use crate::plan::model::{KeyCount, KeyDiff, KeyFilter, KeyRestore};
 use crate::plan::needs::{Gathered, Outcome};
 use crate::plan::prelude::*;
+use crate::plan::restore::quota;
 use crate::plan::steps::backup;
+use crate::units::shell_word;
 
 /// Slow enough for a busy cluster on ordinary disks.
 const KEYS_PER_SECOND: u64 = 2000;
@@ -35,10 +37,27 @@ pub(crate) fn member(input: &Input<'_>) -> Result<MemberName, Vec<Refusal>> {
     Err(findings.refusals)
 }
 
+/// What a restore of keys would bring about, beyond its diff.
+#[derive(Debug, Default)]
+pub(crate) struct KeyEffects {
+    /// The space that the written keys take in the database.
+    pub size: Bytes,
+    /// The Kubernetes objects that would be written with a `deletionTimestamp`.
+    pub written_terminating: KeyCount,
+    /// The namespaces of written objects that the cluster is deleting, and that the restore does not reset.
+    pub terminating_namespaces: Vec<String>,
+    /// The namespaces of written objects that neither exist nor are restored.
+    pub missing_namespaces: Vec<String>,
+}
+
 /// The plan is empty if there is nothing to write.
-pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, effects: &KeyEffects, gathered: &Gathered) -> Outcome {
     let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
     check(restore, &mut findings);
+    check_kubernetes(restore, effects, &mut findings);
+    if effects.size.0 > 0 {
+        quota::check_keys(input, &survey, effects.size, &mut findings);
+    }
     findings.stop_if_refused()?;
     let KeyDiff { create, overwrite, .. } = &restore.diff;
     let backup = if overwrite.count > 0 { backup::decide(input, gathered)? } else { None };
@@ -78,5 +97,37 @@ fn check(KeyRestore { diff, filter, source, .. }: &KeyRestore, findings: &mut Fi
     }
     if lease_gone.count > 0 {
         findings.rule(PlanRule::KeysSkipped).warn(format!("keys whose lease is gone are skipped: {lease_gone}"));
+    }
+}
+
+/// A restore that Kubernetes reverts within seconds must not look like a success.
+fn check_kubernetes(restore: &KeyRestore, effects: &KeyEffects, findings: &mut Findings) {
+    let KeyEffects { written_terminating, terminating_namespaces, missing_namespaces, .. } = effects;
+    let options = |filter: &KeyFilter| filter.options().map(|word| shell_word(&word)).collect::<Vec<_>>().join(" ");
+    let of_namespaces = |names: &[String]| options(&KeyFilter { namespaces: names.to_vec(), ..KeyFilter::default() });
+    if !terminating_namespaces.is_empty() {
+        findings.rule(PlanRule::ObjectsStay).refuse(Finding {
+            observed: format!("Kubernetes is still deleting the namespace {}", terminating_namespaces.join(", ")),
+            expected: "restored objects must not be deleted again",
+            hint: format!(
+                "wait until the namespace is gone. If it is stuck, restore it from before its deletion with {} -overwrite",
+                of_namespaces(terminating_namespaces)
+            ),
+        });
+    }
+    if written_terminating.count > 0 {
+        findings.rule(PlanRule::ObjectsStay).warn(format!(
+            "these objects already have a deletionTimestamp at revision {}, so Kubernetes deletes them again, and a \
+             namespace with everything in it: {written_terminating}. To find an earlier revision, run `quorate backup log {}`",
+            restore.source.revision,
+            options(&restore.filter),
+        ));
+    }
+    if !missing_namespaces.is_empty() {
+        findings.rule(PlanRule::ObjectsStay).warn(format!(
+            "the namespace {} does not exist, and is not among the restored keys. To restore it too, add {}",
+            missing_namespaces.join(", "),
+            of_namespaces(missing_namespaces),
+        ));
     }
 }

@@ -6,6 +6,7 @@
 
 pub(crate) mod keys;
 mod members;
+pub(crate) mod quota;
 mod resume;
 mod revisions;
 mod steps;
@@ -66,7 +67,10 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
     let marker = resume::find(from, &mut findings);
     // A resumed restore keeps the bump that it started with.
-    let bump_revision = marker.as_ref().map_or(from.backup.bump_revision, |note| note.bump_revision);
+    let bump_revision = match &marker {
+        Some(note) => note.bump_revision,
+        None => revisions::choose_bump(from, &survey, &mut findings),
+    };
     let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
     let from = &RestoreInput { backup, ..*from };
     revisions::check_bump(from, &mut findings);
@@ -101,6 +105,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         resume::check(note, from, &survey, (&members, &to_create), &mut findings);
     }
     if under_way.as_ref().is_none_or(resume::replaces) {
+        quota::check_snapshot(from, &mut findings);
         let release = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
         let extra_space = room_for_restore(backup.size());
         disk_space::check_restore(input, &survey, (release, extra_space), &binaries, &mut findings);

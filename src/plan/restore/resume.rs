@@ -29,7 +29,7 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
     };
     let to = &from.input.cluster.version;
     if note.kind == ReplacementKind::Restore && note.source == from.backup.id && note.to == *to {
-        if let Some(asked) = from.backup.bump_revision.filter(|asked| note.bump_revision != Some(*asked)) {
+        if let Some(asked) = from.backup.bump_revision.filter(|asked| note.bump_revision.unwrap_or(0) != *asked) {
             refuse_other_bump(&note, asked, findings);
         }
         return Some(note);

@@ -8,6 +8,31 @@ use crate::units::Revision;
 /// Bumps are recommended in multiples of this. It covers a week at 1,500 writes a second.
 const BUMP_UNIT: u64 = 1_000_000_000;
 
+/// Returns the bump of a new restore. The API server keeps serving what it has cached unless the revision rises, so
+/// Kubernetes data gets one by default. A bump of 0 asks for none.
+pub(super) fn choose_bump(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Option<u64> {
+    let backup = from.backup;
+    if let Some(asked) = backup.bump_revision {
+        return Some(asked).filter(|asked| *asked > 0);
+    }
+    let v3 = backup.v3.as_ref().filter(|v3| v3.kubernetes)?;
+    if bump_obstacle(backup, from.input.knowledge, &from.input.cluster.version).is_some() {
+        return None;
+    }
+    let live = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
+    let bump = recommended_bump(live.map_or(0, |live| live.0.saturating_sub(v3.revision.0)));
+    findings.rule(PlanRule::RevisionsGoBack).warn(format!(
+        "this looks like Kubernetes data, so the revision is bumped by {bump}, which makes the API servers reload. To keep \
+         the revision and its history, add -bump-revision=0"
+    ));
+    Some(bump)
+}
+
+/// `behind` is the number of revisions that the cluster is ahead of the backup.
+fn recommended_bump(behind: u64) -> u64 {
+    (behind.saturating_add(BUMP_UNIT / 2) / BUMP_UNIT + 1).saturating_mul(BUMP_UNIT)
+}
+
 /// Refuses a bump that the restore cannot perform.
 pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     let (knowledge, to) = (from.input.knowledge, &from.input.cluster.version);
@@ -46,7 +71,7 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
     let (backup, to) = (from.backup, &from.input.cluster.version);
     let Some(v3) = &backup.v3 else { return };
     let behind = live.map_or(0, |live| live.0.saturating_sub(v3.revision.0));
-    let recommended = (behind.saturating_add(BUMP_UNIT / 2) / BUMP_UNIT + 1).saturating_mul(BUMP_UNIT);
+    let recommended = recommended_bump(behind);
     let obstacle = bump_obstacle(backup, from.input.knowledge, to);
     let text = match (backup.bump_revision, obstacle) {
         (Some(bump), _) if resumed || bump > behind => return,
@@ -54,11 +79,7 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
             "the cluster is {behind} revisions ahead of the backup, so a bump of {bump} is too small: use \
              -bump-revision={recommended}"
         ),
-        (None, None) if !resumed && v3.kubernetes => format!(
-            "this looks like Kubernetes data, and its controllers keep stale caches when the revision decreases. \
-             Recommended: restore with -bump-revision={recommended}"
-        ),
-        (None, None) if !resumed => format!(
+        (None, None) if !resumed && !v3.kubernetes => format!(
             "watchers will see the revision decrease: restart clients that cache keys, or restore with \
              -bump-revision={recommended}"
         ),

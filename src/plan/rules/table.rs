@@ -35,8 +35,8 @@ plan_rules! {
         "Set verify = \"restore\" in the `backup` block.";
     BackupHoldsAlarm: "backup-holds-alarm",
         "The backup contains an alarm that was active when it was taken.",
-        "The restored cluster rejects writes until the alarm is disarmed.",
-        "After the restore, run `quorate defrag -compact`. Or raise quota-backend-bytes before the restore.";
+        "The restored cluster rejects writes until the alarm is disarmed. NOSPACE is left out, unless the backup has v2 keys.",
+        "After the restore, run `quorate status`, which names the cure.";
     BackupOfAnotherCluster: "backup-of-another-cluster",
         "The backup being restored was taken from a cluster with a different name.",
         "This may be intended, such as for a test copy, or it may be a mistake.",
@@ -415,8 +415,8 @@ plan_rules! {
         "Add members until there are three, or accept the downtime with allow_downtime = true in the `rollout` block.";
     QuotaRoom: "quota-room",
         "The database must be well below its quota.",
-        "Otherwise the upgrade could trigger a NOSPACE alarm.",
-        "Run `quorate defrag -compact`, or raise the quota, before upgrading.";
+        "Otherwise an upgrade or a restore could trigger a NOSPACE alarm.",
+        "Run `quorate defrag -compact`, or raise the quota, first.";
     ReleaseAvailable: "release-available",
         "The release must be available for every host's architecture.",
         "It is staged on all hosts before any member is stopped.",
@@ -702,6 +702,10 @@ plan_rules! {
         "A restore of keys leaves out those that have changed since, and those whose lease is gone.",
         "A newer value may be the right one. A key without its lease would never expire.",
         "Add -overwrite to reset changed keys. A lease's owner has to create its keys again.";
+    ObjectsStay: "objects-stay",
+        "Restored Kubernetes objects have no deletionTimestamp, and their namespace exists and is not being deleted.",
+        "Otherwise Kubernetes deletes them again within seconds of the restore, or cannot use them.",
+        "Find the moment before the deletion began with `quorate backup log -namespace=NAME`, and restore the namespace.";
     SurvivorFound: "survivor-found",
         "A cluster is recovered from a declared voter whose data has been shown to start, with an additional option.",
         "All other members copy their data from it.",

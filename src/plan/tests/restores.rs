@@ -39,6 +39,8 @@ pub(super) fn backup(taken_on: &str) -> RestoreSource {
             alarms: BTreeSet::new(),
             told_down_to: None,
             kubernetes: false,
+            without_history: false,
+            without_no_space_alarm: false,
         }),
         snapshot_file: None,
         bump_revision: None,
@@ -486,10 +488,14 @@ fn revision_warning(case: &RestoreCase) -> Option<String> {
 }
 
 #[test]
-fn a_bump_is_recommended_for_kubernetes_only_where_it_would_work() {
+fn kubernetes_data_is_bumped_where_that_works_unless_0_is_given() {
     let warning = |version, bump| revision_warning(&restore(healthy(version), kubernetes_snapshot(version, bump)));
-    let recommended = warning("3.5.33", None).unwrap();
-    assert!(recommended.contains("Kubernetes") && recommended.ends_with("-bump-revision=1000000000"), "{recommended}");
+    let plan = |version, bump| restore(healthy(version), kubernetes_snapshot(version, bump)).plan().unwrap();
+    assert_eq!(plan("3.5.33", None).replacement().unwrap().bump_revision, Some(1_000_000_000));
+    assert!(warning("3.5.33", None).unwrap().ends_with("add -bump-revision=0"));
+    assert_eq!(plan("3.5.33", Some(0)).replacement().unwrap().bump_revision, None);
+    assert_eq!(plan("3.5.33", Some(0)).finished_by()[1], "-bump-revision=0");
+    assert_eq!(plan("3.4.23", None).replacement().unwrap().bump_revision, None);
     assert_eq!(warning("3.5.33", Some(1_000_000_000)), None);
     assert!(warning("3.5.33", Some(1)).unwrap().contains("a bump of 1 is too small"));
     let too_old = warning("3.4.23", None).unwrap();
@@ -521,8 +527,9 @@ fn resumed_restore_keeps_its_original_bump() {
         assert_eq!(plan.finished_by(), ["restore", "-bump-revision=7", "/var/backups/my etcd.db"]);
     }
     assert!(resumed(Some(7), Some(8)).refused("replacement-under-way").contains("started with -bump-revision=7"));
-    assert!(resumed(None, Some(8)).refused("replacement-under-way").contains("started without -bump-revision"));
-    assert!(!revision_warning(&resumed(None, None)).unwrap().contains("-bump-revision"));
+    assert!(resumed(Some(0), Some(8)).refused("replacement-under-way").contains("started without -bump-revision"));
+    assert_eq!(resumed(Some(0), Some(0)).plan().unwrap().replacement().unwrap().bump_revision, None);
+    assert!(!revision_warning(&resumed(Some(0), None)).unwrap().contains("-bump-revision"));
     let plan = RestoreCase { begin: Begin::Anew, ..resumed(Some(7), Some(8)) }.plan().unwrap();
     assert_eq!(plan.replacement().unwrap().bump_revision, Some(8));
 }

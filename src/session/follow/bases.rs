@@ -70,6 +70,8 @@ impl<H: Host> Follower<'_, H> {
             blocking(move || log.add_base(timeline, &base)).await
         };
         retry(self.host, Task::Store, add).await;
+        self.upkeep.remember(base.key(timeline));
         self.base.replace(Some((timeline, base)));
+        self.report_stored();
     }
 }

@@ -5,7 +5,9 @@
 
 mod bases;
 mod read;
+mod receive;
 mod store;
+mod track;
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -14,10 +16,11 @@ use serde::Serialize;
 use tokio::sync::Notify;
 
 use crate::backup::BackupError;
-use crate::backup::log::{Base, ChangeLog, Extent, Recorder, TimelineId};
+use crate::backup::log::{Base, ChangeLog, Extent, Recorder, TimelineId, Upkeep};
 use crate::execute::StopSignal;
+use crate::facts::log_damage::LogDamage;
+use crate::session::BackupSummary;
 use crate::session::prelude::*;
-use crate::session::{BackupSummary, change_log};
 use crate::state::new_id;
 use crate::units::{Advised, Revision, Timestamp};
 
@@ -42,15 +45,28 @@ pub(crate) enum ServiceEvent {
         member: MemberName,
         revision: Revision,
     },
+    /// The follower reads the revisions that it has missed from a snapshot, because there are too many for a watch.
+    CatchingUp {
+        member: MemberName,
+        revisions: u64,
+    },
     /// The log cannot be continued, and begins again after this revision.
     NewTimeline {
         revision: Revision,
         reason: Break,
     },
-    /// Only for the metrics.
+    /// The log can restore up to here, or nothing if both are 0. Only for the metrics.
     Stored {
         revision: Revision,
         until: Timestamp,
+    },
+    /// A round of upkeep has found this many damaged or missing files. Only for the metrics.
+    Checked {
+        damaged: usize,
+    },
+    /// A stored file has turned out to be damaged or missing.
+    Damaged {
+        damage: LogDamage,
     },
     BackupDue {
         reason: Due,
@@ -79,6 +95,10 @@ pub(crate) enum Break {
     Rewound,
     /// etcd left out a revision.
     Skipped,
+    /// One revision is larger than a follower can hold.
+    TooLarge,
+    /// The follower has failed to read the missed revisions several times.
+    Backlog,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -112,12 +132,15 @@ struct Follower<'a, H> {
     /// As declared when it started. It starts again if the `backup` block changes.
     cluster: Cluster,
     log: ChangeLog,
+    upkeep: Upkeep,
     name: String,
     /// `None` until there is a timeline.
     recorder: RefCell<Option<Recorder>>,
     newest_timeline: Option<TimelineId>,
     /// Why the timeline cannot be continued.
     broken: Cell<Option<Break>>,
+    /// The attempts to read missed revisions since one was last recorded.
+    attempts: Cell<u32>,
     /// Wakes the task that stores segments.
     sealed: Notify,
     stored: Cell<Option<(TimelineId, Extent)>>,
@@ -180,30 +203,40 @@ impl<'a, H: Host> Follower<'a, H> {
     async fn start(host: &'a H) -> Result<Self, Advised> {
         let cluster = host.open()?.cluster;
         let (log, name) = (ChangeLog::of(&cluster), new_id());
-        let (own_cluster, own_log, own_name) = (cluster.clone(), log.clone(), name.clone());
-        let (catalog, end) = blocking(move || {
+        let (own_log, own_name) = (log.clone(), name.clone());
+        let (restorable, end) = blocking(move || {
             own_log.set_follower(&own_name)?;
-            let catalog = change_log::catalog(&own_cluster)?;
-            own_log.end(&catalog).map(|end| (catalog, end))
+            let restorable = own_log.restorable()?;
+            own_log.end(&restorable.catalog).map(|end| (restorable, end))
         })
         .await?;
         Ok(Self {
             host,
+            upkeep: Upkeep::new(log.clone()),
             log,
             name,
             recorder: RefCell::new(end.map(|end| Recorder::new(end, cluster.backup.encrypt_to.clone()))),
             cluster,
-            newest_timeline: catalog.newest_timeline(),
+            newest_timeline: restorable.catalog.newest_timeline(),
             broken: Cell::default(),
+            attempts: Cell::default(),
             sealed: Notify::new(),
             stored: Cell::default(),
-            base: RefCell::new(catalog.current_base()),
+            base: RefCell::new(restorable.current_base()),
             setup: Cell::default(),
         })
     }
 
     fn with_recorder<T>(&self, work: impl FnOnce(&mut Recorder) -> T) -> Option<T> {
         self.recorder.borrow_mut().as_mut().map(work)
+    }
+
+    /// Reports the end of what is stored, if a base makes it restorable.
+    fn report_stored(&self) {
+        let has_base = |timeline| self.base.borrow().as_ref().is_some_and(|(of, _)| *of == timeline);
+        if let Some((_, extent)) = self.stored.get().filter(|(timeline, _)| has_base(*timeline)) {
+            self.host.report(ServiceEvent::Stored { revision: extent.last, until: extent.until });
+        }
     }
 
     fn problem(&self, task: Task, problem: Advised) {

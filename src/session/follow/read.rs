@@ -2,35 +2,46 @@
 
 use std::cell::Cell;
 use std::convert::Infallible;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
+use super::receive::Receiver;
 use super::{Break, End, Follower, Host, RETRY_DELAY, ServiceEvent, Task};
-use crate::backup::log::{Position, Recorder, TimelineId, tail_digest};
-use crate::etcd::{AuthState, Client, EtcdError, Watch, Watched};
+use crate::backup::log::{Position, Recorder, TimelineId};
+use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::knowledge::Feature;
 use crate::observe::Purpose;
 use crate::plan::survey::Survey;
 use crate::session::observe::Scope;
 use crate::session::prelude::*;
-use crate::session::restore_keys::live_leases;
-use crate::units::{Advised, ClusterId, Revision, Sha256, Timestamp};
+use crate::units::{Advised, ClusterId, Revision, Timestamp};
 
 /// A member that stops waits for open watches, but refuses the next read. So this is also how long a follower delays it.
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A member that has lost quorum sends no error on a watch. It is left after this long without a linearizable read.
-const READ_TIMEOUT: Duration = Duration::from_secs(5);
-/// A watch that is behind and delivers nothing for this long is begun again.
-const STALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// A hash reads the whole database, so a member spends at most one part in this many on it.
-const HASH_PAUSE_FACTOR: u32 = 100;
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(5);
+/// Missed revisions are read by a watch at most this often without progress, and then from a snapshot.
+pub(super) const WATCH_ATTEMPTS: u32 = 2;
+/// After this many attempts in all, the log begins again. Each costs the member work that will not finish next time either.
+const MAX_ATTEMPTS: u32 = 5;
+
+/// The members that one observation has found.
+pub(super) struct Members<'a> {
+    pub cluster_id: ClusterId,
+    /// The serving ones first, beginning with the leader.
+    pub clients: Vec<(&'a MemberName, &'a Client)>,
+    pub scratch: PathBuf,
+}
 
 /// Why a watch ended.
-enum Lost {
+pub(super) enum Lost {
     Member(Advised),
     /// The observation that led to the member is outdated.
     Cluster,
+    /// The member works, but the backlog has to be read in another way.
+    Behind,
     Timeline(Break),
 }
 
@@ -69,63 +80,88 @@ impl<H: Host> Follower<'_, H> {
         let live = session.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await.map_err(|it| it.advised())?;
         let survey = Survey::from_inventory(&live.observation.inventory);
         let is_too_old = |version| !session.modules.knowledge.features(version).has(Feature::WatchFragments);
-        let mut result =
-            match (survey.serving().find(|(_, etcd)| is_too_old(&etcd.server_version)), survey.cluster_id()) {
-                (Some((view, etcd)), _) => Err(Advised::new(
-                    format!("{} runs etcd {}", view.name, etcd.server_version),
-                    "upgrade the cluster to 3.4 or later",
-                )),
-                (None, None) => {
-                    Err(Advised::new("no member of the cluster is serving", "run `quorate status` to see why"))
-                }
-                (None, Some(cluster_id)) => Ok(cluster_id),
-            };
-        // The leader is the first to have each write.
-        let mut members: Vec<_> = live.observation.clients.iter().collect();
-        members.sort_by_key(|(name, _)| {
-            (survey.member(name).and_then(|it| it.etcd()).is_none(), survey.leader() != Some(name))
-        });
-        let (mut turn, mut failures) = (0, 0);
-        while let (&Ok(cluster_id), Some((name, client))) = (&result, members.get(turn)) {
+        let result = match (survey.serving().find(|(_, etcd)| is_too_old(&etcd.server_version)), survey.cluster_id()) {
+            (Some((view, etcd)), _) => Err(Advised::new(
+                format!("{} runs etcd {}", view.name, etcd.server_version),
+                "upgrade the cluster to 3.4 or later",
+            )),
+            (None, None) => Err(Advised::new("no member of the cluster is serving", "run `quorate status` to see why")),
+            (None, Some(cluster_id)) => {
+                // The leader is the first to have each write, and the bases are taken from it.
+                let mut clients: Vec<_> = live.observation.clients.iter().collect();
+                clients.sort_by_key(|(name, _)| {
+                    (survey.member(name).and_then(|member| member.etcd()).is_none(), survey.leader() != Some(name))
+                });
+                let scratch = session.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
+                self.watch_in_turn(&Members { cluster_id, clients, scratch }).await
+            }
+        };
+        live.close().await;
+        result
+    }
+
+    async fn watch_in_turn(&self, members: &Members<'_>) -> Result<(), Advised> {
+        let (mut turn, mut failures, count) = (0, 0, members.clients.len());
+        while let Some((name, client)) = members.clients.get(turn).filter(|_| failures <= count) {
             let started = Instant::now();
-            let Err(lost) = self.watch((name, client), cluster_id).await;
+            let Err(lost) = self.watch(name, client, members).await;
             self.setup.set(None);
             client.close().await;
             failures = if started.elapsed() > READ_TIMEOUT * 2 { 1 } else { failures + 1 };
             match lost {
                 Lost::Cluster => break,
+                Lost::Behind => {}
                 Lost::Timeline(reason) => self.broken.set(Some(reason)),
-                Lost::Member(problem) if failures >= members.len() => result = Err(problem),
-                Lost::Member(_) => turn = (turn + 1) % members.len(),
-            }
-            if failures > members.len() {
-                break;
+                Lost::Member(problem) if failures >= count => return Err(problem),
+                Lost::Member(_) => turn = (turn + 1) % count,
             }
         }
-        live.close().await;
-        result.map(drop)
+        Ok(())
     }
 
-    async fn watch(&self, (member, client): (&MemberName, &Client), cluster_id: ClusterId) -> Result<Infallible, Lost> {
+    async fn watch(&self, member: &MemberName, client: &Client, members: &Members<'_>) -> Result<Infallible, Lost> {
+        self.wait_for_store().await;
         let (revision, asked) = linearizable_read(client).await?;
-        if client.status().await?.cluster_id != cluster_id {
+        if client.status().await?.cluster_id != members.cluster_id {
             return Err(Lost::Cluster);
         }
-        let start = self.choose_timeline(cluster_id, (revision, asked))?;
+        let start = self.choose_timeline(members.cluster_id, (revision, asked))?;
+        let backlog = revision.0 - start.revision.0;
+        let needs_snapshot = backlog > MAX_WATCHED_BACKLOG || self.attempts.get() >= WATCH_ATTEMPTS;
         // The last recorded revision comes first, to be compared.
-        let watch = client.watch(start.revision).await?;
-        self.host.report(ServiceEvent::Watching { member: member.clone(), revision: start.revision });
+        let mut watch = client.watch(if needs_snapshot { Revision(revision.0 + 1) } else { start.revision }).await?;
+        if backlog > 0 || needs_snapshot {
+            self.attempts.set(self.attempts.get() + 1);
+        }
         let is_compared = Cell::new(start.tail.is_none());
+        let mut receiver = Receiver::new(self, client, start, &is_compared);
+        if needs_snapshot {
+            self.host.report(ServiceEvent::CatchingUp { member: member.clone(), revisions: backlog });
+            // The watch must stay current meanwhile, or there would be a new backlog afterwards.
+            tokio::select! {
+                caught_up = receiver.catch_up(revision, &members.scratch) => caught_up?,
+                never = watch.read_ahead() => match never {},
+            }
+            self.with_recorder(|recorder| recorder.confirm(revision, asked));
+        }
+        self.host.report(ServiceEvent::Watching { member: member.clone(), revision: receiver.last() });
         // A timeout closes a client's connection, which must not end the watch.
         let other = client.detached(client.deadline());
         let lost = tokio::select! {
-            lost = self.receive((client, watch), start, &is_compared) => lost,
+            lost = receiver.receive(watch) => lost,
             lost = self.confirm(client, &is_compared) => lost,
-            never = self.track_setup(&other) => Ok(never),
-            never = self.add_checkpoints(&other) => Ok(never),
+            never = self.track(&other) => Ok(never),
+            never = self.add_checkpoints(members) => Ok(never),
         };
         other.close().await;
         lost
+    }
+
+    /// While the store takes nothing, the follower relies on etcd's history.
+    pub(super) async fn wait_for_store(&self) {
+        while self.with_recorder(|recorder| recorder.is_full()) == Some(true) {
+            sleep(POLL_INTERVAL / 10).await;
+        }
     }
 
     fn choose_timeline(
@@ -137,6 +173,7 @@ impl<H: Host> Follower<'_, H> {
             (None, _) => Break::NoLog,
             (Some(known), _) if known.timeline.cluster_id != cluster_id || known.revision > revision => Break::Rewound,
             (Some(_), Some(reason)) => reason,
+            (Some(_), None) if self.attempts.get() >= MAX_ATTEMPTS => Break::Backlog,
             (Some(known), None) => return Ok(known),
         };
         let number = self.timeline().or(self.newest_timeline).map_or(1, |timeline| timeline.number.saturating_add(1));
@@ -147,54 +184,9 @@ impl<H: Host> Follower<'_, H> {
             self.recorder.replace(Some(Recorder::new(position, self.cluster.backup.encrypt_to.clone())));
         }
         self.broken.set(None);
+        self.attempts.set(0);
         self.host.report(ServiceEvent::NewTimeline { revision, reason });
         Ok(position)
-    }
-
-    async fn receive(
-        &self,
-        (client, mut watch): (&Client, Watch),
-        start: Position,
-        is_compared: &Cell<bool>,
-    ) -> Result<Infallible, Lost> {
-        let mut last = start.revision.0;
-        loop {
-            while self.with_recorder(|recorder| recorder.is_full()) == Some(true) {
-                sleep(POLL_INTERVAL).await;
-            }
-            let is_behind = || self.with_recorder(|recorder| recorder.is_behind()) == Some(true);
-            let was_behind = is_behind();
-            let mut transactions = match timeout(STALL_TIMEOUT, watch.next()).await {
-                Err(_) if was_behind && is_behind() => {
-                    return Err(Lost::Member(format!("{}: the watch has stalled", client.label()).into()));
-                }
-                Err(_) => continue,
-                Ok(watched) => match watched? {
-                    Watched::Compacted(_) => return Err(Lost::Timeline(Break::Compacted)),
-                    Watched::Revisions(transactions) => transactions,
-                },
-            };
-            // It is missing only if etcd has compacted exactly that revision.
-            if let Some(first) = transactions.first().filter(|it| it.revision == last && last == start.revision.0) {
-                if start.tail.is_some_and(|tail| tail != tail_digest(first)) {
-                    return Err(Lost::Timeline(Break::Rewound));
-                }
-                self.with_recorder(|recorder| recorder.set_tail(tail_digest(first)));
-            }
-            is_compared.set(true);
-            transactions.retain(|transaction| transaction.revision > last);
-            if !transactions.iter().map(|it| it.revision).eq((last + 1..).take(transactions.len())) {
-                // A new watch usually has it.
-                return Err(if last == start.revision.0 { Lost::Timeline(Break::Skipped) } else { Lost::Cluster });
-            }
-            last += transactions.len() as u64;
-            let ttls = live_leases(client, transactions.iter().flat_map(|it| &it.changes).map(|it| &it.record)).await?;
-            if self.with_recorder(|recorder| recorder.add(transactions, ttls)).transpose()? == Some(true) {
-                self.sealed.notify_one();
-            }
-            // A watch that is catching up is always ready.
-            tokio::task::yield_now().await;
-        }
     }
 
     /// Learns up to which time the log is complete, once the member is known to have its history.
@@ -208,56 +200,4 @@ impl<H: Host> Follower<'_, H> {
             sleep(POLL_INTERVAL).await;
         }
     }
-
-    async fn track_setup(&self, client: &Client) -> Infallible {
-        let mut auth = None;
-        loop {
-            match setup(client, &mut auth).await {
-                Ok(setup) => self.setup.set(Some(setup)),
-                Err(error) => {
-                    self.problem(Task::Check, error.advised());
-                    let of_base = self.base.borrow().as_ref().map(|(_, base)| base.setup);
-                    self.setup.set(Some(self.setup.get().or(of_base).unwrap_or_default()));
-                }
-            }
-            sleep(self.cluster.backup.retention.heartbeat() / 2).await;
-        }
-    }
-
-    /// The first ones come soon, so that a new log can be verified.
-    async fn add_checkpoints(&self, client: &Client) -> Infallible {
-        let retention = self.cluster.backup.retention;
-        let (mut pause, mut hashed) = (retention.log_interval.duration() * 2, None);
-        loop {
-            sleep(pause).await;
-            let revision = self.with_recorder(|recorder| recorder.position().revision);
-            let Some(revision) = revision.filter(|_| revision != hashed) else { continue };
-            let started = Instant::now();
-            match client.hash_kv(revision).await {
-                Ok(hash) => drop(self.with_recorder(|recorder| recorder.add_checkpoint(hash))),
-                Err(EtcdError::Compacted { .. }) => {}
-                Err(error) => self.problem(Task::Check, error.advised()),
-            }
-            (hashed, pause) =
-                (Some(revision), (pause * 2).min(retention.merge_period()).max(started.elapsed() * HASH_PAUSE_FACTOR));
-        }
-    }
-}
-
-/// Digests what a watch does not show. `auth` remembers the auth revision, and whether authentication was enabled at it.
-///
-/// The `AuthStatus` call is avoided, because it appends a raft entry on which etcd 3.4 panics after a downgrade.
-async fn setup(client: &Client, auth: &mut Option<(Option<u64>, AuthState)>) -> Result<u32, EtcdError> {
-    let revision = client.metrics().await?.auth_revision;
-    // Enabling authentication leaves the revision as it is, but disabling it does not. A failed login is logged.
-    if *auth != Some((revision, AuthState::On)) {
-        *auth = Some(match client.auth_state().await? {
-            AuthState::Unknown => (revision, client.auth_state_by_login().await?),
-            known => (revision, known),
-        });
-    }
-    let is_enabled = *auth == Some((revision, AuthState::On));
-    let minor = client.version().await?.cluster.map(|version| version.minor().to_string()).unwrap_or_default();
-    let [a, b, c, d, ..] = Sha256::of(format!("{} {is_enabled} {minor}", revision.unwrap_or(0)).as_bytes()).0;
-    Ok(u32::from_be_bytes([a, b, c, d]))
 }

@@ -1,20 +1,19 @@
-//! Stores a follower's blocks, keeps its log small, and yields to a follower that starts later.
+//! Stores a follower's blocks, keeps its log small and intact, and yields to a follower that starts later.
 
 use std::convert::Infallible;
 
 use tokio::time::{MissedTickBehavior, sleep};
 
 use super::{End, Follower, Host, ServiceEvent, Task, blocking, retry};
-use crate::backup::log::Recorder;
-use crate::session::change_log;
-use crate::units::{Advised, Timestamp};
+use crate::backup::log::{Base, Recorder, Restorable, TimelineId};
+use crate::units::{Advised, Hinted, Timestamp};
 
 impl<H: Host> Follower<'_, H> {
     pub(super) async fn keep_log(&self) -> End {
         tokio::select! {
             never = self.seal() => match never {},
             never = self.store() => match never {},
-            never = self.merge_and_prune() => match never {},
+            never = self.run_upkeep() => match never {},
             () = self.wait_for_other_follower() => End::TakenOver,
         }
     }
@@ -45,7 +44,8 @@ impl<H: Host> Follower<'_, H> {
             blocking(move || log.add_segment(segment)).await?;
             self.with_recorder(|recorder| recorder.mark_stored(blocks));
             self.stored.set(Some((timeline, extent)));
-            self.host.report(ServiceEvent::Stored { revision: extent.last, until: extent.until });
+            self.upkeep.remember(extent.key(timeline));
+            self.report_stored();
         }
         Ok(())
     }
@@ -58,21 +58,42 @@ impl<H: Host> Follower<'_, H> {
         }
     }
 
-    async fn merge_and_prune(&self) -> Infallible {
+    async fn run_upkeep(&self) -> Infallible {
+        let mut reported = Vec::new();
         loop {
-            let (log, cluster, known) = (self.log.clone(), self.cluster.clone(), self.base.borrow().clone());
-            let current = blocking(move || {
-                log.merge(&log.catalog()?, Timestamp::now())?;
-                change_log::prune(&cluster)?;
-                Ok(change_log::catalog(&cluster)?.current_base())
-            });
-            match current.await {
-                // The base or a segment after it has been removed.
-                Ok(None) if *self.base.borrow() == known => drop(self.base.take()),
-                Ok(_) => {}
-                Err(problem) => self.problem(Task::Store, problem),
+            let base_before = self.base.borrow().clone();
+            let round = self.upkeep.run(Timestamp::now()).await;
+            if let Some(problem) = round.problem {
+                self.problem(Task::Store, problem.advised());
+            }
+            if let Some(restorable) = round.restorable {
+                let damage = restorable.damage(Timestamp::now());
+                for damage in damage.iter().filter(|damage| !reported.contains(&damage.part)) {
+                    self.host.report(ServiceEvent::Damaged { damage: damage.clone() });
+                }
+                self.host.report(ServiceEvent::Checked { damaged: damage.len() });
+                reported = damage.into_iter().map(|damage| damage.part).collect();
+                // A base that was added during the round may be missing from its result.
+                if *self.base.borrow() == base_before {
+                    self.check_base(&restorable);
+                }
             }
             sleep(self.cluster.backup.retention.merge_period()).await;
+        }
+    }
+
+    /// Forgets the base if it is damaged, or does not lead to the end of the log any more. A new one is then taken.
+    fn check_base(&self, restorable: &Restorable) {
+        let is_usable = |(timeline, base): &mut (TimelineId, Base)| {
+            let range = restorable.ranges.last().filter(|range| range.timeline == *timeline && !range.ends_at_hole);
+            range.is_some_and(|range| range.bases.contains(base))
+        };
+        self.base.borrow_mut().take_if(|base| !is_usable(base));
+        let newest = restorable.ranges.last();
+        let has_base = self.base.borrow().is_some();
+        if !has_base || self.stored.get().is_none() {
+            let revision = newest.map(|range| range.last).unwrap_or_default();
+            self.host.report(ServiceEvent::Stored { revision, until: restorable.until().unwrap_or_default() });
         }
     }
 

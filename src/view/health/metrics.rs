@@ -71,8 +71,9 @@ pub(crate) struct BackupMetrics {
     pub newest: Option<(Timestamp, Bytes)>,
     pub backups: u64,
     pub failures: u64,
-    /// The end of what its follower has stored.
+    /// The end of what its change log can restore.
     pub log: Option<(Revision, Timestamp)>,
+    pub damaged: Option<u64>,
     pub timelines: u64,
     pub log_errors: u64,
 }
@@ -93,13 +94,18 @@ pub(crate) fn backup_metrics<'a>(clusters: impl Iterator<Item = (&'a ClusterName
             ("quorate_backup_failures_total", "Total number of backups that failed.", Some(it.failures)),
             (
                 "quorate_backup_log_revision",
-                "Last revision that is stored in the change log.",
+                "Last revision that the change log can restore, or 0.",
                 it.log.map(|(last, _)| last.0),
             ),
             (
                 "quorate_backup_log_until_seconds",
-                "Unix time up to which the change log has every write.",
+                "Unix time up to which the change log can restore every write, or 0.",
                 it.log.map(|(_, at)| seconds(at)),
+            ),
+            (
+                "quorate_backup_log_damaged",
+                "Number of backups and parts of the change log that are damaged or missing.",
+                it.damaged,
             ),
             (
                 "quorate_backup_log_timelines_total",

@@ -1,18 +1,18 @@
 //! Renders what a change log covers, the revisions in it, and the log of the backup service.
 
-use std::time::Duration;
-
 use serde_json::Value;
 
-use crate::backup::log::{Found, Search};
-use crate::session::change_log::LogRange;
+use crate::backup::log::{Accident, Found, Search, Undo, UndoObstacle};
+use crate::etcd::MAX_REVISION_SIZE;
+use crate::session::change_log::LogListing;
 use crate::session::follow::{Break, Due, ServiceEvent, Task};
+use crate::session::search_changes::Searched;
 use crate::units::{ClusterName, Timestamp, whole_second};
 use crate::view::prelude::*;
 
 const LABEL: usize = 9;
 
-pub(crate) fn ranges_text(ranges: &[LogRange], style: Style) -> String {
+pub(crate) fn log_listing_text(LogListing { ranges, damage }: &LogListing, style: Style) -> String {
     let mut page = Page::new(style);
     for ranges in ranges.chunk_by(|one, other| one.cluster == other.cluster) {
         page.blank();
@@ -21,99 +21,96 @@ pub(crate) fn ranges_text(ranges: &[LogRange], style: Style) -> String {
             let (first, last) = (grouped(range.first_revision.0), grouped(range.last_revision.0));
             let text = format!("{} to {}, revisions {first} to {last}", range.from, range.until);
             page.row(2, &[cell(Tone::Good, "range", LABEL)], Tone::Plain, &text);
-            let why = if range.ends_at_hole { "a segment is missing" } else { "the log could not be continued" };
+            let why =
+                if range.ends_at_hole { "a segment is missing or damaged" } else { "the log could not be continued" };
             let end = ranges.get(index + 1).map(|next| next.from.to_string());
             if let Some(end) = end.or_else(|| range.ends_at_hole.then(|| "the end of the log".to_owned())) {
-                page.row(
-                    2,
-                    &[cell(Tone::Warn, "gap", LABEL)],
-                    Tone::Plain,
-                    &format!("{} to {end}: {why}", range.until),
-                );
+                let text = format!("{} to {end}: {why}", range.until);
+                page.row(2, &[cell(Tone::Warn, "gap", LABEL)], Tone::Plain, &text);
             }
         }
+    }
+    for damage in damage.chunk_by(|one, other| one.cluster == other.cluster) {
+        page.blank();
+        page.text(0, Tone::Bad, &format!("The change log of cluster {} is damaged:", damage[0].cluster));
+        damage.iter().for_each(|one| page.text(2, Tone::Plain, &one.damage.to_string()));
     }
     page.finish()
 }
 
-pub(crate) fn found_json(revisions: &[Found]) -> Value {
-    Output::BackupLog { count: revisions.len(), revisions }.to_value()
+pub(crate) fn found_json(searched: &Searched) -> Value {
+    Output::BackupLog { count: searched.found.len(), revisions: &searched.found, undo: &searched.undos }.to_value()
 }
 
-/// `restore` is the command that restores the keys, without its source.
-pub(crate) fn found_text(found: &[Found], search: &Search, restore: &Again, style: Style) -> String {
+/// `restore` is the command that restores keys, without the keys and their source.
+pub(crate) fn found_text(searched: &Searched, search: &Search, restore: &Again, style: Style) -> String {
     let mut page = Page::new(style);
+    write_revisions(&mut page, &searched.found, search);
+    searched.undos.iter().for_each(|undo| write_undo(&mut page, undo, restore));
+    page.finish()
+}
+
+fn write_revisions(page: &mut Page, found: &[Found], search: &Search) {
     let Some(last) = found.last() else {
         page.text(0, Tone::Strong, "No such revision was found.");
-        return page.finish();
+        return;
     };
     let row = |[revision, time, written, deleted]: [&str; 4], key: &str| {
         format!("{revision:>10}  {time:<24}  {written:>7}  {deleted:>7}  {}", escape(key))
     };
     page.verbatim(0, Tone::Faint, &row(["REVISION", "TIME", "WRITTEN", "DELETED"], "FIRST KEY"));
-    for (index, it) in found.iter().enumerate() {
-        if found[..index].last().is_some_and(|previous| it.timeline.is_some_and(|own| previous.timeline != Some(own))) {
+    for (index, Found { moment, written, deleted, first_key }) in found.iter().enumerate() {
+        let previous = found[..index].last().map(|previous| previous.moment.timeline);
+        if moment.timeline.is_some() && previous.is_some_and(|previous| previous != moment.timeline) {
             page.text(2, Tone::Warn, "-- the log begins again here, so revisions may be missing or repeat --");
         }
-        let time = it.at.map_or_else(|| "-".to_owned(), |at| at.to_string());
-        let cells = [&it.revision.to_string(), &time, &it.written.to_string(), &it.deleted.to_string()];
-        page.verbatim(0, Tone::Plain, &row(cells.map(String::as_str), &it.first_key));
+        let time = moment.at.map_or_else(|| "-".to_owned(), |at| at.to_string());
+        let cells = [&moment.revision.to_string(), &time, &written.to_string(), &deleted.to_string()];
+        page.verbatim(0, Tone::Plain, &row(cells.map(String::as_str), first_key));
     }
     page.blank();
-    if last.timeline.is_none() {
-        page.text(
-            0,
-            Tone::Plain,
-            "Revisions without a time are from the cluster's own history, which begins at its last compaction.",
-        );
+    if last.moment.timeline.is_none() {
+        let text = "Revisions without a time are from the cluster's own history, which begins at its last compaction.";
+        page.text(0, Tone::Plain, text);
     }
     if found.len() == search.limit {
-        page.text(
-            0,
-            Tone::Plain,
-            if search.only_deletions {
-                "There may be earlier ones: raise -limit."
-            } else {
-                "There may be earlier ones: raise -limit, or add -deletions."
-            },
-        );
+        let or_deletions = if search.only_deletions { "" } else { ", or add -deletions" };
+        page.text(0, Tone::Plain, &format!("There may be earlier ones: raise -limit{or_deletions}."));
     }
-    let runs = found.chunk_by(is_same_accident).filter(|run| run[0].deleted > 0 && !search.filter.is_empty());
-    if let Some(run @ [first, ..]) = runs.max_by_key(|run| run.iter().map(|it| it.deleted).sum::<usize>()) {
-        let mut restore = restore.clone();
-        restore.words.push(match first.at.filter(|_| !first.is_current) {
-            Some(at) => format!("-to-time={}", at.minus(Duration::from_millis(1))),
-            None => format!("-to-revision={}", first.revision.0.saturating_sub(1)),
-        });
-        let which = match run {
-            [_, .., last] => format!("revisions {} to {}", first.revision, last.revision),
-            _ => format!("revision {}", first.revision),
-        };
-        let text = format!("To bring back what {which} deleted, run {}", restore.inline());
-        page.hint(0, cell(Tone::Strong, "Undo:", 6), &text);
-    }
-    page.finish()
 }
 
-/// A client may delete keys one by one.
-fn is_same_accident(one: &Found, next: &Found) -> bool {
-    const MAX_PAUSE: Duration = Duration::from_secs(5);
-    const MAX_REVISIONS_BETWEEN: u64 = 100;
-    let is_close = match one.at.zip(next.at) {
-        Some((one, next)) => next.since(one) <= MAX_PAUSE,
-        None => next.revision.0.abs_diff(one.revision.0) <= MAX_REVISIONS_BETWEEN,
+fn write_undo(page: &mut Page, undo: &Undo, restore: &Again) {
+    let what = match &undo.accident {
+        Accident::Keys { first, last } if first == last => format!("what revision {first} deleted"),
+        Accident::Keys { first, last } => format!("what revisions {first} to {last} deleted"),
+        Accident::Namespaces { names } => {
+            let time = undo.began.at.map(|at| format!(" ({})", whole_second(&at.to_string()))).unwrap_or_default();
+            let names = escape(&names.join(", "));
+            format!("the namespace {names} as it was before revision {}{time}", undo.began.revision)
+        }
     };
-    one.deleted > 0 && next.deleted > 0 && one.is_current == next.is_current && is_close
+    let why = match undo.obstacle {
+        None => {
+            let mut restore = restore.clone();
+            restore.words.extend(undo.arguments.iter().cloned());
+            page.hint(0, cell(Tone::Strong, "Undo:", 6), &format!("To bring back {what}, run {}", restore.inline()));
+            return;
+        }
+        Some(UndoObstacle::BeganEarlier) => "Kubernetes began that deletion before the known history",
+        Some(UndoObstacle::NotRestorable) => "neither the cluster nor the change log has the revision before",
+    };
+    let text =
+        format!("No revision brings back {what}, because {why}. Restore the keys from an earlier backup instead.");
+    page.text(0, Tone::Warn, &text);
 }
 
-pub(crate) fn unread_text(end: Timestamp, style: Style) -> String {
+/// Says why revisions may be missing from a search.
+pub(crate) fn incomplete_text(searched: &Searched, style: Style) -> String {
     let mut page = Page::new(style);
-    page.hanging(
-        0,
-        Tone::Warn,
-        "Warning:",
-        &format!("the cluster cannot be read, so changes after {end} are not listed"),
-    );
+    let unread =
+        searched.unread_after.map(|end| format!("the cluster cannot be read, so changes after {end} are not listed"));
+    let damage = searched.damage.iter().filter(|damage| damage.lost.is_some()).map(ToString::to_string);
+    unread.into_iter().chain(damage).for_each(|text| page.hanging(0, Tone::Warn, "Warning:", &text));
     page.finish()
 }
 
@@ -126,16 +123,27 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
         ServiceEvent::Watching { member, revision } => {
             (Tone::Plain, format!("watching {member} after revision {revision}"))
         }
+        ServiceEvent::CatchingUp { member, revisions } => {
+            let revisions = count(usize::try_from(*revisions).unwrap_or(usize::MAX), "revision", "revisions");
+            (Tone::Plain, format!("catching up with {revisions} from a snapshot of {member}"))
+        }
         ServiceEvent::NewTimeline { revision, reason } => {
             let (tone, why) = match reason {
                 Break::NoLog => (Tone::Plain, ""),
                 Break::Compacted => (Tone::Warn, " again, because etcd has compacted revisions that it lacks,"),
                 Break::Rewound => (Tone::Warn, " again, because the cluster no longer has its history,"),
                 Break::Skipped => (Tone::Warn, " again, because etcd left out a revision,"),
+                Break::TooLarge => (
+                    Tone::Warn,
+                    &*format!(" again after a gap, because one revision is larger than {MAX_REVISION_SIZE},"),
+                ),
+                Break::Backlog => (Tone::Warn, " again after a gap, because the missed revisions cannot be read,"),
             };
             (tone, format!("the change log begins{why} at revision {revision}"))
         }
         ServiceEvent::Stored { revision, .. } => (Tone::Faint, format!("stored revision {revision}")),
+        ServiceEvent::Checked { damaged } => (Tone::Faint, format!("checked the store: {damaged} damaged")),
+        ServiceEvent::Damaged { damage } => (Tone::Bad, damage.to_string()),
         ServiceEvent::BackupDue { reason } => {
             let why = match reason {
                 Due::NoBase => "the change log needs a base",
@@ -154,7 +162,7 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
                 Task::Backup => "no backup was taken",
                 Task::Watch => "cannot watch the cluster",
                 Task::Store => "cannot write the change log",
-                Task::Check => "cannot read the cluster's hash, users or version",
+                Task::Check => "cannot check the cluster's hash, users or version",
             };
             (Tone::Bad, format!("{what}, and will try again: {message}"))
         }

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use crate::backup::log::LogCheck;
 use crate::session::BackupSummary;
-use crate::session::change_log::LogRange;
+use crate::session::change_log::LogListing;
 use crate::state::{Holder, LockSeen};
 use crate::units::{Bytes, one_line};
 use crate::view::output::{LockState, Output};
@@ -43,11 +43,12 @@ pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style)
 }
 
 pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
-    backups_and_ranges_json(backups, broken, &[])
+    backups_and_logs_json(backups, broken, &LogListing::default())
 }
 
-pub(crate) fn backups_and_ranges_json(backups: &[KeptBackup], broken: &[String], ranges: &[LogRange]) -> Value {
-    Output::Backups { count: backups.len(), backups, broken: observed(broken).collect(), ranges }.to_value()
+pub(crate) fn backups_and_logs_json(backups: &[KeptBackup], broken: &[String], logs: &LogListing) -> Value {
+    let LogListing { ranges, damage } = logs;
+    Output::Backups { count: backups.len(), backups, broken: observed(broken).collect(), ranges, damage }.to_value()
 }
 
 /// Returns each problem without its hint, which is meant for a backup that the user asked for.

@@ -3,6 +3,7 @@
 pub(crate) mod backups;
 pub(crate) mod change_log;
 pub(crate) mod clusters;
+pub(crate) mod export;
 pub(crate) mod history;
 pub(crate) mod maintenance;
 pub(crate) mod migrated;

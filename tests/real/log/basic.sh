@@ -20,7 +20,6 @@ as_user() {
   run_expect "$1" env -C "$SPEC" "$QUORATE" "${@:2}"
   printf '%s\n' "$OUT" >>"$WORK/printed"
 }
-revision() { ctl m1 get x -w json | jq .header.revision; }
 keys() { ctl m1 get --prefix / -w json | jq -c .kvs; }
 value() { ctl m1 get "$1" --print-value-only; }
 

@@ -19,7 +19,6 @@ versions=(3.6.14) steps=80 seed=${QUORATE_TEST_SEED:-1}
 echo "note: seed $seed"
 RANDOM=$seed
 
-revision() { ctl m1 get x -w json | jq .header.revision; }
 hash_at() { ctl m1 endpoint hashkv "--rev=$1" -w json | jq -r '.[0].HashKV | "\(.hash) \(.compact_revision)"'; }
 txn() { printf '%s\n' '' "$@" '' '' | ctl m1 txn; }
 

@@ -16,7 +16,6 @@
 # shellcheck source=tests/specs/s3.sh
 . "$TESTS/specs/s3.sh"
 
-revision() { ctl m1 get x -w json | jq .header.revision; }
 start_s3
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
 use_members_spec outages 3.4.23 'verify = "hash"'

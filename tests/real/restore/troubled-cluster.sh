@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Restores backups of clusters that were in an abnormal state: one that had run out of space, and one in the middle of a
-# downgrade. The restored cluster has left that state, or the output says that it has not.
+# downgrade. The restored cluster has left that state.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -20,13 +20,16 @@ full() {
   grep "space exceeded" "$WORK/stderr" >/dev/null || fail "the cluster is not full after $i keys: $(<"$WORK/stderr")"
   keys=$(own_v3 m1)
   backup_now 3.4.23
+  run_expect 1 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
+  assert_contains "$OUT$ERR" "quota-room"
+  sed -i 's/"4000000"/"8000000"/' "$SPEC/test.auto.hclvars"
+  apply 3.4.23 -var settings_policy=rewrite
   run_expect 0 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
   assert_contains "$OUT" "backup-holds-alarm"
   note_done "full: "
   assert_matches_backup "$keys" -
   no_markers
-  run_expect 2 quorate status -var release=3.4.23
-  assert_contains "$OUT" "NOSPACE"
+  etcdctl3 put after yes >/dev/null || fail "the restored cluster rejects writes"
 }
 
 during_a_downgrade() {

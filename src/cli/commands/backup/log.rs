@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use crate::backup::log::Search;
 use crate::cli::keys::KeyOptions;
 use crate::cli::prelude::*;
-use crate::view::records::change_log::{found_json, found_text, unread_text};
+use crate::view::ProgressFormat;
+use crate::view::records::change_log::{found_json, found_text, incomplete_text};
 
 /// List the revisions that changed some keys, to find the moment before an accident.
 #[derive(Debug, Args)]
@@ -33,6 +34,7 @@ pub(super) struct LogArgs {
 impl Command for LogArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate backup log -prefix=/app/", "List the last changes under a prefix."),
+        example("quorate backup log -namespace=shop", "Find the moment before a Kubernetes namespace was deleted."),
         example("quorate backup log -deletions -limit=100", "List the last 100 revisions that deleted any key."),
     ];
 
@@ -45,13 +47,20 @@ fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
     let search = Search { filter: args.keys.filter(), only_deletions: args.deletions, limit: args.limit as usize };
-    let found = runtime()?.block_on(session.search_changes(&search, args.live));
-    let (found, unread) = found.map_err(|error| session_failure(error, &session))?;
+    // In a file or a pipe, the list stands alone.
+    let shows_progress = context.screen.progress_format() == ProgressFormat::Live;
+    let reporter = context.screen.reporter(None);
+    let events = |event| {
+        if shows_progress {
+            reporter.event(&event);
+        }
+    };
+    let searched = runtime()?.block_on(session.search_changes(&search, args.live, &events));
+    reporter.close();
+    let searched = searched.map_err(|error| session_failure(error, &session))?;
     let mut restore = again::command(context, &["restore"], &session.sensitive);
-    restore.words.extend(search.filter.options().chain(again::identity_options(&session.identity_files)));
-    if let Some(end) = unread {
-        context.screen.warn(|style| unread_text(end, style));
-    }
-    context.screen.print(|| found_json(&found), |style| found_text(&found, &search, &restore, style));
+    restore.words.extend(again::identity_options(&session.identity_files));
+    context.screen.warn(|style| incomplete_text(&searched, style));
+    context.screen.print(|| found_json(&searched), |style| found_text(&searched, &search, &restore, style));
     Ok(Exit::Success)
 }

@@ -1,28 +1,32 @@
 //! `quorate backup`: takes and verifies a backup, or lists and prunes stored ones.
 
+mod export;
 mod log;
 mod service;
 mod take;
 mod verify;
 
+use export::ExportArgs;
 use log::LogArgs;
 use service::ServiceOptions;
 use take::take;
 use verify::VerifyArgs;
 
-use crate::cli::fleet::args::FleetOptions;
+use crate::backup::log::ChangeLog;
+use crate::cli::fleet::args::{ClusterOptions, FleetOptions};
 use crate::cli::fleet::driver::{Driver, RUNS};
 use crate::cli::fleet::report::{self, Report};
 use crate::cli::prelude::*;
 use crate::cli::records::backup_summary;
 use crate::cli::signals::Signals;
 use crate::journal::Ending;
-use crate::session::change_log;
+use crate::session::change_log::LogListing;
 use crate::session::fleet::pool;
 use crate::session::fleet::waves::Skip;
+use crate::units::Timestamp;
 use crate::view::fleet::{FleetCommand, Outcome, Row, cluster_heading};
-use crate::view::records::change_log::ranges_text;
-use crate::view::records::maintenance::backups_and_ranges_json;
+use crate::view::records::change_log::log_listing_text;
+use crate::view::records::maintenance::backups_and_logs_json;
 use crate::view::{
     KeptBackup, PruneReport, backup_json, backup_list_text, backups_text, json_line, prune_json, prune_text,
     unexpected_text,
@@ -51,6 +55,7 @@ subcommands! {
         List(ListArgs),
         Log(LogArgs),
         Verify(VerifyArgs),
+        Export(ExportArgs),
         Prune(PruneArgs),
     }
 }
@@ -87,13 +92,15 @@ struct ListArgs {
     json: Json,
     #[command(flatten)]
     declared: SpecOptions,
+    #[command(flatten)]
+    clusters: ClusterOptions,
 }
 
 impl Command for ListArgs {
     const EXAMPLES: &[Example] = &[example("quorate backup list", "List the stored backups, and why each is kept.")];
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        invocation.on_spec(&self.declared, list)
+        invocation.on_spec(&self.declared, |context| list(self, context))
     }
 }
 
@@ -203,13 +210,15 @@ fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure>
     Ok(signals.requested().map_or_else(|| report::exit_of(&rows), |signal| Exit::of(&Ending::Interrupted { signal })))
 }
 
-fn list(context: &Context) -> Result<Exit, Failure> {
+fn list(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
     let mut listed = Vec::new();
     let mut broken = Vec::new();
-    let (mut records, mut ranges) = (session::open_records(context)?, Vec::new());
-    records.include_undeclared().map_err(failure_of)?;
+    let (mut records, mut logs) = (args.clusters.open_records(context)?, LogListing::default());
+    if !args.clusters.narrows(context) {
+        records.include_undeclared().map_err(failure_of)?;
+    }
     for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
-        ranges.extend(change_log::ranges(cluster).map_err(|error| failure_of(error.into()))?);
+        logs.add(cluster).map_err(|error| failure_of(error.into()))?;
         listed.extend(cluster_backups.complete.iter().map(|kept| KeptBackup {
             backup: backup_summary(kept),
             needed: cluster_backups.needed.get(&kept.manifest.id).cloned(),
@@ -221,8 +230,8 @@ fn list(context: &Context) -> Result<Exit, Failure> {
     let screen = &context.screen;
     let broken: Vec<String> = broken.into_iter().map(|one| one.why).collect();
     screen.print(
-        || backups_and_ranges_json(&listed, &broken, &ranges),
-        |style| backup_list_text(&listed, &broken, style) + &ranges_text(&ranges, style),
+        || backups_and_logs_json(&listed, &broken, &logs),
+        |style| backup_list_text(&listed, &broken, style) + &log_listing_text(&logs, style),
     );
     Ok(Exit::Success)
 }
@@ -231,7 +240,7 @@ fn prune(args: &PruneArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     if !args.dry_run {
         session::lock_for_task(context, &mut session, "backup prune")?;
-        change_log::prune(&session.cluster).map_err(|error| failure_of(error.into()))?;
+        ChangeLog::of(&session.cluster).prune(Timestamp::now()).map_err(|error| failure_of(error.into()))?;
     }
     let mut pruning = session.pruning().map_err(failure_of)?;
     if !args.dry_run {

@@ -190,7 +190,8 @@ impl Host for Followed<'_, '_, '_> {
     async fn take_backup(&self) -> Result<BackupSummary, Advised> {
         let (service, (sender, result)) = (self.service, oneshot::channel());
         let turn = service.turns.acquire().await;
-        let session = self.open()?;
+        let mut session = self.open()?;
+        session.is_for_follower = true;
         let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
         let spawned = thread.spawn_scoped(self.scope, move || drop((sender.send(service.back_up(session)), turn)));
         spawned.map_err(|error| format!("cannot start a thread: {error}"))?;

@@ -2,19 +2,21 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::backup::log::LogError;
+use crate::backup::log::ChangeLog;
 use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
+use crate::cli::fleet::args::ClusterOptions;
 use crate::cli::prelude::*;
+use crate::facts::log_damage::DamagedPart;
 use crate::session::{BrokenBackup, CommandRule, SessionError, change_log};
-use crate::units::{Bytes, Hinted};
+use crate::units::{Bytes, Hinted, Timestamp};
 use crate::view::{Verified, verified_json, verified_text};
 
 /// Verify a backup against its checksums, and replay the change log after it.
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
     /// A backup ID, `all`, a backup directory or s3:// URL, a file from `etcdctl snapshot save`, or a member/snap/db.
-    #[arg(value_name = "ID")]
-    id: String,
+    #[arg(value_name = "ID", required_unless_present_any = ["all", "select"])]
+    id: Option<String>,
     /// A file with an age identity that decrypts the backup. Can be repeated.
     #[arg(long, value_name = "FILE")]
     identity: Vec<PathBuf>,
@@ -22,6 +24,14 @@ pub(super) struct VerifyArgs {
     json: Json,
     #[command(flatten)]
     declared: SpecOptions,
+    #[command(flatten)]
+    clusters: ClusterOptions,
+}
+
+impl VerifyArgs {
+    fn id(&self) -> &str {
+        self.id.as_deref().unwrap_or(ALL)
+    }
 }
 
 impl Command for VerifyArgs {
@@ -44,7 +54,7 @@ impl Command for VerifyArgs {
 const ALL: &str = "all";
 
 fn verify(args: &VerifyArgs, context: &Context) -> Result<Exit, Failure> {
-    let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).exists());
+    let is_path = args.id() != ALL && (args.id().contains('/') || Path::new(args.id()).exists());
     let verified = if is_path { vec![verify_path(args, context)?] } else { verify_stored_backups(args, context)? };
     context.screen.print(|| verified_json(&verified), |style| verified_text(&verified, style));
     Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
@@ -52,15 +62,13 @@ fn verify(args: &VerifyArgs, context: &Context) -> Result<Exit, Failure> {
 
 /// Verifies a snapshot file, a backup directory or a backup's URL. Only the URL needs a spec, for the store's endpoint.
 fn verify_path(args: &VerifyArgs, context: &Context) -> Result<Verified, Failure> {
-    let path = Path::new(&args.id);
+    let path = Path::new(args.id());
     let clusters = if path.starts_with("s3://") { session::open_records(context)?.clusters } else { Vec::new() };
     let read = match Repository::locate(path, clusters.iter().find_map(|cluster| cluster.s3_service())) {
         Ok(Some((repository, kept))) => {
             let identities = identities(args, [&kept])?;
-            return Ok(Verified {
-                id: args.id.clone(),
-                ..runtime()?.block_on(verify_one(&repository, &kept, &identities))?
-            });
+            let error = unless_outage(runtime()?.block_on(repository.verify(&kept, &identities)))?.err();
+            return Ok(Verified { id: args.id().to_owned(), ..backup_result(&kept, error, &identities) });
         }
         Ok(None) => runtime()?.block_on(open_path(path, &std::env::temp_dir())),
         Err(error @ BackupError::Store(_)) => return Err(not_verified(error)),
@@ -68,9 +76,9 @@ fn verify_path(args: &VerifyArgs, context: &Context) -> Result<Verified, Failure
     };
     Ok(match read {
         Ok(opened) => {
-            Verified { is_database: opened.is_database(), ..result(&args.id, opened.kept.manifest.size(), None) }
+            Verified { is_database: opened.is_database(), ..result(args.id(), opened.kept.manifest.size(), None) }
         }
-        Err(error) => result(&args.id, Bytes(0), Some(error.to_string())),
+        Err(error) => result(args.id(), Bytes(0), Some(error.to_string())),
     })
 }
 
@@ -105,16 +113,11 @@ fn unless_outage<T>(result: Result<T, BackupError>) -> Result<Result<T, BackupEr
     }
 }
 
-async fn verify_one(
-    repository: &Repository,
-    kept: &StoredBackup,
-    identities: &Identities,
-) -> Result<Verified, Failure> {
-    let error = unless_outage(repository.verify(kept, identities).await)?.err();
+fn backup_result(kept: &StoredBackup, error: Option<BackupError>, identities: &Identities) -> Verified {
     let needs_other_key = matches!(error, Some(BackupError::WrongIdentity { .. }));
     let problem = error.map(|error| error.to_string());
     let decrypted = kept.manifest.encryption.as_ref().map(|_| !identities.is_empty() && problem.is_none());
-    Ok(Verified { decrypted, needs_other_key, ..result(&kept.manifest.id, kept.manifest.size(), problem) })
+    Verified { decrypted, needs_other_key, ..result(&kept.manifest.id, kept.manifest.size(), problem) }
 }
 
 fn not_verified(error: BackupError) -> Failure {
@@ -124,19 +127,19 @@ fn not_verified(error: BackupError) -> Failure {
 fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
     let mut chosen = Vec::new();
     let mut broken = Vec::new();
-    let records = session::open_records(context)?;
+    let records = args.clusters.open_records(context)?;
     for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
-        let is_selected = |id: &str| args.id == ALL || id == args.id;
+        let is_selected = |id: &str| args.id() == ALL || id == args.id();
         let selected = cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id));
         chosen.extend(selected.map(|kept| (cluster, kept)));
         broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
     }
     broken.sort();
     broken.dedup();
-    if chosen.is_empty() && broken.is_empty() && args.id != ALL {
+    if chosen.is_empty() && broken.is_empty() && args.id() != ALL {
         return Err(Failure::hinted(
             CommandRule::IdKnown,
-            format!("backup {:?} does not exist", args.id),
+            format!("backup {:?} does not exist", args.id()),
             "run `quorate backup list` to list the backups, or pass the path of a snapshot file",
         ));
     }
@@ -144,34 +147,37 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     let mut verified = Vec::new();
     for backups in chosen.chunk_by(|(one, _), (other, _)| one.name == other.name) {
         let cluster = backups[0].0;
-        let (repository, catalog) =
-            (Repository::of(&cluster.backup), change_log::catalog(cluster).map_err(not_verified)?);
+        let repository = Repository::of(&cluster.backup);
+        let restorable = ChangeLog::of(cluster).restorable().map_err(not_verified)?;
+        let scratch = records.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
         for (_, kept) in backups {
-            let mut one = runtime.block_on(verify_one(&repository, kept, &identities))?;
-            if one.problem.is_none() && !catalog.is_empty() {
-                let scratch = records.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
-                match unless_outage(runtime.block_on(change_log::verify(
-                    (cluster, &catalog),
-                    kept,
-                    &identities,
-                    &scratch,
-                )))? {
+            let checked = unless_outage(runtime.block_on(repository.verify(kept, &identities)))?;
+            if checked.as_ref().is_err_and(BackupError::is_damage) {
+                // An account that may only read cannot, and the result says so either way.
+                let _ = repository.mark_damaged(kept);
+            }
+            let mut one = backup_result(kept, checked.err(), &identities);
+            if one.problem.is_none() {
+                let replay = change_log::verify(cluster, &restorable, kept, &identities, &scratch);
+                match unless_outage(runtime.block_on(replay))? {
                     Ok(log) => one.log = log,
                     Err(error) => {
-                        one.problem = Some(format!(
-                            "it is intact, but the change log after it is not: {}",
-                            error.with_inline_hints()
-                        ))
+                        let error = error.with_inline_hints();
+                        one.problem = Some(format!("it is intact, but the change log after it is not: {error}"));
                     }
                 }
             }
             verified.push(one);
         }
     }
-    for cluster in records.clusters.iter().filter(|_| args.id == ALL) {
-        let catalog = change_log::catalog(cluster).map_err(not_verified)?;
-        let lost = catalog.lost_base().filter(|id| broken.iter().all(|one| one.id != *id));
-        verified.extend(lost.map(|id| result(id, Bytes(0), Some(LogError::BaseMissing(id.to_owned()).to_string()))));
+    // A base that is gone is in no listing of the backups.
+    for cluster in records.clusters.iter().filter(|_| args.id() == ALL) {
+        for damage in ChangeLog::of(cluster).restorable().map_err(not_verified)?.damage(Timestamp::now()) {
+            let DamagedPart::Backup { id } = &damage.part else { continue };
+            if broken.iter().all(|one| one.id != *id) && verified.iter().all(|one| one.id != *id) {
+                verified.push(result(id, Bytes(0), Some(damage.to_string())));
+            }
+        }
     }
     // A backup whose manifest cannot be read also fails verification.
     verified.extend(broken.into_iter().map(|BrokenBackup { id, why }| result(&id, Bytes(0), Some(why))));

@@ -1,0 +1,52 @@
+//! `quorate backup export`: writes a backup or a moment as an ordinary snapshot file.
+
+use std::path::PathBuf;
+
+use crate::cli::prelude::*;
+use crate::cli::source::SourceOptions;
+use crate::view::records::export::{exported_json, exported_text};
+
+/// Write a backup, or a moment of the change log, as a snapshot file for `etcdutl snapshot restore`.
+#[derive(Debug, Args)]
+pub(super) struct ExportArgs {
+    #[command(flatten)]
+    source: SourceOptions,
+    /// The file to write. It must not exist, and is not encrypted.
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+    /// A file with an age identity that decrypts the backup. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    identity: Vec<PathBuf>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for ExportArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate backup export -to-time=latest -out=etcd.db", "Write all that the change log has recorded."),
+        example("quorate backup export -out=etcd.db 20260131T101500Z-1f0a", "Download and decrypt a backup."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| run(self, context))
+    }
+
+    fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
+        Some(line.stored_ids(&self.declared)?.backup_ids())
+    }
+}
+
+fn run(args: &ExportArgs, context: &Context) -> Result<Exit, Failure> {
+    let mut session = session::open(context)?;
+    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    let (source, out) = (args.source.source(), specs::expand_home(&args.out));
+    let reporter = context.screen.reporter(None);
+    let exported = runtime()?.block_on(session.export(&source, &out, &|event| reporter.event(&event)));
+    reporter.close();
+    let exported = exported.map_err(|error| session_failure(error, &session))?;
+    context.screen.print(|| exported_json(&exported), |style| exported_text(&exported, style));
+    Ok(Exit::Success)
+}

@@ -1,0 +1,111 @@
+//! The arguments that choose a backup, or a moment of the change log.
+
+use clap::Args;
+
+use crate::backup::log::Target;
+use crate::session::Source;
+use crate::units::{Age, Revision, Timestamp};
+
+#[derive(Debug, Args)]
+#[group(id = "source", required = true, multiple = false)]
+pub(super) struct SourceOptions {
+    /// A backup ID, a backup directory or s3:// URL, a file from `etcdctl snapshot save`, or a member/snap/db.
+    #[arg(value_name = "BACKUP")]
+    backup: Option<String>,
+    /// This revision, from the change log. Chosen keys are read from the cluster's own history, if it still has it.
+    #[arg(long, value_name = "N", value_parser = parse_revision)]
+    to_revision: Option<Revision>,
+    /// This moment, from the change log: a time with its zone, a duration such as 10m for that long ago, or latest.
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    to_time: Option<Target>,
+}
+
+impl SourceOptions {
+    pub(super) fn source(&self) -> Source {
+        match self.to_revision.map(Target::Revision).or(self.to_time) {
+            Some(target) => Source::Log(target),
+            None => Source::Backup(self.backup.clone().unwrap_or_default()),
+        }
+    }
+}
+
+/// Parses a number as it is typed or as it is printed, with commas between its thousands.
+pub(super) fn parse_number(text: &str) -> Option<u64> {
+    let is_grouped = text.split(',').skip(1).all(|group| group.len() == 3) && !text.starts_with(',');
+    text.replace(',', "").parse().ok().filter(|_| is_grouped)
+}
+
+fn parse_revision(text: &str) -> Result<Revision, String> {
+    let revision = parse_number(text).filter(|number| (1..=i64::MAX.cast_unsigned()).contains(number));
+    revision.map(Revision).ok_or_else(|| "expected a revision of 1 or more, such as 48213 or 48,213".to_owned())
+}
+
+fn parse_time(text: &str) -> Result<Target, String> {
+    if text == "latest" {
+        return Ok(Target::Latest);
+    }
+    let ago = || {
+        let age: Age = text.strip_suffix("ago").unwrap_or(text).trim().parse().ok()?;
+        Some(Timestamp::now().minus(age.duration()))
+    };
+    Timestamp::parse(&to_rfc_3339(text)).or_else(ago).map(Target::Time).ok_or_else(|| {
+        "expected a time with its zone, such as 2026-01-31T10:15:00Z or 2026-01-31T11:15:00+01:00, a duration such as 10m, \
+         or latest"
+            .to_owned()
+    })
+}
+
+/// Rewrites the forms that `date`, `git` and `journalctl` print: with spaces, and an offset such as +0100 or +01.
+fn to_rfc_3339(text: &str) -> String {
+    let text = text.trim().replacen(' ', "T", 1).replace(' ', "").replace("UTC", "Z");
+    let Some(sign) = text.rfind(['+', '-']).filter(|sign| text[..*sign].contains('T')) else { return text };
+    match text[sign + 1..].split_at_checked(2) {
+        Some((hours, "")) => format!("{}{hours}:00", &text[..=sign]),
+        Some((hours, minutes)) if !minutes.starts_with(':') => format!("{}{hours}:{minutes}", &text[..=sign]),
+        _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_time_is_accepted_as_common_tools_print_it() {
+        let expected = Ok(Target::Time(Timestamp::parse("2026-01-31T10:15:00Z").unwrap()));
+        for text in [
+            "2026-01-31T10:15:00.000Z",
+            "2026-01-31T11:15:00+01:00",
+            "2026-01-31T11:15:00+0100",
+            "2026-01-31 11:15:00 +0100",
+            "2026-01-31 05:15:00-05",
+            "2026-01-31T15:45:00+0530",
+            "2026-01-31 10:15:00 UTC",
+        ] {
+            assert_eq!(parse_time(text), expected, "{text}");
+        }
+        for text in ["2026-01-31T10:15:00", "2026-01-31 10:15:00", "2026-01-31", "ago", "", "T+é", "10:15"] {
+            assert!(parse_time(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_duration_means_that_long_ago() {
+        for text in ["10m", "10m ago"] {
+            let earliest = Timestamp::now().minus(Duration::from_secs(600));
+            let Ok(Target::Time(time)) = parse_time(text) else { panic!("{text}") };
+            assert!((earliest..=Timestamp::now().minus(Duration::from_secs(600))).contains(&time), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_revision_is_accepted_as_it_is_printed() {
+        assert_eq!(parse_revision("1,234,567"), Ok(Revision(1_234_567)));
+        assert_eq!(parse_revision("1234567"), Ok(Revision(1_234_567)));
+        for text in ["0", "12,34", "1,", ",123", "-1", "", "9223372036854775808"] {
+            assert!(parse_revision(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! Writes a backup, or a moment of the change log, as an ordinary snapshot file. The cluster is not contacted.
+
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use crate::backup::{self, BackupError};
+use crate::plan::restore::quota;
+use crate::session::Source;
+use crate::session::prelude::*;
+use crate::session::restore::has_kubernetes_keys;
+use crate::units::{Bytes, Revision, Sha256};
+
+/// A snapshot file that was written.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Exported {
+    pub path: PathBuf,
+    /// The ID of the backup or of the replayed moment.
+    pub source: String,
+    pub revision: Revision,
+    /// When the backup was taken, or the last revision was recorded, in RFC 3339.
+    pub taken_at: String,
+    pub size: Bytes,
+    /// Of the whole file.
+    pub sha256: Sha256,
+    /// The keys look as if kube-apiserver wrote them, so a restore should bump the revision.
+    pub kubernetes: bool,
+    /// The history was left out, because it would have filled the quota.
+    pub without_history: bool,
+    /// The quota, by the spec or by etcd's default, if the snapshot leaves no room under it.
+    pub exceeded_quota: Option<Bytes>,
+    /// The backup also has v2 keys, which no snapshot can hold.
+    pub lacks_v2_keys: bool,
+}
+
+impl Session {
+    pub(crate) async fn export(
+        &self,
+        source: &Source,
+        to: &Path,
+        events: Events<'_>,
+    ) -> Result<Exported, SessionError> {
+        let refuse = |reason: &str| BackupError::Export { path: to.to_owned(), reason: reason.to_owned() };
+        // A replay can take minutes.
+        if to.symlink_metadata().is_ok() {
+            return Err(refuse("it already exists").into());
+        }
+        let opened = self.open_source(source, events).await?;
+        let quota = quota::declared(&self.cluster, &self.modules.knowledge);
+        let (opened, shrunk) = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await?;
+        let manifest = &opened.kept.manifest;
+        let Some((snapshot, v3)) = opened.snapshot.as_ref().zip(manifest.v3.as_ref()) else {
+            return Err(BackupError::NoPath {
+                path: opened.kept.path.clone(),
+                reason: "it has only v2 keys, which no snapshot can hold".to_owned(),
+            }
+            .into());
+        };
+        backup::export(snapshot, to).await?;
+        Ok(Exported {
+            path: to.to_owned(),
+            source: manifest.id.clone(),
+            revision: v3.revision,
+            taken_at: manifest.taken_at.clone(),
+            size: snapshot.size,
+            sha256: snapshot.sha256,
+            kubernetes: has_kubernetes_keys(&opened).await,
+            without_history: shrunk.history,
+            exceeded_quota: quota.filter(|quota| !quota::has_room(snapshot.size, *quota)),
+            lacks_v2_keys: opened.v2_archive.is_some(),
+        })
+    }
+}

@@ -1,0 +1,160 @@
+//! Opens what a restore or an export reads: a stored backup, a file, or a moment of the change log.
+
+use std::path::Path;
+
+use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
+use crate::backup::{self, BackupError, Identities, Opened, Repository, StoredBackup};
+use crate::plan::model::StepId;
+use crate::session::prelude::*;
+use crate::units::Timestamp;
+
+/// What to restore from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// An ID, a path or a URL.
+    Backup(String),
+    Log(Target),
+}
+
+impl Source {
+    /// Returns the command-line argument that selects it.
+    pub(crate) fn argument(&self) -> String {
+        match self {
+            Self::Backup(backup) => backup.clone(),
+            Self::Log(target) => target.option(),
+        }
+    }
+}
+
+impl Session {
+    pub(super) async fn open_source(&self, source: &Source, events: Events<'_>) -> Result<Opened, SessionError> {
+        let target = match source {
+            Source::Backup(backup_ref) => return self.open_backup(backup_ref, events).await,
+            Source::Log(target) => *target,
+        };
+        let now = Timestamp::now();
+        // The follower's clock may be ahead of this one, so the log is asked first.
+        let route = |log: &Restorable| match (log.route(target), target) {
+            (Err(_), Target::Time(wanted)) if wanted > now => Err(LogError::Future { wanted, now }),
+            (route, _) => route,
+        };
+        self.replay(route, events).await
+    }
+
+    /// If a base or a segment turns out to be damaged, looks for another route, such as one from an older base.
+    async fn replay(
+        &self,
+        route: impl Fn(&Restorable) -> Result<Route, LogError>,
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let (log, repository) = (ChangeLog::of(&self.cluster), Repository::of(&self.cluster.backup));
+        let progress = |done| {
+            events(Event::transfer((StepId(0), None), "replaying the change log".to_owned(), (done, None), None))
+        };
+        let (mut damaged_bases, mut damage) = (Vec::<String>::new(), None::<SessionError>);
+        for _ in 0..MAX_ROUTES {
+            let mut restorable = log.restorable().map_err(SessionError::NotRestorable)?;
+            damaged_bases.iter().for_each(|id| restorable.exclude_backup(id));
+            let route = match route(&restorable) {
+                Ok(route) => route,
+                Err(error) => return Err(damage.unwrap_or(SessionError::NotRestorable(error.into()))),
+            };
+            if let Some(damage) = damage.take() {
+                let text = format!("{}; replaying from backup {} instead", damage.advised().seen, route.base.backup);
+                events(Event::Notice { text });
+            }
+            let stored = repository.get(&route.base.backup).map_err(SessionError::NotRestorable)?;
+            let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
+            let base = match self.fetch_with(&repository, (stored.clone(), &identities), events).await {
+                Err(error) if note_damage(&repository, &stored, &error) => {
+                    damaged_bases.push(route.base.backup);
+                    damage = Some(error);
+                    continue;
+                }
+                base => base?,
+            };
+            match log.restore((&route, base), &identities, &self.state.scratch_dir()?, &progress).await {
+                Err(error) if log.note_damage(&error) => damage = Some(SessionError::NotRestorable(error)),
+                replayed => return replayed.map_err(SessionError::NotRestorable),
+            }
+        }
+        Err(damage.unwrap_or(SessionError::NotRestorable(LogError::NoLog.into())))
+    }
+
+    /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
+    /// backup, an earlier run may have recorded its path.
+    pub(super) async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
+        let (repository, policy) = (Repository::of(&self.cluster.backup), &self.cluster.backup);
+        let path = Path::new(backup_ref);
+        if backup_ref.contains('/') || (path.exists() && !policy.dir.join(backup_ref).is_dir()) {
+            return self.open_at(path, events).await;
+        }
+        let not_there = match repository.get(backup_ref) {
+            Ok(backup) => {
+                let opened = self.fetch(&repository, backup.clone(), events).await;
+                return opened.inspect_err(|error| _ = note_damage(&repository, &backup, error));
+            }
+            Err(error) => SessionError::NotRestorable(error),
+        };
+        if let Some((base, revision)) = parse_replayed_id(backup_ref) {
+            return self.replay(|log| log.route_from(base, Target::Revision(revision)), events).await;
+        }
+        let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
+            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;
+            let plan = self.state.run(run).ok()?.plan.ok()?;
+            let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
+            let is_elsewhere = backup.path != policy.dir.join(backup_ref);
+            (is_elsewhere && (backup.path.exists() || backup.path.starts_with("s3://"))).then(|| backup.path.clone())
+        });
+        if let Some(path) = recorded {
+            let opened = self.open_at(&path, events).await?;
+            // A nightly job may have overwritten a snapshot file.
+            if opened.kept.manifest.id == backup_ref {
+                return Ok(opened);
+            }
+        }
+        Err(not_there)
+    }
+
+    /// Opens a backup directory, the URL of a backup, or a snapshot file.
+    async fn open_at(&self, path: &Path, events: Events<'_>) -> Result<Opened, SessionError> {
+        match Repository::locate(path, self.cluster.s3_service()).map_err(SessionError::NotRestorable)? {
+            Some((repository, backup)) => self.fetch(&repository, backup, events).await,
+            None => backup::open_path(path, &self.state.scratch_dir()?).await.map_err(SessionError::NotRestorable),
+        }
+    }
+
+    async fn fetch(&self, from: &Repository, backup: StoredBackup, events: Events<'_>) -> Result<Opened, SessionError> {
+        let identities = match backup.manifest.encryption {
+            Some(_) => Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?,
+            None => Identities::default(),
+        };
+        self.fetch_with(from, (backup, &identities), events).await
+    }
+
+    async fn fetch_with(
+        &self,
+        from: &Repository,
+        (backup, identities): (StoredBackup, &Identities),
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let total = Some(backup.manifest.size());
+        let progress = |done| {
+            let what = "reading the backup".to_owned();
+            events(Event::transfer((StepId(0), None), what, (done, total), None));
+        };
+        from.open(backup, identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
+    }
+}
+
+/// Each route that is given up has cost the reading of a base.
+const MAX_ROUTES: usize = 16;
+
+/// Returns whether the backup is damaged, and then marks it, unless this account may only read.
+fn note_damage(repository: &Repository, backup: &StoredBackup, error: &SessionError) -> bool {
+    let is_damaged = matches!(error, SessionError::NotRestorable(error) if BackupError::is_damage(error));
+    if is_damaged {
+        let _ = repository.mark_damaged(backup);
+    }
+    is_damaged
+}

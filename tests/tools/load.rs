@@ -1,0 +1,122 @@
+//! Writes to etcd over gRPC: to fill a cluster quickly, or to measure how long writes wait. It uses no code from the
+//! quorate library.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Parser;
+use http::uri::PathAndQuery;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior};
+use tonic::transport::Channel;
+
+type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+#[derive(Parser)]
+enum Command {
+    /// Write numbered keys as fast as possible, and print the seconds that it took.
+    Fill {
+        endpoint: String,
+        #[arg(long)]
+        prefix: String,
+        #[arg(long)]
+        keys: u64,
+        #[arg(long, default_value_t = 8)]
+        value_size: usize,
+        /// Append this many bytes to each key.
+        #[arg(long, default_value_t = 0)]
+        key_padding: usize,
+        /// The keys in each transaction, and so in each revision.
+        #[arg(long, default_value_t = 125)]
+        batch: u64,
+        #[arg(long, default_value_t = 1)]
+        workers: u64,
+    },
+    /// Write through each endpoint at a steady rate until a file exists. Print the p99 and the longest wait, in ms.
+    Steady {
+        #[arg(value_delimiter = ',')]
+        endpoints: Vec<String>,
+        /// Writes per second and endpoint. A write does not wait for the one before.
+        #[arg(long, default_value_t = 50)]
+        rate: u32,
+        #[arg(long)]
+        stop_file: PathBuf,
+    },
+}
+
+#[derive(prost::Message)]
+struct Txn {
+    #[prost(message, repeated, tag = "2")]
+    success: Vec<Operation>,
+}
+
+#[derive(prost::Message)]
+struct Operation {
+    #[prost(message, required, tag = "2")]
+    put: Put,
+}
+
+#[derive(prost::Message)]
+struct Put {
+    #[prost(bytes, tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes, tag = "2")]
+    value: Vec<u8>,
+}
+
+async fn write(channel: Channel, puts: impl Iterator<Item = Put>) -> Result<(), Failure> {
+    let request = tonic::Request::new(Txn { success: puts.map(|put| Operation { put }).collect() });
+    let mut client = tonic::client::Grpc::new(channel);
+    client.ready().await?;
+    let path = PathAndQuery::from_static("/etcdserverpb.KV/Txn");
+    client.unary(request, path, tonic_prost::ProstCodec::<Txn, ()>::default()).await?;
+    Ok(())
+}
+
+async fn connect(endpoint: &str) -> Result<Channel, Failure> {
+    Ok(Channel::from_shared(endpoint.to_owned())?.connect().await?)
+}
+
+/// Returns how long each write waited.
+async fn write_steadily(endpoint: String, rate: u32, stop_file: PathBuf) -> Result<Vec<Duration>, Failure> {
+    let (channel, mut writes) = (connect(&endpoint).await?, JoinSet::new());
+    let mut ticks = tokio::time::interval(Duration::from_secs(1) / rate);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    while !stop_file.exists() {
+        ticks.tick().await;
+        let put = Put { key: format!("/steady/{}", writes.len() % 100).into_bytes(), value: vec![b'x'; 100] };
+        let (channel, started) = (channel.clone(), Instant::now());
+        writes.spawn(async move { write(channel, [put].into_iter()).await.map(|()| started.elapsed()) });
+    }
+    writes.join_all().await.into_iter().collect()
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<(), Failure> {
+    match Command::parse() {
+        Command::Fill { endpoint, prefix, keys, value_size, key_padding, batch, workers } => {
+            let (channel, started) = (connect(&endpoint).await?, Instant::now());
+            let padding = "x".repeat(key_padding);
+            let put = |number| Put {
+                key: format!("{prefix}{number:08}{padding}").into_bytes(),
+                value: vec![b'v'; value_size],
+            };
+            let worker = async |worker: u64| {
+                for first in (worker * batch..keys).step_by(usize::try_from(workers * batch)?) {
+                    write(channel.clone(), (first..keys.min(first + batch)).map(put)).await?;
+                }
+                Ok::<_, Failure>(())
+            };
+            futures_util::future::try_join_all((0..workers).map(worker)).await?;
+            println!("{:.2}", started.elapsed().as_secs_f64());
+        }
+        Command::Steady { endpoints, rate, stop_file } => {
+            let each = endpoints.into_iter().map(|endpoint| write_steadily(endpoint, rate, stop_file.clone()));
+            let mut waits = futures_util::future::try_join_all(each).await?.concat();
+            waits.sort();
+            let longest = waits.last().ok_or("nothing was written")?;
+            println!("{} {}", waits[waits.len() * 99 / 100].as_millis(), longest.as_millis());
+        }
+    }
+    Ok(())
+}
