@@ -87,7 +87,7 @@ k delete namespace shop --timeout=180s >/dev/null
 k delete shop cluster-wide >/dev/null
 k -n shop2 delete secret db >/dev/null
 log_reaches "$(revision)"
-as_user 0 backup log -namespace=shop -limit=3
+as_user 0 backup log -namespace=shop -limit=2
 read -ra suggested < <(sed -n 's/^ *quorate \(restore .*\)/\1/p' <<<"$OUT")
 good=${suggested[2]#*=}
 for options in "-prefix=/registry/secrets/shop/ -deletions" "-live -namespace=shop"; do
