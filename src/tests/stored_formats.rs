@@ -20,8 +20,12 @@ use crate::state::{Holder, State};
 use crate::view::Again;
 use crate::view::testing::schema::Schema;
 
-fn fixture(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/28efd354").join(name)
+/// The releases whose fixtures `record` made, and those whose fixtures `record-shared` made.
+const RELEASES: [&str; 2] = ["28efd354", "fe23b9b6"];
+const RELEASES_WITH_FLEETS: [&str; 2] = ["ed257fed", "fe23b9b6"];
+
+fn fixture(release: &str, name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat").join(release).join(name)
 }
 
 fn files_in(folder: &Path) -> Vec<PathBuf> {
@@ -48,9 +52,9 @@ fn assert_loads<T: Serialize + DeserializeOwned>(path: &Path) {
     assert_lossless(&stored, &T::deserialize(&stored).unwrap());
 }
 
-fn unpack_state() -> (tempfile::TempDir, State) {
+fn unpack_state(release: &str) -> (tempfile::TempDir, State) {
     let dir = tempfile::tempdir().unwrap();
-    let archive = flate2::read::GzDecoder::new(fs::File::open(fixture("state.tar.gz")).unwrap());
+    let archive = flate2::read::GzDecoder::new(fs::File::open(fixture(release, "state.tar.gz")).unwrap());
     tar::Archive::new(archive).unpack(dir.path()).unwrap();
     let state = State::at(&dir.path().join(".quorate"));
     (dir, state)
@@ -58,76 +62,92 @@ fn unpack_state() -> (tempfile::TempDir, State) {
 
 #[test]
 fn saved_plans_load() {
-    let plans = files_in(&fixture("plans"));
-    assert_eq!(plans.len(), 9);
-    for path in plans {
-        let plan = plan_file::load(&path).unwrap_or_else(|error| panic!("{error}"));
-        assert_lossless(&json(&path)["plan"], &plan);
+    for release in RELEASES {
+        let plans = files_in(&fixture(release, "plans"));
+        assert_eq!(plans.len(), 9);
+        for path in plans {
+            let plan = plan_file::load(&path).unwrap_or_else(|error| panic!("{error}"));
+            assert_lossless(&json(&path)["plan"], &plan);
+        }
     }
 }
 
 #[test]
 fn the_files_of_replacements_fleets_shards_and_rehearsals_load() {
-    let fixture = |name: &str| Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/ed257fed").join(name);
-    let (replace, fleet) = (fixture("replace.plan"), fixture("fleet.plan"));
-    assert_lossless(&json(&replace)["plan"], &plan_file::load(&replace).unwrap());
-    let plan_file::Saved::Fleet(plan) = plan_file::load_any(&fleet).unwrap() else { panic!("it is not a fleet plan") };
-    assert_lossless(&json(&fleet)["plan"], &plan);
-    assert_loads::<ShardResult>(&fixture("shard.json"));
-    assert_loads::<Rehearsal>(&fixture("rehearsal.json"));
+    for release in RELEASES_WITH_FLEETS {
+        let (replace, fleet) = (fixture(release, "replace.plan"), fixture(release, "fleet.plan"));
+        assert_lossless(&json(&replace)["plan"], &plan_file::load(&replace).unwrap());
+        let plan_file::Saved::Fleet(plan) = plan_file::load_any(&fleet).unwrap() else {
+            panic!("it is not a fleet plan")
+        };
+        assert_lossless(&json(&fleet)["plan"], &plan);
+        assert_loads::<ShardResult>(&fixture(release, "shard.json"));
+        assert_loads::<Rehearsal>(&fixture(release, "rehearsal.json"));
+    }
 }
 
 #[test]
 fn runs_load_with_their_plans_and_journals() {
-    let (_dir, state) = unpack_state();
-    let (mut kinds, mut endings) = (BTreeSet::new(), BTreeSet::new());
-    for id in state.run_ids().unwrap() {
-        let run = state.run(&id).unwrap();
-        let (plan, lines) = (json(&run.dir.join("plan.json")), json_lines(&run.dir.join("journal.jsonl")));
-        assert_lossless(&plan, &run.plan.unwrap());
-        assert_lossless(&Value::from(lines.clone()), &run.journal.lines);
-        assert_loads::<Again>(&run.dir.join("command.json"));
-        if state.logs(&id).is_some() {
-            assert_loads::<Vec<UnexpectedLines>>(&run.dir.join("logs.json"));
+    for release in RELEASES {
+        let (_dir, state) = unpack_state(release);
+        let (mut kinds, mut endings) = (BTreeSet::new(), BTreeSet::new());
+        for id in state.run_ids().unwrap() {
+            let run = state.run(&id).unwrap();
+            let (plan, lines) = (json(&run.dir.join("plan.json")), json_lines(&run.dir.join("journal.jsonl")));
+            assert_lossless(&plan, &run.plan.unwrap());
+            assert_lossless(&Value::from(lines.clone()), &run.journal.lines);
+            assert_loads::<Again>(&run.dir.join("command.json"));
+            if state.logs(&id).is_some() {
+                assert_loads::<Vec<UnexpectedLines>>(&run.dir.join("logs.json"));
+            }
+            kinds.insert(plan["kind"].as_str().unwrap().to_owned());
+            endings.insert(lines.last().unwrap()["ending"]["ending"].as_str().unwrap_or("killed").to_owned());
         }
-        kinds.insert(plan["kind"].as_str().unwrap().to_owned());
-        endings.insert(lines.last().unwrap()["ending"]["ending"].as_str().unwrap_or("killed").to_owned());
+        assert_eq!(Vec::from_iter(kinds), ["backup", "create", "restore", "rollback", "upgrade"]);
+        assert_eq!(Vec::from_iter(endings), ["failed", "held", "interrupted", "killed", "succeeded"]);
+        assert!(state.has_served(&"test".parse().unwrap()));
     }
-    assert_eq!(Vec::from_iter(kinds), ["backup", "create", "restore", "rollback", "upgrade"]);
-    assert_eq!(Vec::from_iter(endings), ["failed", "held", "interrupted", "killed", "succeeded"]);
-    assert!(state.has_served(&"test".parse().unwrap()));
 }
 
 #[tokio::test]
 async fn backups_load_and_verify() {
-    let (_dir, state) = unpack_state();
-    let backups = state.dir().join("backups");
-    let dirs = files_in(&backups);
-    assert!(!dirs.is_empty());
-    for folder in dirs {
-        let opened = crate::backup::open(&backups, folder.file_name().unwrap().to_str().unwrap()).await.unwrap();
-        assert_lossless(&json(&folder.join("manifest.json")), &opened.kept.manifest);
-        crate::backup::verify_stored(&opened.kept).await.unwrap();
+    for release in RELEASES {
+        let (_dir, state) = unpack_state(release);
+        let backups = state.dir().join("backups");
+        let dirs = files_in(&backups);
+        assert!(!dirs.is_empty());
+        for folder in dirs {
+            let opened = crate::backup::open(&backups, folder.file_name().unwrap().to_str().unwrap()).await.unwrap();
+            assert_lossless(&json(&folder.join("manifest.json")), &opened.kept.manifest);
+            crate::backup::verify_stored(&opened.kept).await.unwrap();
+        }
     }
 }
 
 #[test]
 fn drift_baselines_and_the_digest_cache_load() {
-    let (_dir, state) = unpack_state();
-    assert_loads::<Baseline>(&state.dir().join("as-left-test.json"));
-    assert_loads::<Baseline>(&fixture("systemd-drift-baseline.json"));
-    let seen: Value = serde_json::from_slice(&FileCache::read(&state.seen_files()).text()).unwrap();
-    assert_lossless(&json(&state.dir().join("seen-files.json")), &seen);
+    for release in RELEASES {
+        let (_dir, state) = unpack_state(release);
+        assert_loads::<Baseline>(&state.dir().join("as-left-test.json"));
+        assert_loads::<Baseline>(&fixture(release, "systemd-drift-baseline.json"));
+        let seen: Value = serde_json::from_slice(&FileCache::read(&state.seen_files()).text()).unwrap();
+        assert_lossless(&json(&state.dir().join("seen-files.json")), &seen);
+    }
 }
 
 /// The marker of a rollback point has a private type, so `observe::facts` tests it.
 #[test]
 fn marker_files_on_hosts_load() {
-    assert_loads::<Replacement>(&fixture("host/rollback.replacing"));
-    assert_loads::<Replacement>(&fixture("host/restore.replacing"));
-    let (settings, lock) = (fixture("host/settings.json"), fixture("host/holder.lock"));
-    assert_lossless(&json(&settings), &crate::facts::settings::parse_marker(&fs::read(&settings).unwrap()).unwrap());
-    assert_lossless(&json(&lock), &Holder::read(&fs::read_to_string(&lock).unwrap()).unwrap());
+    for release in RELEASES {
+        assert_loads::<Replacement>(&fixture(release, "host/rollback.replacing"));
+        assert_loads::<Replacement>(&fixture(release, "host/restore.replacing"));
+        let (settings, lock) = (fixture(release, "host/settings.json"), fixture(release, "host/holder.lock"));
+        assert_lossless(
+            &json(&settings),
+            &crate::facts::settings::parse_marker(&fs::read(&settings).unwrap()).unwrap(),
+        );
+        assert_lossless(&json(&lock), &Holder::read(&fs::read_to_string(&lock).unwrap()).unwrap());
+    }
 }
 
 /// Lets a document lack keys that were added later. The schemas forbid unknown keys, so a renamed or removed one still fails.
@@ -149,18 +169,21 @@ fn allow_missing_keys(schema: &mut Value) {
 
 #[test]
 fn json_outputs_keep_their_keys_and_enum_values() {
-    let outputs: Vec<Value> = files_in(&fixture("json")).iter().flat_map(|path| json_lines(path)).collect();
-    let types: BTreeSet<&str> = outputs.iter().map(|output| output["type"].as_str().unwrap()).collect();
-    assert_eq!(types.len(), 25, "{types:?}");
-    for name in types {
-        let mut schema = Schema::read(name);
-        allow_missing_keys(&mut schema);
-        let schema = Schema::compile(schema);
-        for output in outputs.iter().filter(|output| output["type"] == name) {
-            assert_eq!(schema.violation(output), None, "{name}");
-            let mut renamed = output.clone();
-            renamed["no_such_key"] = true.into();
-            assert!(schema.violation(&renamed).is_some(), "the schema of {name} accepts any key");
+    for release in RELEASES {
+        let outputs: Vec<Value> =
+            files_in(&fixture(release, "json")).iter().flat_map(|path| json_lines(path)).collect();
+        let types: BTreeSet<&str> = outputs.iter().map(|output| output["type"].as_str().unwrap()).collect();
+        assert_eq!(types.len(), 25, "{types:?}");
+        for name in types {
+            let mut schema = Schema::read(name);
+            allow_missing_keys(&mut schema);
+            let schema = Schema::compile(schema);
+            for output in outputs.iter().filter(|output| output["type"] == name) {
+                assert_eq!(schema.violation(output), None, "{name}");
+                let mut renamed = output.clone();
+                renamed["no_such_key"] = true.into();
+                assert!(schema.violation(&renamed).is_some(), "the schema of {name} accepts any key");
+            }
         }
     }
 }
