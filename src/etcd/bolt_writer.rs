@@ -12,8 +12,9 @@ const FREELIST_PAGE: u16 = 16;
 const FREELIST: u64 = 2;
 /// The flag of a leaf element whose value is a bucket.
 const BUCKET_ELEMENT: u32 = 1;
-/// A leaf takes another page rather than leave more than a fifth of its pages empty.
-const MIN_FILL_PERCENT: usize = 80;
+/// A leaf takes another page rather than be less full than this. The file must not be larger than the one that etcd wrote,
+/// or data that was within the quota would not fit it.
+const MIN_FILL_PERCENT: usize = 98;
 
 /// A page's first key, and its ID.
 type Child = (Vec<u8>, u64);
@@ -143,6 +144,17 @@ mod tests {
 
     use super::super::bolt::Bolt;
     use super::*;
+
+    #[test]
+    fn values_of_any_size_waste_little_space() {
+        for size in [100usize, 600, 2100, 3400, 4500, 10_000, 50_000] {
+            let (mut writer, count) = (BoltWriter::new(tempfile::tempfile().unwrap()).unwrap(), 4_000_000 / size);
+            (0..count).for_each(|key| writer.put(&key.to_be_bytes(), &vec![0; size]).unwrap());
+            writer.end_bucket(b"key").unwrap();
+            let written = writer.finish().unwrap().metadata().unwrap().len() as usize;
+            assert!(written * 100 < count * (ELEMENT + 8 + size) * 104, "{written} bytes for values of {size}");
+        }
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(32))]
