@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::backup::{self, BackupError};
 use crate::plan::restore::quota;
+use crate::plan::restore::revisions::recommended_bump;
 use crate::session::Source;
 use crate::session::prelude::*;
 use crate::session::restore::has_kubernetes_keys;
@@ -26,6 +27,8 @@ pub(crate) struct Exported {
     pub sha256: Sha256,
     /// The keys look as if kube-apiserver wrote them, so a restore should bump the revision.
     pub kubernetes: bool,
+    /// For Kubernetes data, a bump that passes every revision on record.
+    pub bump_revision: Option<u64>,
     /// The history was left out, because it would have filled the quota.
     pub without_history: bool,
     /// The quota, by the spec or by etcd's default, if the snapshot leaves no room under it.
@@ -58,6 +61,8 @@ impl Session {
             .into());
         };
         backup::export(snapshot, to).await?;
+        let kubernetes = has_kubernetes_keys(&opened).await;
+        let behind = || self.highest_known_revision().0.saturating_sub(v3.revision.0);
         Ok(Exported {
             path: to.to_owned(),
             source: manifest.id.clone(),
@@ -65,7 +70,8 @@ impl Session {
             taken_at: manifest.taken_at.clone(),
             size: snapshot.size,
             sha256: snapshot.sha256,
-            kubernetes: has_kubernetes_keys(&opened).await,
+            kubernetes,
+            bump_revision: kubernetes.then(|| recommended_bump(behind())),
             without_history: shrunk.history,
             exceeded_quota: quota.filter(|quota| !quota::has_room(snapshot.size, *quota)),
             lacks_v2_keys: opened.v2_archive.is_some(),

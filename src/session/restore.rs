@@ -16,6 +16,7 @@ use crate::session::plan::Planned;
 use crate::session::prelude::*;
 use crate::session::run::Ran;
 use crate::spec::model::Verify;
+use crate::units::Revision;
 
 impl Session {
     /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
@@ -44,9 +45,10 @@ impl Session {
         let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
         let fitted = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await;
         let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
+        let highest_revision = if kubernetes { self.highest_known_revision() } else { Revision(0) };
         let source = |examined: &Examined, proof| RestoreSource {
             bump_revision,
-            ..self.restore_source(&opened, examined, proof, kubernetes, shrunk)
+            ..self.restore_source(&opened, examined, proof, kubernetes, shrunk, highest_revision)
         };
         // Skip the download and the test restore if the plan would be refused for other reasons.
         let mut examined = Examined::by_manifest(&opened.kept.manifest);
@@ -58,6 +60,21 @@ impl Session {
         live.restore =
             Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
         Ok(Planned { plan, live })
+    }
+
+    /// Returns the highest revision on record, for when no member can report its own. Whatever cannot be read is left out.
+    pub(super) fn highest_known_revision(&self) -> Revision {
+        let logged = backup::log::ChangeLog::of(&self.cluster).catalog().ok().and_then(|log| log.highest_revision());
+        let backups = Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
+        let own_backups = backups.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
+        let saved = own_backups.filter_map(|kept| Some(kept.manifest.v3.as_ref()?.revision));
+        let runs = super::records::changing_runs(&self.state, &self.cluster.name).into_iter().flatten();
+        let restored = runs.filter_map(|(_, run)| {
+            let plan = run.ok()?.plan.ok()?;
+            let backup = plan.restored_from()?;
+            Some(Revision(backup.v3.as_ref()?.revision.0.saturating_add(backup.bump_revision?)))
+        });
+        saved.chain(restored).chain(logged).max().unwrap_or_default()
     }
 
     /// Returns the place of a backup, which need not be the spec's.
@@ -154,6 +171,7 @@ impl Session {
         proof: Proof,
         kubernetes: bool,
         shrunk: Shrunk,
+        highest_revision: Revision,
     ) -> RestoreSource {
         let manifest = &opened.kept.manifest;
         let source = RestoreSource {
@@ -174,6 +192,7 @@ impl Session {
                 told_down_to: v3.told_down_to,
                 kubernetes,
                 without_history: shrunk.history,
+                highest_revision,
                 without_no_space_alarm: shrunk.no_space_alarm,
             }),
             v2: opened.v2_archive.as_ref().map(|file| {

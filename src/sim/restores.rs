@@ -127,6 +127,7 @@ impl Sim {
                 told_down_to: None,
                 kubernetes: false,
                 without_history: false,
+                highest_revision: Revision(0),
                 without_no_space_alarm: false,
             }),
             snapshot_file: None,

@@ -160,6 +160,11 @@ impl Catalog {
         self.timelines.iter().rev().find_map(|(id, timeline)| Some((*id, timeline.end()?)))
     }
 
+    /// The highest revision that any timeline has reached.
+    pub fn highest_revision(&self) -> Option<Revision> {
+        self.timelines.values().filter_map(Timeline::recorded_end).map(|extent| extent.last).max()
+    }
+
     /// The time up to which a follower has stored every write.
     pub fn until(&self) -> Option<Timestamp> {
         self.timelines.values().filter_map(Timeline::end).map(|extent| extent.until).max()

@@ -82,6 +82,9 @@ pub struct SavedV3 {
     /// The snapshot was compacted at its revision, to fit the quota.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_history: bool,
+    /// The highest revision that the cluster is known to have reached, by its backups, its change log and earlier restores.
+    #[serde(skip)]
+    pub highest_revision: Revision,
     /// The backup has a NOSPACE alarm, which was removed from the snapshot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_no_space_alarm: bool,

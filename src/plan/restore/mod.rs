@@ -8,7 +8,7 @@ pub(crate) mod keys;
 mod members;
 pub(crate) mod quota;
 mod resume;
-mod revisions;
+pub(crate) mod revisions;
 mod steps;
 
 use crate::knowledge::{KeySpace, RestoreMeans, RestoreRule};

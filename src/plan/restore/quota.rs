@@ -22,6 +22,14 @@ fn sufficient(size: Bytes) -> u64 {
     (size.0 + size.0 / 4).next_multiple_of(Bytes::mebi(1).0)
 }
 
+/// The end of a sentence that names the policy which lets `apply` change an option, if the spec lacks it.
+fn rewrite_policy(cluster: &Cluster) -> &'static str {
+    match cluster.rollout.settings {
+        SettingsPolicy::Keep => ", with settings = \"rewrite\" in the `rollout` block",
+        SettingsPolicy::Rewrite => "",
+    }
+}
+
 /// The snapshot has already been made as small as it can be, if it was too large.
 pub(super) fn check_snapshot(from: &RestoreInput<'_>, findings: &mut Findings) {
     let (input, backup) = (&from.input, from.backup);
@@ -33,9 +41,10 @@ pub(super) fn check_snapshot(from: &RestoreInput<'_>, findings: &mut Findings) {
             observed: format!("the data of {} takes {}, and the quota is {quota}", backup.id, v3.size),
             expected: format!("the restored database must be below {QUOTA_SHARE_PERCENT} % of its quota"),
             hint: format!(
-                "set quota-backend-bytes = {} or more in `settings`, and run `quorate apply` first. If the cluster is lost, \
-                 set it in the options of the members that still exist instead of running that",
-                sufficient(v3.size)
+                "set quota-backend-bytes = {} or more in `settings`{}, and run `quorate apply` first. If the cluster has no \
+                 quorum, edit that option by hand on the members that still exist, because a restore changes no options",
+                sufficient(v3.size),
+                rewrite_policy(input.cluster)
             ),
         });
     }
@@ -66,8 +75,8 @@ pub(super) fn check_keys(input: &Input<'_>, survey: &Survey<'_>, added: Bytes, f
     let Some((member, in_use, quota)) = shortage else { return };
     let alarm = if is_full { ", and NOSPACE is active" } else { "" };
     let raise = match input.cluster.runtime.is_external() {
-        true => "with the tool that runs the cluster",
-        false => "in `settings` and apply that",
+        true => "with the tool that runs the cluster".to_owned(),
+        false => format!("in `settings`{} and apply that", rewrite_policy(input.cluster)),
     };
     findings.rule(PlanRule::QuotaRoom).refuse(Finding {
         observed: format!("the keys need about {added}, but {} uses {in_use} of its quota of {quota}{alarm}", member.view.name),

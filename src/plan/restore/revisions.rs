@@ -20,16 +20,23 @@ pub(super) fn choose_bump(from: &RestoreInput<'_>, survey: &Survey<'_>, findings
         return None;
     }
     let live = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
-    let bump = recommended_bump(live.map_or(0, |live| live.0.saturating_sub(v3.revision.0)));
+    let highest = live.unwrap_or_default().max(v3.highest_revision);
+    let bump = recommended_bump(highest.0.saturating_sub(v3.revision.0));
     findings.rule(PlanRule::RevisionsGoBack).warn(format!(
         "this looks like Kubernetes data, so the revision is bumped by {bump}, which makes the API servers reload. To keep \
          the revision and its history, add -bump-revision=0"
     ));
+    if live.is_none() {
+        findings.rule(PlanRule::RevisionsGoBack).warn(format!(
+            "no member reports its revision. If another tool has raised it above {}, give a larger -bump-revision",
+            v3.revision.0.saturating_add(bump)
+        ));
+    }
     Some(bump)
 }
 
 /// `behind` is the number of revisions that the cluster is ahead of the backup.
-fn recommended_bump(behind: u64) -> u64 {
+pub(crate) fn recommended_bump(behind: u64) -> u64 {
     (behind.saturating_add(BUMP_UNIT / 2) / BUMP_UNIT + 1).saturating_mul(BUMP_UNIT)
 }
 

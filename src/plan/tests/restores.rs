@@ -40,6 +40,7 @@ pub(super) fn backup(taken_on: &str) -> RestoreSource {
             told_down_to: None,
             kubernetes: false,
             without_history: false,
+            highest_revision: Revision(0),
             without_no_space_alarm: false,
         }),
         snapshot_file: None,
@@ -501,6 +502,15 @@ fn kubernetes_data_is_bumped_where_that_works_unless_0_is_given() {
     let too_old = warning("3.4.23", None).unwrap();
     assert!(too_old.contains("restart the API servers") && !too_old.contains("-bump-revision"), "{too_old}");
     assert!(!revision_warning(&restore(healthy("3.5.33"), backup("3.5.33"))).unwrap().contains("Kubernetes"));
+}
+
+#[test]
+fn the_bump_of_a_stopped_cluster_passes_the_highest_revision_on_record() {
+    let down = NAMES.iter().fold(healthy("3.5.33"), |down, member| down.down(member));
+    let mut source = kubernetes_snapshot("3.5.33", None);
+    source.v3.as_mut().unwrap().highest_revision = Revision(2_000_000_253);
+    let plan = restore(down, source).plan().unwrap();
+    assert_eq!(plan.replacement().unwrap().bump_revision, Some(3_000_000_000));
 }
 
 #[test]
