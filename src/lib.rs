@@ -31,6 +31,7 @@ mod formats;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
 pub mod fuzzing;
+mod health;
 pub mod host;
 pub mod import;
 pub mod journal;

@@ -8,7 +8,7 @@ use super::copy::in_background;
 use super::directory::PartDir;
 use super::{BackupError, Opened, PlainCopy, rebuilt};
 use crate::etcd::SnapshotDb;
-use crate::plan::checks::quota::has_room;
+use crate::health::capacity::has_room;
 use crate::units::{Bytes, Revision};
 
 /// What was left out of a snapshot. Its keys and its revision stay as they are.

@@ -114,7 +114,7 @@ pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f
 /// Adds this command's options to the commands that cures suggest.
 pub(super) fn in_cures<'c>(again: &Again, cures: impl IntoIterator<Item = &'c mut Cure>) {
     for step in cures.into_iter().flat_map(|cure| &mut cure.steps) {
-        step.text = again.complete_hint(&step.text);
+        again.complete_step(step);
     }
 }
 

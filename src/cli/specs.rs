@@ -116,8 +116,13 @@ fn options() -> Vec<OptionName> {
 
 /// Builds the spec's inputs from command-line options and an environment.
 pub fn inputs_of(given: &[VariableInput], env: Vec<(String, String)>) -> Result<Inputs, Failure> {
-    let names =
-        Names { options: options(), checks: Check::ignorable_names().collect(), unfit: None, latest: Some(latest) };
+    let names = Names {
+        options: options(),
+        checks: Check::ignorable_names().collect(),
+        all_checks: Check::ALL.map(Check::name).to_vec(),
+        unfit: None,
+        latest: Some(latest),
+    };
     let mut inputs = Inputs { env, names, ..Inputs::default() };
     let mut values = 0;
     for input in given {

@@ -1,7 +1,7 @@
 //! Members whose hosts have other addresses than the member list.
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, Step, names};
-use crate::plan::survey::{Survey, SurveyedMember};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::urls::Locator;
 use crate::units::MemberName;
 
@@ -25,10 +25,7 @@ pub(super) fn moved(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let cures = match members.len() {
         0 => return None,
         1 if !is_stranded => return None,
-        count if has_quorum || count == 1 => {
-            let replace = has_quorum.then(|| Cure::of([Step::apply(&members)]).when("if that does not help"));
-            [Cure::of([Step::apply([])])].into_iter().chain(replace).collect()
-        }
+        count if has_quorum || count == 1 => vec![Cure::of([Step::apply([])])],
         _ => {
             let text = format!("give the hosts of {} their old addresses as well", names(&members));
             let risk =

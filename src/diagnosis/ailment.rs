@@ -1,12 +1,12 @@
 //! Why one declared member does not serve, judged by its own host.
 
-use super::{CauseKind, HostAction, Input};
-use crate::facts::inventory::{HostFacts, ListedMember, MemberFacts, UNKNOWN_FILE_SYSTEM};
+use super::repair::{self, Repair};
+use super::{CauseKind, Input, access, silence};
+use crate::facts::inventory::{FailureKind, HostFacts, ListedMember, MemberFacts};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::capacity::is_disk_full;
+use crate::health::traces::{conflicts, other_data_dir};
 use crate::knowledge::Crash;
-use crate::plan::DISK_HEADROOM;
-use crate::plan::checks::hosts::other_data_dir;
-use crate::plan::create::conflicts;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
 
 pub(super) struct Ailment<'a> {
@@ -15,7 +15,7 @@ pub(super) struct Ailment<'a> {
     pub outlook: Outlook,
     pub evidence: Option<String>,
     /// What has to be done on its host, whatever follows.
-    pub repair: Option<(HostAction, String)>,
+    pub repair: Option<Repair>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +24,9 @@ pub(super) enum Outlook {
     Running,
     /// It can be started on its data, after any repair.
     Startable,
-    /// Its host cannot be observed.
+    /// Its host is up, but cannot be observed. Nothing says that it is broken.
+    Hidden,
+    /// Its host does not respond.
     Unknown,
     /// It needs the data of the others.
     Lost,
@@ -43,7 +45,13 @@ pub(super) fn of<'a>(
     let name = &member.view.name;
     let is_unlisted = entry == Some(None);
     let (kind, evidence) = match member.status {
-        MemberState::HostUnknown { why } => (CauseKind::HostUnreachable, Some(why.to_owned())),
+        MemberState::HostUnknown { why } => match access::sign_of_life(input, survey, member) {
+            Some(sign) => (CauseKind::HostInaccessible, Some(format!("{sign}; {why}"))),
+            None if member.view.failure.kind == FailureKind::HostDenied => {
+                (CauseKind::HostInaccessible, Some(why.to_owned()))
+            }
+            None => (CauseKind::HostUnreachable, Some(why.to_owned())),
+        },
         MemberState::Serving { etcd, .. } if survey.is_in_other_cluster(etcd) => {
             (CauseKind::ForeignData, Some(format!("it serves cluster {}", etcd.cluster_id)))
         }
@@ -60,17 +68,22 @@ pub(super) fn of<'a>(
             match (foreign, member.status) {
                 (Some(id), _) => (CauseKind::ForeignData, Some(format!("its WAL belongs to cluster {id}"))),
                 _ if is_unlisted => (CauseKind::Removed, Some("the member list does not have it".to_owned())),
-                (_, MemberState::Silent { .. }) if suspended_pid(member).is_some() => (CauseKind::Suspended, None),
-                (_, MemberState::Silent { why, .. }) => (CauseKind::Unresponsive, Some(why.to_owned())),
-                _ => stopped(member.host()?, facts),
+                (_, MemberState::Silent { why, .. }) => silence::explain(input, survey, member, member.host()?, why),
+                _ => stopped(survey, member.host()?, facts),
             }
         }
     };
-    Some(Ailment { member: name, kind, outlook: outlook(kind), evidence, repair: repair(kind, member) })
+    Some(Ailment {
+        member: name,
+        kind,
+        outlook: outlook(kind, member),
+        evidence,
+        repair: repair::of(kind, survey, member),
+    })
 }
 
 fn without_data(member: &SurveyedMember<'_>, entry: Option<Option<&ListedMember>>) -> (CauseKind, Option<String>) {
-    let data = member.facts().map(|facts| &facts.data_dir).or_else(|| member.host()?.data_without_member.as_ref());
+    let data = repair::data_dir(member);
     let evidence = data.map(|data| format!("there is no member data in {}", data.path));
     let kind = match entry {
         _ if data.is_some_and(|data| data.unmounted.is_some()) => CauseKind::DiskUnmounted,
@@ -83,9 +96,9 @@ fn without_data(member: &SurveyedMember<'_>, entry: Option<Option<&ListedMember>
     (kind, evidence)
 }
 
-fn stopped(host: &HostFacts, facts: &MemberFacts) -> (CauseKind, Option<String>) {
+fn stopped(survey: &Survey<'_>, host: &HostFacts, facts: &MemberFacts) -> (CauseKind, Option<String>) {
     let data = &facts.data_dir;
-    if data.file_system != UNKNOWN_FILE_SYSTEM && data.free < DISK_HEADROOM {
+    if is_disk_full(data) {
         return (CauseKind::DiskFull, Some(format!("{} are free in {}", data.free, data.path)));
     }
     if data.lacks_log {
@@ -109,6 +122,12 @@ fn stopped(host: &HostFacts, facts: &MemberFacts) -> (CauseKind, Option<String>)
         Some(Crash::BinaryTooOld) => CauseKind::BinaryTooOld,
         Some(Crash::OutOfMemory) => CauseKind::OutOfMemory,
         Some(Crash::TooManyFiles) => CauseKind::TooManyFiles,
+        Some(Crash::TooManyThreads) => CauseKind::TooManyThreads,
+        Some(Crash::FileTooLarge) => CauseKind::FileSizeLimited,
+        Some(Crash::StartTimedOut) => match silence::from_log(survey, host) {
+            Some((CauseKind::CatchingUp, _)) | None => CauseKind::StartTimedOut,
+            Some((kind, message)) => return (kind, Some(format!("its start timed out, and {message}"))),
+        },
         Some(Crash::Other) => CauseKind::Crashed,
     };
     let evidence: Vec<String> =
@@ -116,15 +135,11 @@ fn stopped(host: &HostFacts, facts: &MemberFacts) -> (CauseKind, Option<String>)
     (kind, (!evidence.is_empty()).then(|| evidence.join("; ")))
 }
 
-fn suspended_pid(member: &SurveyedMember<'_>) -> Option<u32> {
-    Some(member.host()?.processes.iter().find(|process| process.is_declared_member && process.suspended)?.pid)
-}
-
-fn outlook(kind: CauseKind) -> Outlook {
+fn outlook(kind: CauseKind, member: &SurveyedMember<'_>) -> Outlook {
     use CauseKind as Kind;
     match kind {
         Kind::HostUnreachable => Outlook::Unknown,
-        Kind::Suspended | Kind::Unresponsive => Outlook::Running,
+        Kind::HostInaccessible => Outlook::Hidden,
         Kind::NotAdded => Outlook::New,
         Kind::MemberMissing
         | Kind::DataMissing
@@ -135,37 +150,7 @@ fn outlook(kind: CauseKind) -> Outlook {
         | Kind::Removed
         | Kind::VoterNeverStarted
         | Kind::LearnerNeverStarted => Outlook::Lost,
+        _ if member.has_process() => Outlook::Running,
         _ => Outlook::Startable,
     }
-}
-
-fn repair(kind: CauseKind, member: &SurveyedMember<'_>) -> Option<(HostAction, String)> {
-    let name = &member.view.name;
-    let data = member.facts().map(|facts| &facts.data_dir).or_else(|| member.host()?.data_without_member.as_ref());
-    Some(match kind {
-        CauseKind::Suspended => {
-            (HostAction::Continue, format!("continue {name} with `kill -CONT {}`", suspended_pid(member)?))
-        }
-        CauseKind::DiskUnmounted => (HostAction::MountDisk, format!("mount {} for {name}", data?.unmounted.as_ref()?)),
-        CauseKind::DiskFull => {
-            (HostAction::FreeDiskSpace, format!("free up at least {DISK_HEADROOM} on the disk of {name}"))
-        }
-        CauseKind::DiskFailing => (HostAction::RepairDisk, format!("check the disk and the file system of {name}")),
-        CauseKind::OutOfMemory => (HostAction::RaiseLimit, format!("give {name} more memory")),
-        CauseKind::TooManyFiles => (HostAction::RaiseLimit, format!("raise the limit of open files for {name}")),
-        CauseKind::PortInUse => (HostAction::FreePort, format!("stop the process that has the port of {name}")),
-        CauseKind::AddressChanged => {
-            (HostAction::RestoreAddress, format!("give the host of {name} that address again"))
-        }
-        CauseKind::PermissionDenied => (HostAction::FixPermissions, format!("give the account of {name} that access")),
-        CauseKind::CertificateUnusable => (HostAction::FixCertificates, format!("correct that file for {name}")),
-        CauseKind::OptionsRejected => (HostAction::FixOptions, format!("correct that option of {name}")),
-        CauseKind::WrongDataDir => (
-            HostAction::FixOptions,
-            format!("correct the data-dir of {name} (or data_dir in the spec, if that is outdated)"),
-        ),
-        CauseKind::Crashed => (HostAction::ReadLog, format!("fix what the log of {name} reports")),
-        CauseKind::ForeignData if member.has_process() => (HostAction::Stop, format!("stop {name}")),
-        _ => return None,
-    })
 }

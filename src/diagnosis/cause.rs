@@ -52,6 +52,7 @@ macro_rules! kinds {
 // Members that are down are reported in this order: those that only have to be started come first.
 kinds! {
     Stopped: Down, "NAMES is stopped", "NAMES are stopped";
+    StartTimedOut: Down, "systemd gave up on the start of NAMES", "systemd gave up on the start of NAMES";
     Suspended: Down, "the process of NAMES is suspended", "the processes of NAMES are suspended";
     DiskUnmounted: Down, "the data disk of NAMES is not mounted", "the data disks of NAMES are not mounted";
     WrongDataDir: Down, "NAMES does not use its declared data directory",
@@ -60,6 +61,18 @@ kinds! {
     DiskFailing: Down, "the disk of NAMES reports errors", "the disks of NAMES report errors";
     OutOfMemory: Down, "NAMES ran out of memory", "NAMES ran out of memory";
     TooManyFiles: Down, "NAMES ran out of file descriptors", "NAMES ran out of file descriptors";
+    TooManyThreads: Down, "NAMES cannot start another thread", "NAMES cannot start other threads";
+    FileSizeLimited: Down, "NAMES may not write files as large as its data", "NAMES may not write files as large as their data";
+    CpuThrottled: Down, "NAMES gets too little CPU time to respond", "NAMES get too little CPU time to respond";
+    DiskStalled: Down, "NAMES waits for its disk", "NAMES wait for their disks";
+    DatabaseLocked: Down, "NAMES waits for its database to open", "NAMES wait for their databases to open";
+    CatchingUp: Down, "NAMES is receiving the leader's database", "NAMES are receiving the leader's database";
+    ClientPortBlocked: Down, "NAMES works, but its client port does not respond",
+        "NAMES work, but their client ports do not respond";
+    PeerSchemeDiffers: Down, "NAMES and its peers disagree on whether to use TLS", "NAMES disagree on whether to use TLS";
+    PeerCertificateRejected: Down, "NAMES and its peers reject each other's certificates",
+        "NAMES and their peers reject each other's certificates";
+    NameUnresolved: Down, "NAMES cannot resolve a name in a peer URL", "NAMES cannot resolve a name in a peer URL";
     PortInUse: Down, "another process has a port of NAMES", "other processes have ports of NAMES";
     AddressChanged: Down, "NAMES is configured for an address that its host does not have",
         "NAMES are configured for addresses that their hosts do not have";
@@ -70,6 +83,8 @@ kinds! {
         "the binaries of NAMES are too old for their cluster";
     Crashed: Down, "NAMES exits with an error", "NAMES exit with errors";
     Unresponsive: Down, "NAMES is running, but does not respond", "NAMES are running, but do not respond";
+    HostInaccessible: Down | HostDown, "quorate has no access to the host of NAMES",
+        "quorate has no access to the hosts of NAMES";
     HostUnreachable: Down | HostDown, "the host of NAMES is unreachable", "the hosts of NAMES are unreachable";
     Unreachable: Down, "NAMES cannot be reached", "NAMES cannot be reached";
     MemberMissing: Down, "the host of NAMES has no trace of it", "the hosts of NAMES have no trace of them";
@@ -91,10 +106,16 @@ kinds! {
         "NAMES are declared absent, but still in the cluster";
     NoLeader: NoQuorum, "NAMES is running, but has no leader", "NAMES are running, but elect no leader";
     CertificateExpired: Certificate | BrokenLink, "a certificate of NAMES has expired", "certificates of NAMES have expired";
+    CertificateMismatch: Down | BrokenLink, "the peer certificate of NAMES does not fit its cluster",
+        "the peer certificates of NAMES do not fit their cluster";
     LinkBroken: BrokenLink, "NAMES is cut off from several peers", "NAMES cannot reach each other";
     RepeatedElections: Elections, "the leader keeps changing, because NAMES is slow", "the leader keeps changing";
     DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data";
     QuotaReached: Quota | Alarm, "the database of NAMES is at its quota", "the databases of NAMES are at their quota";
+    StaleAlarm: Alarm, "NAMES has left the cluster, but its alarm is still active",
+        "members have left the cluster, but their alarms are still active";
+    OnlyAbsentRun: NoCluster, "the cluster runs only on NAMES, which is declared absent",
+        "the cluster runs only on NAMES, which are declared absent";
     NotCreated: NoCluster, "no member has data, and none has been seen serving",
         "no member has data, and none has been seen serving";
     AllDataLost: NoCluster, "NAMES has lost its data", "all members have lost their data";
@@ -102,6 +123,12 @@ kinds! {
         "the spec names only empty hosts, and not those where the cluster was last seen";
     UnfinishedRun: DataSwap, "a run that replaces data did not finish", "a run that replaces data did not finish";
     UnfinishedUpgrade: Versions, "a change of version is not finished", "a change of version is not finished";
+    ForwardingRefused: NoAccess, "SSH does not forward quorate's requests to NAMES",
+        "SSH does not forward quorate's requests to NAMES";
+    ClientFilesUnusable: NoAccess, "quorate lacks a usable certificate or URL for NAMES",
+        "quorate lacks a usable certificate or URL for NAMES";
+    HandshakeFailed: Down, "quorate gets no TLS connection to NAMES", "quorate gets no TLS connection to NAMES";
+    LoginDenied: NoAccess, "NAMES denies quorate's requests", "NAMES deny quorate's requests";
 }
 
 impl Cause {
@@ -135,6 +162,12 @@ impl Cause {
         format!("{}. {}", self.summary, cures.join(" "))
     }
 
+    /// Whether it only keeps quorate from seeing the members, which may be healthy.
+    pub(crate) fn is_about_access(&self) -> bool {
+        use CauseKind::{ClientFilesUnusable, ForwardingRefused, HandshakeFailed, HostInaccessible, LoginDenied};
+        matches!(self.kind, ClientFilesUnusable | ForwardingRefused | HandshakeFailed | HostInaccessible | LoginDenied)
+    }
+
     /// Whether a second observation may differ, as during an election or between two crashes.
     pub(crate) fn may_be_transient(&self) -> bool {
         matches!(self.kind, CauseKind::Unresponsive | CauseKind::NoLeader | CauseKind::LinkBroken)
@@ -148,13 +181,12 @@ impl Cause {
 
     /// Whether it is news after a failed run, which itself leaves members stopped, missing or at another version.
     pub(crate) fn explains_failed_run(&self) -> bool {
-        use CauseKind::{
-            CertificateExpired, DiskFailing, DiskFull, HostUnreachable, LinkBroken, QuotaReached, Suspended,
-        };
-        self.needs_other_command()
-            || matches!(
-                self.kind,
-                HostUnreachable | DiskFull | DiskFailing | Suspended | LinkBroken | QuotaReached | CertificateExpired
-            )
+        use CauseKind as Kind;
+        let is_on_host = matches!(
+            self.kind,
+            Kind::HostUnreachable | Kind::HostInaccessible | Kind::DiskFull | Kind::DiskFailing | Kind::Suspended
+        );
+        let is_in_cluster = matches!(self.kind, Kind::LinkBroken | Kind::QuotaReached | Kind::CertificateExpired);
+        self.needs_other_command() || is_on_host || is_in_cluster
     }
 }

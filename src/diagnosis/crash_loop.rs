@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::Crash;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
 
 /// Unlike any usual delay between restarts, so that an observation meets another phase of the loop.

@@ -24,6 +24,13 @@ pub(crate) struct Step {
     pub action: Action,
     /// The step for people. A command in it has the options that select the spec.
     pub text: String,
+    /// The command line in `text`, if there is one to paste: on this machine for a `command`, and on each member's host
+    /// for a `host` step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
+    /// The options that the user must add to `command`, because they may be secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +69,8 @@ pub(crate) enum SpecEdit {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum HostAction {
     MakeReachable,
+    /// Let quorate query a member. That may take a change of the spec or of sshd.
+    GrantAccess,
     Start,
     Stop,
     Restart,
@@ -72,6 +81,8 @@ pub(crate) enum HostAction {
     SpeedUp,
     RaiseLimit,
     FreePort,
+    ReleaseLock,
+    Wait,
     RestoreAddress,
     FixPermissions,
     FixCertificates,
@@ -128,7 +139,20 @@ impl Step {
     fn with_members<'a>(words: &[&str], option: &str, members: impl IntoIterator<Item = &'a MemberName>) -> Self {
         let options = members.into_iter().map(|name| format!("{option}={name}"));
         let args: Vec<String> = words.iter().map(|word| (*word).to_owned()).chain(options).collect();
-        Self { text: format!("run `quorate {}`", shell_words(&args)), action: Action::Command { args } }
+        let line = format!("quorate {}", shell_words(&args));
+        let mut step = Self::new(Action::Command { args }, String::new());
+        step.set_command(line, None);
+        step
+    }
+
+    fn new(action: Action, text: String) -> Self {
+        Self { action, text, command: None, note: None }
+    }
+
+    /// Sets the line that runs a `command` step.
+    pub fn set_command(&mut self, line: String, note: Option<String>) {
+        self.text = format!("run `{line}`{}", note.as_ref().map(|note| format!(" {note}")).unwrap_or_default());
+        (self.command, self.note) = (Some(line), note);
     }
 
     pub fn on_hosts<'a>(
@@ -136,12 +160,12 @@ impl Step {
         members: impl IntoIterator<Item = &'a MemberName>,
         text: impl Into<String>,
     ) -> Self {
-        Self { action: Action::Host { action, members: members.into_iter().cloned().collect() }, text: text.into() }
+        Self::new(Action::Host { action, members: members.into_iter().cloned().collect() }, text.into())
     }
 
     pub fn edit(edit: SpecEdit, member: Option<&MemberName>, attributes: &[(&str, &str)], text: String) -> Self {
         let attributes = attributes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Self { action: Action::Edit { edit, member: member.cloned(), attributes }, text }
+        Self::new(Action::Edit { edit, member: member.cloned(), attributes }, text)
     }
 
     /// Declares options, and the policy that lets `apply` change them if the spec lacks that.

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
 use crate::facts::inventory::Alarm;
-use crate::plan::checks::hosts::other_data_dir;
-use crate::plan::checks::{health, quota};
-use crate::plan::create::conflicts;
-use crate::plan::host_of;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::urls::host_of;
+use crate::health::capacity;
+use crate::health::cluster::{alarms, describe_hashes, is_stale};
+use crate::health::traces::{conflicts, other_data_dir};
 use crate::units::MemberName;
 
 pub(super) fn restore() -> Cure {
@@ -27,6 +27,15 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     };
     if !survey.members.iter().all(is_empty) {
         return None;
+    }
+    if let Some(first) = input.inventory.running_absent.first() {
+        let keep = |name| {
+            let text = format!("set state = \"present\" for {name}");
+            Step::edit(SpecEdit::SetState, Some(name), &[("state", "present")], text)
+        };
+        let cure = Cure::of([keep(first), Step::apply([])])
+            .when("to move its data to the new members, which copy it from one that stays");
+        return Some(Cause::new(CauseKind::OnlyAbsentRun, input.inventory.running_absent.clone()).cure(cure));
     }
     let members = survey.members.iter().map(|member| member.view.name.clone()).collect();
     let is_declared = |host: &str| {
@@ -56,9 +65,30 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     Some(cause)
 }
 
+/// Returns the alarms of one kind about the members that still exist.
+fn current_alarms<'a>(survey: &Survey<'a>, kind: &str) -> Vec<&'a Alarm> {
+    alarms(survey).into_iter().filter(|alarm| alarm.kind == kind && !is_stale(survey, alarm)).collect()
+}
+
+/// Whatever raised such an alarm has left with its member, so no data has to be touched.
+pub(super) fn stale_alarms(survey: &Survey<'_>) -> Option<Cause> {
+    let stale: Vec<&Alarm> = alarms(survey).into_iter().filter(|alarm| is_stale(survey, alarm)).collect();
+    let cause = match stale.as_slice() {
+        [] => return None,
+        [alarm] => Cause::about(CauseKind::StaleAlarm, &format!("member {}", alarm.member)),
+        _ => Cause::new(CauseKind::StaleAlarm, Vec::new()),
+    };
+    let evidence =
+        stale.iter().map(|alarm| format!("{} on {}, which the member list does not have", alarm.kind, alarm.member));
+    // That also disarms the alarms of the other members, whose causes have to be cured first.
+    let cure = Cure::of([Step::on_hosts(HostAction::DisarmAlarm, [], "run `etcdctl alarm disarm`")]);
+    let cure = if stale.len() < alarms(survey).len() { cure.when("once the other alarms are cured") } else { cure };
+    Some(cause.evidence(evidence).cure(cure).affecting_others(true))
+}
+
 /// The members' hashes differ, or etcd has raised a CORRUPT alarm.
 pub(super) fn inconsistency(survey: &Survey<'_>) -> Option<Cause> {
-    let alarms = survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.alarms).filter(|it| it.kind == Alarm::CORRUPT);
+    let alarms = current_alarms(survey, Alarm::CORRUPT).into_iter();
     let mut accused: Vec<Option<&MemberName>> = alarms.map(|alarm| survey.name_of(alarm.member)).collect();
     accused.sort();
     accused.dedup();
@@ -73,7 +103,7 @@ pub(super) fn inconsistency(survey: &Survey<'_>) -> Option<Cause> {
         })
         .collect();
     if groups.len() > 1 {
-        evidence.push(health::describe_hashes(&groups));
+        evidence.push(describe_hashes(&groups));
     }
     let majority = groups.values().find(|members| members.len() >= survey.quorum());
     let others = || groups.values().filter(|members| Some(*members) != majority).flatten().copied();
@@ -105,18 +135,17 @@ pub(super) fn inconsistency(survey: &Survey<'_>) -> Option<Cause> {
 }
 
 pub(super) fn quota(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
-    let alarms =
-        || survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.alarms).filter(|it| it.kind == Alarm::NO_SPACE);
+    let alarms = current_alarms(survey, Alarm::NO_SPACE);
     let mut full = BTreeMap::new();
     for member in &survey.members {
         let Some(etcd) = member.etcd().filter(|etcd| !survey.is_in_other_cluster(etcd)) else { continue };
-        let Some((size, quota)) = etcd.db_size.zip(quota::running(member, input.knowledge)) else { continue };
-        if !quota::has_room(size, quota) || alarms().any(|alarm| alarm.member == etcd.member_id) {
+        let Some((size, quota)) = etcd.db_size.zip(capacity::running_quota(member, input.knowledge)) else { continue };
+        if !capacity::has_room(size, quota) || alarms.iter().any(|alarm| alarm.member == etcd.member_id) {
             full.insert(member.view.name.clone(), (size, quota));
         }
     }
     let (size, quota) = full.values().max().copied()?;
-    let alarm = if alarms().next().is_some() { ", and etcd has raised a NOSPACE alarm" } else { "" };
+    let alarm = if alarms.is_empty() { "" } else { ", and etcd has raised a NOSPACE alarm" };
     let raised = (size.max(quota).0.saturating_mul(2)).to_string();
     let raise = [Step::settings(input.cluster, &[("quota-backend-bytes", raised.as_str())]), Step::apply([])];
     let cause = Cause::new(CauseKind::QuotaReached, full.into_keys().collect())

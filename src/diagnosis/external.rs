@@ -2,14 +2,15 @@
 
 use super::cure::{Action, assignments};
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, member_list, names, network};
-use crate::plan::links;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::links;
 
 pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     let mut causes = Vec::from_iter(unreachable(survey));
     causes.extend(network::broken_links(survey));
     causes.extend(data::inconsistency(survey));
     causes.extend(data::quota(input, survey));
+    causes.extend(data::stale_alarms(survey));
     causes.extend(member_list::learners(survey));
     if causes.is_empty() {
         causes.extend(network::repeated_elections(survey, input.now));

@@ -3,15 +3,10 @@
 use super::cure::assignments;
 use super::{Cause, CauseKind, Cure, HostAction, SpecEdit, Step};
 use crate::facts::inventory::ListedMember;
-use crate::plan::host_of;
-use crate::plan::survey::{Survey, SurveyedMember};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::urls::host_of;
 use crate::spec::model::{Cluster, Member};
 use crate::units::MemberName;
-
-/// Returns the list of the voter with the newest log, because one that was just removed may report an old one.
-pub(super) fn newest<'a>(survey: &Survey<'a>) -> Option<&'a [ListedMember]> {
-    survey.serving_voters().max_by_key(|(_, etcd)| etcd.raft_index).map(|(_, etcd)| etcd.members.as_slice())
-}
 
 /// Returns the entry of a declared member.
 pub(super) fn entry_of<'l>(
@@ -95,8 +90,7 @@ pub(super) fn learners(survey: &Survey<'_>) -> Vec<Cause> {
     let cause = |(view, etcd): (&crate::facts::inventory::MemberView, &crate::facts::inventory::EtcdFacts)| {
         let text = format!("promote it with `etcdctl member promote {}`", etcd.member_id);
         Cause::new(CauseKind::LearnerNotPromoted, vec![view.name.clone()])
-            .cure(Cure::of([Step::on_hosts(HostAction::Promote, [&view.name], text)]).when("if it has caught up"))
-            .cure(Cure::of([Step::apply([&view.name])]).when("to add it again"))
+            .cure(Cure::of([Step::on_hosts(HostAction::Promote, [&view.name], text)]).when("once it has caught up"))
     };
     learners.map(cause).collect()
 }

@@ -1,8 +1,9 @@
 //! Turns an observation into root causes, each with its evidence and its cures. No I/O and no clock.
 //!
 //! `status`, `drift`, `import`, `doctor`, refused plans and failed runs all take their advice from here. The checks of
-//! `plan` and `drift` report symptoms, and [`cause_of`] finds the cause of each.
+//! [`crate::health`] report symptoms, and [`cause_of`] finds the cause of each.
 
+mod access;
 mod addresses;
 mod ailment;
 mod cause;
@@ -11,8 +12,10 @@ mod cure;
 mod data;
 pub(crate) mod external;
 mod member_list;
-pub(crate) mod network;
+mod network;
 mod outage;
+mod repair;
+mod silence;
 mod symptom;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -21,13 +24,13 @@ mod unfinished;
 use time::OffsetDateTime;
 
 use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
-use crate::plan::survey::Survey;
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 pub(crate) use cause::{Cause, CauseKind};
-pub(crate) use cure::{Cure, HostAction, SpecEdit, Step};
+pub(crate) use cure::{Action, Cure, HostAction, SpecEdit, Step};
 pub(crate) use symptom::{Symptom, advise_refusals, cause_of};
 
 #[derive(Clone, Copy)]
@@ -51,30 +54,40 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
     if survey.any_serving() && survey.cluster_id().is_none() {
         return Vec::new();
     }
-    if input.cluster.runtime.is_external() {
-        return external::causes(input, &survey);
-    }
-    if let Some(cause) = data::nowhere(input, &survey) {
+    let faults = match input.cluster.runtime.is_external() {
+        true => external::causes(input, &survey),
+        false => faults(input, &survey),
+    };
+    // Every command that repairs a cluster refuses until it can query the members.
+    access::causes(input, &survey, &faults).into_iter().chain(faults).collect()
+}
+
+fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
+    if let Some(cause) = data::nowhere(input, survey) {
         return vec![cause];
     }
-    let mut causes = Vec::from_iter(network::expired_certificates(input, &survey));
-    let moved = addresses::moved(input, &survey);
+    let mut causes = Vec::from_iter(network::expired_certificates(input, survey));
+    let moved = addresses::moved(input, survey);
     if causes.is_empty() && moved.is_none() {
-        causes.extend(network::broken_links(&survey));
+        causes.extend(network::mismatched_certificates(survey));
+    }
+    if causes.is_empty() && moved.is_none() {
+        causes.extend(network::broken_links(survey));
     }
     let mut outages =
-        outage::causes(input, &survey, !causes.is_empty() || moved.as_ref().is_some_and(|it| it.affects_others));
+        outage::causes(input, survey, !causes.is_empty() || moved.as_ref().is_some_and(|it| it.affects_others));
     let is_moved = |name: &MemberName| moved.as_ref().is_some_and(|it| it.members.contains(name));
     let follows = |kind| matches!(kind, CauseKind::AddressChanged | CauseKind::Stopped | CauseKind::Unresponsive);
     outages.retain(|cause| !(follows(cause.kind) && cause.members.iter().all(is_moved)));
     causes.extend(moved.into_iter().chain(outages));
-    causes.extend(data::inconsistency(&survey));
-    causes.extend(data::quota(input, &survey));
+    causes.extend(data::inconsistency(survey));
+    causes.extend(data::quota(input, survey));
+    causes.extend(data::stale_alarms(survey));
     // Any of the causes above brings elections with it.
     if causes.is_empty() {
-        causes.extend(network::repeated_elections(&survey, input.now));
+        causes.extend(network::repeated_elections(survey, input.now));
     }
-    causes.extend(unfinished::upgrade(&survey));
+    causes.extend(unfinished::upgrade(survey));
     causes
 }
 

@@ -1,23 +1,15 @@
-//! Causes between members that run: expired certificates, broken links, and repeated elections.
-
-use std::time::Duration;
+//! Causes between members that run: certificates, broken links, and repeated elections.
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
-use crate::facts::inventory::{CertificateFacts, Metrics};
-use crate::plan::links;
-use crate::plan::survey::Survey;
-use crate::units::{MemberName, Span};
-
-/// etcd's own alert fires at this many leader changes in [`ELECTION_WINDOW`].
-pub(crate) const ELECTIONS_IN_WINDOW: u64 = 4;
-const ELECTION_WINDOW: Duration = Duration::from_secs(15 * 60);
-/// A rolling restart of five members causes fewer.
-const MIN_ELECTIONS: u64 = 6;
-/// A leader that waits this long for its disk misses five heartbeats at the default interval.
-const STALL: Duration = Duration::from_millis(500);
+use crate::facts::inventory::CertificateFacts;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::certificates::{self, Mismatch};
+use crate::health::{elections, links};
+use crate::knowledge::Crash;
+use crate::units::MemberName;
 
 pub(super) fn expired_certificates(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let has_expired = |it: &&CertificateFacts| {
@@ -33,7 +25,7 @@ pub(super) fn expired_certificates(input: &Input<'_>, survey: &Survey<'_>) -> Op
     if members.is_empty() {
         return None;
     }
-    let by_hand = Step::on_hosts(HostAction::FixCertificates, &members, "renew them the way they were issued");
+    let by_hand = Step::on_hosts(HostAction::FixCertificates, &members, "renew those files the way they were issued");
     let cause = Cause::new(CauseKind::CertificateExpired, members).evidence(evidence).affecting_others(true);
     if input.cluster.certificates.is_some() {
         return Some(cause.cure(Cure::of([Step::apply([])])));
@@ -47,13 +39,57 @@ pub(super) fn expired_certificates(input: &Input<'_>, survey: &Survey<'_>) -> Op
     Some(cause.cure(Cure::of([block, Step::apply([])])).cure(Cure::of([by_hand]).when("without the CA's key")))
 }
 
+/// Finds the members that are out of touch with their peers, and whose files show why.
+pub(super) fn mismatched_certificates(survey: &Survey<'_>) -> Option<Cause> {
+    let broken = links::broken(survey);
+    let is_out_of_touch = |member: &&SurveyedMember<'_>| match member.etcd() {
+        Some(etcd) => etcd.leader.is_none() || broken.iter().flatten().any(|name| **name == member.view.name),
+        None if member.has_process() => member.view.failure.kind.is_unresponsive() || !survey.any_serving(),
+        None => member.host().is_some_and(|host| host.crash == Some(Crash::StartTimedOut)),
+    };
+    let (mut members, mut evidence, mut steps) = (Vec::new(), Vec::new(), Vec::new());
+    for member in survey.members.iter().filter(is_out_of_touch) {
+        let Some(mismatch) = certificates::mismatch(survey, member) else { continue };
+        let name = &member.view.name;
+        let (observed, repair) = describe_mismatch(&mismatch);
+        members.push(name.clone());
+        evidence.push(format!("{name}: {observed}"));
+        steps.push(Step::on_hosts(HostAction::FixCertificates, [name], format!("on {name}, {repair}")));
+    }
+    members.first()?;
+    Some(
+        Cause::new(CauseKind::CertificateMismatch, members)
+            .evidence(evidence)
+            .cure(Cure::of(steps))
+            .affecting_others(true),
+    )
+}
+
+/// Returns what was observed, and the repair.
+fn describe_mismatch(mismatch: &Mismatch<'_>) -> (String, String) {
+    match mismatch {
+        Mismatch::WrongHost { certificate, host } => {
+            let covered: Vec<&str> =
+                certificate.ip_addresses.iter().chain(&certificate.dns_names).map(String::as_str).collect();
+            (
+                format!("{} is for {}, but its peer URL has {host}", certificate.path, covered.join(", ")),
+                format!("replace {} and its key with a certificate for {host}", certificate.path),
+            )
+        }
+        Mismatch::Untrusted { certificate, by, ca_file } => (
+            format!("no CA in {} on {by} has issued {}", ca_file.path, certificate.path),
+            format!("replace {} and its key with a certificate from a CA that the others trust", certificate.path),
+        ),
+        Mismatch::TrustsNoPeer { ca_file } => (
+            format!("no CA in {} has issued the certificates of its peers", ca_file.path),
+            format!("add the CA of the other members to {}, and restart etcd", ca_file.path),
+        ),
+    }
+}
+
 /// Returns a cause for each member with several broken links, and for each other link.
 pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
-    let mut links = links::broken(survey);
-    let peer_url = |name: &MemberName| {
-        let member = survey.member(name)?;
-        Some(format!("{name} at {}", member.entry_in(&member.etcd()?.members)?.peer_urls.join(", ")))
-    };
+    let mut links = links::broken_with_silent(survey);
     let mut causes = Vec::new();
     for culprit in links::at_fault(links.clone()) {
         let own: Vec<_> = links.extract_if(.., |link| link.contains(&culprit)).collect();
@@ -62,31 +98,17 @@ pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
         ends.dedup();
         let text = format!("check the routes, firewalls and peer certificates between {}", names(&ends));
         let cure = Cure::of([Step::on_hosts(HostAction::RepairNetwork, &ends, text)]);
-        let urls: Vec<String> = ends.iter().filter_map(peer_url).collect();
-        let evidence = format!("etcd_network_active_peers is 0 at both ends: {}", urls.join("; "));
+        let evidence = own.iter().flat_map(|link| links::evidence(survey, *link));
         let members = if own.len() == 1 { ends } else { vec![culprit.clone()] };
-        causes.push(Cause::new(CauseKind::LinkBroken, members).evidence([evidence]).cure(cure).affecting_others(true));
+        causes.push(Cause::new(CauseKind::LinkBroken, members).evidence(evidence).cure(cure).affecting_others(true));
     }
     causes
 }
 
-/// Returns the leader changes of a process and its age, if they are too many for that time.
-pub(crate) fn frequent_elections(metrics: &Metrics, now: OffsetDateTime) -> Option<(u64, Span)> {
-    let changes = metrics.leader_changes.saturating_sub(1);
-    let age = u64::try_from(now.unix_timestamp()).ok()?.saturating_sub(metrics.started_at?);
-    let is_frequent = changes.saturating_mul(ELECTION_WINDOW.as_secs()) >= ELECTIONS_IN_WINDOW.saturating_mul(age);
-    (changes >= MIN_ELECTIONS && is_frequent).then_some((changes, Span::from_secs(age)))
-}
-
-/// Every voter must have seen the elections, so a repair that restarts one also ends the report.
-pub(crate) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Option<Cause> {
-    let voters = survey.serving_voters().map(|(view, etcd)| Some((&view.name, &**etcd.metrics.as_ref()?)));
-    let voters: Vec<(&MemberName, &Metrics)> = voters.collect::<Option<_>>()?;
-    let counts: Vec<_> = voters.iter().map(|(_, metrics)| frequent_elections(metrics, now)).collect::<Option<_>>()?;
-    let (changes, age) = counts.into_iter().max()?;
+pub(super) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Option<Cause> {
+    let evidence = elections::leader_stable(survey, now).ok()?.pop()?.observed;
     let doctor = Cure::of([Step::command(&["doctor", "-for=1m"])]).when("to measure the disks and links");
-    let evidence = format!("there were {changes} leader changes in {age}");
-    let Some((culprit, why)) = slow_member(&voters) else {
+    let Some((culprit, why)) = elections::slow_member(&elections::voters_metrics(survey).ok()?) else {
         return Some(Cause::new(CauseKind::RepeatedElections, Vec::new()).evidence([evidence]).cure(doctor));
     };
     let text = format!("give {culprit} a faster disk or more CPU, or move other load off its host");
@@ -97,20 +119,4 @@ pub(crate) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Op
             .cure(cure)
             .cure(doctor),
     )
-}
-
-/// Blames a member by what only it can cause: its own disk stalls, or heartbeats that it sent late as the leader. The
-/// members that time out and start elections are its victims.
-pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<(&'a MemberName, String)> {
-    let outlier = |count: &dyn Fn(&Metrics) -> u64| {
-        let mut counts: Vec<(u64, &MemberName)> = members.iter().map(|(name, it)| (count(it), *name)).collect();
-        counts.sort();
-        let (most, name) = counts.pop()?;
-        (most > counts.last().map_or(0, |(next, _)| next.saturating_mul(3))).then_some((name, most))
-    };
-    if let Some((name, stalls)) = outlier(&|metrics| metrics.wal_fsync.count_above(STALL)) {
-        return Some((name, format!("{name}: {stalls} WAL syncs took more than {}", Span::from(STALL))));
-    }
-    let (name, late) = outlier(&|metrics| metrics.late_heartbeats)?;
-    Some((name, format!("{name}: it sent {late} heartbeats late as the leader")))
 }

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use super::ailment::{self, Ailment, Outlook};
 use super::member_list::{self, Stray};
+use super::repair::Repair;
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
 use crate::facts::inventory::ListedMember;
-use crate::plan::survey::Survey;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::member_list::newest;
 use crate::units::MemberName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,9 +33,10 @@ struct Outage<'a> {
 /// `is_cut_off` says that another cause already keeps members from reaching each other.
 pub(super) fn causes<'a>(input: &Input<'_>, survey: &'a Survey<'a>, is_cut_off: bool) -> Vec<Cause> {
     let outage = Outage::new(input, survey);
-    let mut by_kind: BTreeMap<CauseKind, Vec<&Ailment<'_>>> = BTreeMap::new();
+    // Members at the same limit need different cures if it has ended some of them.
+    let mut by_kind: BTreeMap<(CauseKind, bool), Vec<&Ailment<'_>>> = BTreeMap::new();
     for ailment in outage.ailments.iter().filter(|ailment| !outage.is_victim(ailment, is_cut_off)) {
-        by_kind.entry(ailment.kind).or_default().push(ailment);
+        by_kind.entry((ailment.kind, ailment.outlook == Outlook::Running)).or_default().push(ailment);
     }
     let (first, last): (Vec<_>, Vec<_>) =
         by_kind.values().partition(|group| group[0].kind < CauseKind::HostUnreachable);
@@ -49,13 +52,14 @@ pub(super) fn causes<'a>(input: &Input<'_>, survey: &'a Survey<'a>, is_cut_off: 
 
 impl<'a> Outage<'a> {
     fn new(input: &Input<'_>, survey: &'a Survey<'a>) -> Self {
-        let list = member_list::newest(survey);
+        let list = newest(survey);
         let (mut ailments, mut survivors) = (Vec::new(), Vec::new());
         for member in &survey.members {
             let entry = list.map(|list| member_list::entry_of(input.cluster, member, list));
             let ailment = ailment::of(input, survey, member, entry);
-            let has_data =
-                ailment.as_ref().is_none_or(|it| matches!(it.outlook, Outlook::Running | Outlook::Startable));
+            let has_data = ailment
+                .as_ref()
+                .is_none_or(|it| matches!(it.outlook, Outlook::Running | Outlook::Startable | Outlook::Hidden));
             if has_data && entry.is_none_or(|entry| entry.is_some_and(|entry| !entry.is_learner)) {
                 survivors.push(&member.view.name);
             }
@@ -78,7 +82,15 @@ impl<'a> Outage<'a> {
     fn is_victim(&self, ailment: &Ailment<'_>, is_cut_off: bool) -> bool {
         match ailment.kind {
             CauseKind::Unresponsive => self.quorum != Quorum::Held || is_cut_off,
-            CauseKind::Stopped => self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none(),
+            // A member also logs these about a peer that is at fault, or gone.
+            CauseKind::PeerCertificateRejected | CauseKind::PeerSchemeDiffers | CauseKind::NameUnresolved => {
+                let is_gone = |other: &Ailment<'_>| matches!(other.outlook, Outlook::Unknown | Outlook::Lost);
+                ailment.outlook == Outlook::Running
+                    && (is_cut_off || (self.quorum != Quorum::Held && self.ailments.iter().any(is_gone)))
+            }
+            CauseKind::Stopped | CauseKind::StartTimedOut => {
+                self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none()
+            }
             _ => false,
         }
     }
@@ -87,6 +99,7 @@ impl<'a> Outage<'a> {
         let members: Vec<MemberName> = group.iter().map(|ailment| ailment.member.clone()).collect();
         let (kind, outlook) = (group[0].kind, group[0].outlook);
         let cures = match outlook {
+            Outlook::Hidden => vec![Cure::of([self.reach(&members)])],
             Outlook::Unknown => self.for_hosts(&members),
             _ if self.quorum == Quorum::Lost && (outlook == Outlook::Lost || outlook == Outlook::New) => {
                 let unless = (kind == CauseKind::DataMissing).then_some("unless disks only have to be mounted");
@@ -96,7 +109,9 @@ impl<'a> Outage<'a> {
             Outlook::Running | Outlook::Startable => self.for_start(kind, group, &members),
         };
         let evidence = group.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
-        Cause { cures, ..Cause::new(kind, members) }.evidence(evidence).affecting_others(self.quorum != Quorum::Held)
+        Cause { cures, ..Cause::new(kind, members) }
+            .evidence(evidence)
+            .affecting_others(self.quorum != Quorum::Held && outlook != Outlook::Hidden)
     }
 
     fn of_stray(&self, stray: &Stray<'_>) -> Cause {
@@ -113,15 +128,18 @@ impl<'a> Outage<'a> {
 
     fn for_start(&self, kind: CauseKind, group: &[&Ailment<'a>], members: &[MemberName]) -> Vec<Cure> {
         let them = names(members);
-        // `apply` starts members only if it has no member to add or remove, and can observe all of them.
-        let can_apply = self.strays.is_empty() && self.ailments.iter().all(|it| it.outlook == Outlook::Startable);
+        // `apply` starts members only if it has no member to add or remove, and can observe all of them. It starts every
+        // one that is down, so the repairs of the later causes would have to come first.
+        let is_ready =
+            |other: &Ailment<'_>| other.outlook == Outlook::Startable && (other.kind <= kind || other.repair.is_none());
+        let can_apply = self.strays.is_empty() && self.ailments.iter().all(is_ready);
         let start = match kind {
-            CauseKind::Suspended => None,
             CauseKind::Unresponsive => Some(Step::on_hosts(
                 HostAction::Restart,
                 members,
                 format!("restart {them}, unless the log shows progress"),
             )),
+            _ if group[0].outlook == Outlook::Running => None,
             _ if self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none() => None,
             _ if can_apply => Some(Step::apply([])),
             _ => Some(Step::on_hosts(HostAction::Start, members, format!("start {them} by hand"))),
@@ -129,8 +147,8 @@ impl<'a> Outage<'a> {
         let mut cures = vec![Cure::of(repairs(group).chain(start))];
         let replace = || Step::apply(members.iter().chain(self.with(Outlook::Lost)));
         match (kind, self.quorum) {
-            (CauseKind::Crashed | CauseKind::Unresponsive | CauseKind::DiskFailing, Quorum::Held) => {
-                cures.push(Cure::of([replace()]).when("if that does not help"));
+            (CauseKind::DiskFailing, Quorum::Held) => {
+                cures.push(Cure::of([replace()]).when("if the errors have damaged its data"));
             }
             (CauseKind::Crashed | CauseKind::DiskFailing, Quorum::Revivable) => {
                 cures.push(self.recovery().when("if too few members can be started"));
@@ -161,24 +179,18 @@ impl<'a> Outage<'a> {
         }
     }
 
-    fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {
+    fn reach(&self, members: &[MemberName]) -> Step {
         // Hosts that fail together have much the same hints.
-        let (them, hints) = (names(members), self.survey.failure_hints_of(&members[..1]));
+        let hints = self.survey.failure_hints_of(&members[..1]);
         let how = if hints.is_empty() { String::new() } else { format!(" ({})", hints.join("; ")) };
         let hosts = if members.len() == 1 { "host" } else { "hosts" };
-        let reach = Step::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"));
+        Step::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"))
+    }
+
+    fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {
+        let (them, hosts) = (names(members), if members.len() == 1 { "host" } else { "hosts" });
         let entry = |name: &MemberName| self.list?.iter().find(|entry| entry.name == name.as_str());
-        let is_connected = |name: &MemberName| {
-            let mut metrics = self.survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.metrics.as_ref());
-            entry(name)
-                .is_some_and(|entry| metrics.any(|it| it.active_peers.values().any(|ids| ids.contains(&entry.id))))
-        };
-        if members.iter().all(is_connected) {
-            return vec![
-                Cure::of([reach]).when(format!("the other members are still connected to {them}: to observe all")),
-            ];
-        }
-        let reach = Cure::of([reach]).when("to lose nothing");
+        let reach = Cure::of([self.reach(members)]).when("to lose nothing");
         if self.quorum == Quorum::Lost {
             return vec![reach, self.recovery()];
         }
@@ -233,14 +245,19 @@ impl<'a> Outage<'a> {
     /// All members run, and nothing else explains why they have no leader.
     fn without_leader(&self) -> Option<Cause> {
         let has_leader = self.survey.serving_voters().any(|(_, etcd)| etcd.leader.is_some());
-        if has_leader || (!self.survey.any_serving() && self.ailments.is_empty()) {
+        let may_serve_unseen = self.survey.members.iter().any(SurveyedMember::is_running_unseen);
+        if has_leader || (!self.survey.any_serving() && (self.ailments.is_empty() || may_serve_unseen)) {
             return None;
         }
         let members: Vec<MemberName> = self.survivors.iter().copied().cloned().collect();
         let text = "check that the members reach each other at their peer URLs, and accept each other's certificates";
         let network = Cure::of([Step::on_hosts(HostAction::RepairNetwork, &members, text)]);
         let evidence = self.ailments.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
-        let mut cause = Cause::new(CauseKind::NoLeader, members).evidence(evidence).cure(network);
+        let logged = self.survey.members.iter().filter(|member| member.etcd().is_some()).filter_map(|member| {
+            let (_, message) = member.host()?.vitals.log.as_ref()?.stall.as_ref()?;
+            Some(format!("{}: it logs: {message}", member.view.name))
+        });
+        let mut cause = Cause::new(CauseKind::NoLeader, members).evidence(logged).evidence(evidence).cure(network);
         if self.list.is_none() {
             cause =
                 cause.cure(self.recovery().when("if the cluster has other voters, and they are gone or never started"));
@@ -249,9 +266,16 @@ impl<'a> Outage<'a> {
     }
 }
 
-fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = Step> {
-    let step = |ailment: &&Ailment<'_>| {
-        ailment.repair.as_ref().map(|(action, text)| Step::on_hosts(*action, [ailment.member], text))
-    };
-    group.iter().filter_map(step)
+/// Returns a step for each distinct repair.
+fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = Step> + use<> {
+    let mut distinct: Vec<(&Repair, Vec<&MemberName>)> = Vec::new();
+    for ailment in group {
+        let Some(repair) = &ailment.repair else { continue };
+        match distinct.iter_mut().find(|(other, _)| *other == repair) {
+            Some((_, members)) => members.push(ailment.member),
+            None => distinct.push((repair, vec![ailment.member])),
+        }
+    }
+    let steps: Vec<Step> = distinct.iter().map(|(repair, members)| repair.step(members)).collect();
+    steps.into_iter()
 }

@@ -9,6 +9,8 @@ use crate::units::MemberName;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Symptom {
     HostDown,
+    /// A running member cannot be queried, or denies a request.
+    NoAccess,
     /// A member does not serve.
     Down,
     DiskSpace,
@@ -47,6 +49,9 @@ pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
         let cause = symptom.and_then(|symptom| cause_of(causes, symptom, refusal.member.as_ref()));
         // A member that waits for stopped ones to give it a quorum has nothing of its own to repair.
         let is_awaited = |cause: &Cause| cause.kind == CauseKind::Stopped && refusal.is(PlanRule::MemberAnswers);
+        // The hint of a backup also says how to save the data of a cluster that another tool runs.
+        let cause =
+            cause.filter(|cause| !(cause.kind == CauseKind::Unreachable && refusal.is(PlanRule::BackupThroughQuorum)));
         if let Some(cause) = cause.filter(|cause| !is_planned(cause) || is_awaited(cause)) {
             refusal.fix = cause.hint();
         }
@@ -67,6 +72,7 @@ fn symptom_of(rule: PlanRule) -> Option<Symptom> {
             Symptom::Down
         }
         Rule::OneLeader | Rule::MembersHealthy | Rule::MembershipQuorum | Rule::ClusterAnswers => Symptom::NoQuorum,
+        Rule::BackupThroughQuorum => Symptom::NoQuorum,
         Rule::OneCluster | Rule::DataOfOneCluster => Symptom::OtherCluster,
         Rule::CreatedOnce => Symptom::NoCluster,
         Rule::MemberStarted => Symptom::Unstarted,

@@ -1,5 +1,8 @@
 //! The cause and the cure of each way in which a cluster breaks.
 
+mod access;
+mod silence;
+
 use std::sync::Arc;
 
 use time::OffsetDateTime;
@@ -33,7 +36,7 @@ impl Situation {
         self.down(member).facts(member, |facts| facts.data_dir.has_member = false)
     }
 
-    fn silent(mut self, member: &str) -> Self {
+    pub(crate) fn silent(mut self, member: &str) -> Self {
         self.view(member).etcd = Observed::Unknown { why: "no response within 2s".to_owned() };
         self
     }
@@ -44,7 +47,8 @@ impl Situation {
             let peers = etcd.members.iter().map(|listed| listed.id).filter(|id| *id != etcd.member_id).collect();
             let started_at = Some(NOW.unix_timestamp().unsigned_abs() - 600);
             let fresh = || Metrics { started_at, active_peers: [(etcd.member_id, peers)].into(), ..Metrics::default() };
-            let mut metrics = etcd.metrics.as_deref().cloned().unwrap_or_else(fresh);
+            let mut metrics =
+                etcd.metrics.as_deref().filter(|it| it.started_at.is_some()).cloned().unwrap_or_else(fresh);
             change(&mut metrics);
             etcd.metrics = Some(Arc::new(metrics));
         })
@@ -116,13 +120,16 @@ fn one_member_that_is_down() {
         (Crash::BinaryTooOld, Kind::BinaryTooOld, "apply"),
         (Crash::OutOfMemory, Kind::OutOfMemory, "RaiseLimit, apply"),
         (Crash::TooManyFiles, Kind::TooManyFiles, "RaiseLimit, apply"),
-        (Crash::Other, Kind::Crashed, "ReadLog, apply | apply -replace=m1"),
+        (Crash::Other, Kind::Crashed, "ReadLog, apply"),
+        (Crash::TooManyThreads, Kind::TooManyThreads, "RaiseLimit, apply"),
+        (Crash::FileTooLarge, Kind::FileSizeLimited, "RaiseLimit, apply"),
+        (Crash::StartTimedOut, Kind::StartTimedOut, "RaiseLimit, apply"),
     ] {
         assert_causes(&cluster().crashing("m1", crash), &[(kind, cure)]);
     }
     assert_causes(&cluster().down("m1"), &[(Kind::Stopped, "apply")]);
     assert_causes(&cluster().emptied("m1"), &[(Kind::DataMissing, "apply -replace=m1")]);
-    assert_causes(&cluster().silent("m1"), &[(Kind::Unresponsive, "Restart | apply -replace=m1")]);
+    assert_causes(&cluster().silent("m1"), &[(Kind::Unresponsive, "Restart")]);
     let suspended = cluster().silent("m1").host("m1", |host| host.processes[0].suspended = true);
     assert_causes(&suspended, &[(Kind::Suspended, "Continue")]);
     let unmounted = cluster().emptied("m1").facts("m1", |facts| facts.data_dir.unmounted = Some("/var/lib".to_owned()));
@@ -133,7 +140,43 @@ fn one_member_that_is_down() {
 
 #[test]
 fn a_member_that_its_peers_still_reach_is_not_replaced() {
-    assert_causes(&cluster().metrics("m2", |_| ()).unreachable("m1"), &[(Kind::HostUnreachable, "MakeReachable")]);
+    assert_causes(&cluster().metrics("m2", |_| ()).unreachable("m1"), &[(Kind::HostInaccessible, "MakeReachable")]);
+}
+
+#[test]
+fn apply_is_suggested_only_once_every_stopped_member_can_start() {
+    let two = cluster().without_leader().down("m1").crashing("m2", Crash::PortInUse);
+    assert_causes(&two, &[(Kind::Stopped, "Start"), (Kind::PortInUse, "FreePort, apply")]);
+}
+
+#[test]
+fn members_that_need_the_same_repair_share_one_step() {
+    let as_etcd = |situation: Situation, name| {
+        let denied = situation.crashing(name, Crash::PermissionDenied);
+        denied.host(name, |host| host.vitals.account = Some("etcd".to_owned())).facts(name, |facts| {
+            (facts.data_dir.path, facts.data_dir.owner) = ("/var/lib/my etcd".to_owned(), "root".to_owned());
+        })
+    };
+    let situation = ["m1", "m2"].into_iter().fold(cluster().without_leader(), as_etcd);
+    let status = assert_causes(&situation, &[(Kind::PermissionDenied, "FixPermissions, apply")]);
+    let step = &status.causes[0].cures[0].steps[0];
+    assert!(step.text.starts_with("on m1 and m2, /var/lib/my etcd belongs to root, but etcd runs as etcd"), "{step:?}");
+    assert_eq!(step.command.as_deref(), Some("chown -R -- etcd '/var/lib/my etcd'"));
+}
+
+#[test]
+fn the_alarm_of_a_member_that_has_left_is_only_disarmed() {
+    for kind in ["NOSPACE", "CORRUPT"] {
+        let situation = cluster()
+            .alarm(kind, 1)
+            .every_etcd(|etcd| etcd.alarms.iter_mut().for_each(|alarm| alarm.member = MemberId(77)));
+        assert_causes(&situation, &[(Kind::StaleAlarm, "DisarmAlarm")]);
+        let refusal = situation.to("3.6.14").refused("no-alarm");
+        assert!(
+            refusal.contains("alarm disarm") && !refusal.contains("-compact") && !refusal.contains("-replace"),
+            "{refusal}"
+        );
+    }
 }
 
 #[test]
@@ -142,7 +185,7 @@ fn recovery_is_suggested_only_if_too_few_voters_have_their_data() {
         |it: Situation, name| it.crashing(name, Crash::DatabaseDamaged).facts(name, |it| it.data_dir.free = Bytes(0));
     let alone = || cluster().without_leader();
     assert_causes(&alone().down("m1").down("m2"), &[(Kind::Stopped, "apply")]);
-    assert_causes(&full(full(alone(), "m1"), "m2"), &[(Kind::DiskFull, "FreeDiskSpace, FreeDiskSpace, apply")]);
+    assert_causes(&full(full(alone(), "m1"), "m2"), &[(Kind::DiskFull, "FreeDiskSpace, apply")]);
     let one_of_each = [(Kind::Stopped, "Start"), (Kind::DataMissing, "apply -replace=m2")];
     assert_causes(&alone().down("m1").emptied("m2"), &one_of_each);
     assert_causes(&alone().emptied("m1").emptied("m2"), &[(Kind::DataMissing, "recover")]);
@@ -253,6 +296,10 @@ fn empty_hosts_are_judged_by_where_the_cluster_was_last_seen() {
     assert_eq!(cause(Some("http://10.0.0.11:2380")), (Kind::AllDataLost, "backup list, restore BACKUP".to_owned()));
     let elsewhere = (Kind::WrongHosts, "SetAddress, status | backup list, restore BACKUP".to_owned());
     assert_eq!(cause(Some("http://10.9.0.11:2380")), elsewhere);
+    let mut left = situation.clone();
+    left.inventory.running_absent = vec!["old".parse().unwrap()];
+    let status = assert_causes(&left, &[(Kind::OnlyAbsentRun, "SetState, apply")]);
+    assert!(!status_text(&status, Style::plain(100)).contains("no data"));
 }
 
 #[test]
@@ -298,7 +345,7 @@ fn a_mistyped_data_dir_is_not_lost_data() {
     assert!(lost.causes[0].hint().contains("Unless disks only have to be mounted"), "{lost:?}");
     let declare = |member: &mut crate::spec::model::Member| member.data_dir = Some("/data/etcd".to_owned());
     let mistyped = emptied.declared(|cluster| cluster.members[1..].iter_mut().for_each(declare));
-    assert_causes(&mistyped, &[(Kind::WrongDataDir, "FixOptions, FixOptions, apply")]);
+    assert_causes(&mistyped, &[(Kind::WrongDataDir, "FixOptions, apply")]);
     let refusals = mistyped.recovery(&Default::default()).unwrap_err();
     assert!(refusals.iter().all(|refusal| refusal.rule == "data-dir-as-declared"), "{refusals:?}");
 }

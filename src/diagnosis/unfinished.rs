@@ -1,9 +1,9 @@
 //! Changes that have begun, and that a command finishes.
 
 use super::{Cause, CauseKind, Cure, Input, Step};
+use crate::facts::survey::Survey;
 use crate::plan::data_swap::{self, Notes};
 use crate::plan::model::ReplacementKind;
-use crate::plan::survey::Survey;
 
 /// Returns `None` if no host has the marker file of a restore, a rollback or a re-add.
 pub(super) fn data_swap(input: &Input<'_>) -> Option<Vec<Cause>> {

@@ -4,11 +4,11 @@ use super::upkeep::auto_compaction;
 use super::{Check, Finding, Input, Measured, Severity};
 use crate::diagnosis::{Cure, HostAction, Step};
 use crate::facts::inventory::KeyUsage;
+use crate::health::capacity;
 use crate::units::{Bytes, Span};
 
-/// etcd's alerts warn of a database that will be full within this time, and of a file that is less than half in use.
+/// etcd's alerts warn of a database that will be full within this time.
 const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);
-const MIN_FREE: Bytes = Bytes::mebi(100);
 /// Less history is not worth a finding, whatever its share.
 const MIN_KEY_HISTORY: Bytes = Bytes::mebi(8);
 const MIN_HISTORY: Bytes = Bytes::mebi(100);
@@ -85,8 +85,7 @@ fn history(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
 fn fragmentation(members: &[Measured]) -> Option<Finding> {
     let each = members.iter().filter_map(|member| {
         let (size, in_use) = member.db_size.zip(member.db_size_in_use)?;
-        let free = Bytes(size.0.saturating_sub(in_use.0));
-        (free >= MIN_FREE && free > in_use).then_some((free, size, &member.name))
+        Some((capacity::reclaimable(size, in_use)?, size, &member.name))
     });
     let each: Vec<_> = each.collect();
     let (free, size, name) = each.iter().max()?;

@@ -5,9 +5,9 @@
 use std::time::Duration;
 
 use super::{Check, Finding, Input, Latency, Link, Measured, Severity, format_latency, names};
-use crate::diagnosis::network::{ELECTIONS_IN_WINDOW, slow_member};
 use crate::diagnosis::{Cure, HostAction, Step};
-use crate::plan::survey::Survey;
+use crate::facts::survey::Survey;
+use crate::health::elections::{ELECTIONS_IN_WINDOW, slow_member};
 use crate::units::MemberName;
 
 /// Limits for the 99th percentile.

@@ -6,9 +6,9 @@ use serde::Serialize;
 
 use super::Input;
 use crate::facts::inventory::{EtcdFacts, Metrics};
-use crate::plan::checks::quota;
-use crate::plan::links;
-use crate::plan::survey::Survey;
+use crate::facts::survey::Survey;
+use crate::health::capacity;
+use crate::health::links;
 use crate::units::{Bytes, Histogram, MemberName};
 
 /// With fewer disk syncs during the sample, those since the start of the process are used.
@@ -121,7 +121,7 @@ pub(super) fn all(input: &Input<'_>, survey: &Survey<'_>) -> (Vec<Measured>, Vec
         // A restart resets all counters.
         let before = earlier.and_then(|etcd| etcd.metrics.as_deref()).filter(|it| it.started_at == after.started_at);
         let added = |count: fn(&Metrics) -> u64| before.map_or(0, |before| count(after).saturating_sub(count(before)));
-        let quota = survey.member(&view.name).and_then(|member| quota::running(member, input.knowledge));
+        let quota = survey.member(&view.name).and_then(|member| capacity::running_quota(member, input.knowledge));
         let growth = earlier.and_then(|earlier| growth(earlier, etcd, input.window));
         let left = quota.zip(used(etcd)).map(|(quota, used)| quota.0.saturating_sub(used.0));
         members.push(Measured {

@@ -14,11 +14,11 @@ use serde::Serialize;
 use time::OffsetDateTime;
 
 use crate::diagnosis::Cure;
-use crate::drift::NewestBackup;
 use crate::drift::status::Status;
+use crate::drift::{NewestBackup, Outcome};
 use crate::facts::inventory::{Inventory, KeyUsage};
+use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
-use crate::plan::survey::Survey;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::MemberName;
 
@@ -125,6 +125,12 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
     }
     if survey.by_hash().is_none_or(|groups| groups.values().map(Vec::len).sum::<usize>() < members.len()) {
         unchecked.push("whether the members' data is equal: not all were hashed at the same revision".to_owned());
+    }
+    for result in status.unknown.iter().filter(|_| status.is_healthy()) {
+        if let Outcome::NotMade { why } = &result.outcome {
+            let member = result.member.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
+            unchecked.push(format!("{}{member}: {why}", result.check.name()));
+        }
     }
     if let Err(why) = &input.newest_backup {
         unchecked.push(format!("the backups: {why}"));

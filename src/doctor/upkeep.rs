@@ -6,8 +6,8 @@ use super::{Check, Finding, Input, Severity};
 use crate::diagnosis::{Cure, SpecEdit, Step};
 use crate::drift::memory::{age, format_duration};
 use crate::facts::inventory::KeyUsage;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Defect, Weight};
-use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::{Age, Version};
 
 const RETENTION: &str = "auto-compaction-retention";

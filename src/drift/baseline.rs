@@ -202,30 +202,34 @@ impl Baseline {
 pub(super) const REVERT_OR_ACCEPT_HINT: &str =
     "revert the change, or run `quorate apply` to accept it if it is intended";
 
-pub(super) fn known<'a>(input: &'a Input<'_>, member: &SurveyedMember<'_>) -> Result<&'a MemberBaseline, String> {
+pub(super) fn known<'a>(input: &'a Input<'_>, member: &SurveyedMember<'_>) -> Result<&'a MemberBaseline, NotMade> {
     let as_left = input.memory.as_left.as_ref().and_then(|as_left| as_left.members.get(&member.view.name));
-    as_left.ok_or_else(|| "no baseline has been recorded yet".to_owned())
+    as_left.ok_or_else(|| match input.memory.last_run {
+        Ok(_) => NotMade::unknown("no baseline has been recorded yet"),
+        Err(_) => NotMade::unknown("the state, which has its baseline, cannot be read"),
+    })
 }
 
 /// Compares the running binary's digest with the baseline, to detect another build of the same version.
-pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<FindingText>> {
+pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<Problem>> {
     let before = known(input, member).ok()?;
     let (version, old) = before.binary.as_ref()?;
     let now = member.running_sha256().filter(|_| member.etcd().is_some_and(|etcd| etcd.server_version == *version))?;
     let declared = || format!("etcd {version} as of {}, sha256 {}", whole_second(&before.seen_at), old.short());
-    let found = (*old != now).then(|| FindingText::new(declared(), format!("the process runs sha256 {}", now.short())));
+    let found = (*old != now).then(|| Problem::new(declared(), format!("the process runs sha256 {}", now.short())));
     Some(found.into_iter().collect())
 }
 
 pub fn check_peer_urls(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
+    crate::health::member::etcd(member)?;
     let before = known(input, member)?;
     let now = peer_urls(member);
     if before.peer_urls.is_empty() || now.is_empty() {
-        return Err("its peer URLs are unknown".to_owned());
+        return Err(NotMade::unknown("its peer URLs are unknown"));
     }
     one((before.peer_urls != now).then(|| {
         let declared = format!("{}, as of {}", before.peer_urls.join(", "), whole_second(&before.seen_at));
-        FindingText::new(declared, now.join(", "))
+        Problem::new(declared, now.join(", "))
     }))
 }
 
@@ -248,7 +252,7 @@ pub fn options(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFac
     };
     let differing = undeclared.filter(|name| before.options.get(*name) != now.get(*name)).map(|name| {
         let declared = format!("{}, as of {}", describe(name, before.options.get(name)), whole_second(&before.seen_at));
-        FindingText::new(declared, describe(name, now.get(name))).about(name).todo(REVERT_OR_ACCEPT_HINT)
+        Problem::new(declared, describe(name, now.get(name))).about(name).hint(REVERT_OR_ACCEPT_HINT)
     });
     Ok(differing.collect())
 }

@@ -155,6 +155,7 @@ impl Check {
             | Self::MemberAnswers
             | Self::MemberListed
             | Self::LogThere => Symptom::Down,
+            Self::MemberAsked | Self::LetIn => Symptom::NoAccess,
             Self::DiskData => Symptom::DiskSpace,
             Self::OneLeader | Self::MembersHealthy => Symptom::NoQuorum,
             Self::OneCluster => Symptom::OtherCluster,

@@ -1,74 +1,38 @@
 //! Collects the outcomes and findings of the checks.
 
-use std::collections::BTreeSet;
-
 use crate::drift::{Check, CheckResult, Finding, Outcome};
 use crate::facts::inventory::MemberView;
+use crate::health::{Judged, NotMade, Problem};
+use crate::spec::model::DriftPolicy;
 use crate::units::{MemberName, one_line};
-
-/// The text of a finding.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FindingText {
-    /// The option, file or other member that the finding is about, if the check can have several findings.
-    pub subject: String,
-    pub declared: String,
-    pub found: String,
-    /// A hint that overrides the rule's default.
-    pub todo: Option<String>,
-}
-
-impl FindingText {
-    pub fn new(declared: impl Into<String>, found: impl Into<String>) -> Self {
-        Self { subject: String::new(), declared: declared.into(), found: found.into(), todo: None }
-    }
-
-    pub fn about(self, subject: impl ToString) -> Self {
-        Self { subject: subject.to_string(), ..self }
-    }
-
-    pub fn todo(self, what: impl Into<String>) -> Self {
-        Self { todo: Some(what.into()), ..self }
-    }
-
-    /// Prefers the underlying error's hints, if there are any, to the rule's default.
-    pub fn with_hints(self, hints: &[String]) -> Self {
-        if hints.is_empty() { self } else { self.todo(hints.join("; ")) }
-    }
-}
-
-/// The findings of a check, which may be empty, or why the check could not be run.
-pub type Judged = Result<Vec<FindingText>, String>;
-
-/// Returns the result of a check that has at most one finding.
-pub fn one(text: Option<FindingText>) -> Judged {
-    Ok(text.into_iter().collect())
-}
 
 #[derive(Debug)]
 pub struct Judge<'a> {
-    ignored: &'a BTreeSet<String>,
+    policy: &'a DriftPolicy,
     checks: Vec<CheckResult>,
     findings: Vec<Finding>,
 }
 
 impl<'a> Judge<'a> {
-    /// `ignored` names the checks that the spec ignores.
-    pub fn new(ignored: &'a BTreeSet<String>) -> Self {
-        Self { ignored, checks: Vec::new(), findings: Vec::new() }
+    pub fn new(policy: &'a DriftPolicy) -> Self {
+        Self { policy, checks: Vec::new(), findings: Vec::new() }
     }
 
     /// Records the result of a check for the member `view`, or for the cluster if that is `None`.
     pub fn record(&mut self, check: Check, view: Option<&MemberView>, judged: Judged) {
+        let is_unknown = matches!(judged, Err(NotMade::Unknown(_)));
         let outcome = match judged {
-            _ if self.ignored.contains(check.name()) => Outcome::Ignored,
-            Err(why) => Outcome::NotMade { why: one_line(&why) },
-            Ok(text) if text.is_empty() => Outcome::Holds,
-            Ok(text) => {
-                self.findings.extend(text.into_iter().map(|text| finding(check, view, text)));
+            _ if self.policy.ignore.contains(check.name()) => Outcome::Ignored,
+            _ if is_unknown && self.policy.ignore_unknown.contains(check.name()) => Outcome::Ignored,
+            Err(NotMade::Unknown(why) | NotMade::NotApplicable(why)) => Outcome::NotMade { why: one_line(&why) },
+            Ok(problems) if problems.is_empty() => Outcome::Holds,
+            Ok(problems) => {
+                self.findings.extend(problems.into_iter().map(|problem| finding(check, view, problem)));
                 Outcome::Found
             }
         };
-        self.checks.push(CheckResult { check, member: view.map(|view| view.name.clone()), outcome });
+        let unknown = is_unknown && outcome != Outcome::Ignored;
+        self.checks.push(CheckResult { check, member: view.map(|view| view.name.clone()), outcome, unknown });
     }
 
     /// Returns the recorded outcome of a check, for this member or for the cluster. Without a member, returns the first
@@ -86,15 +50,15 @@ impl<'a> Judge<'a> {
     }
 }
 
-fn finding(check: Check, view: Option<&MemberView>, text: FindingText) -> Finding {
+fn finding(check: Check, view: Option<&MemberView>, problem: Problem) -> Finding {
     Finding {
         check,
         severity: check.severity(),
         member: view.map(|view| view.name.clone()),
-        subject: text.subject,
+        subject: problem.subject,
         host: view.map(|view| view.host_label.clone()),
-        declared: text.declared,
-        found: one_line(&text.found),
-        todo: text.todo.unwrap_or_else(|| check.rule().fix.to_owned()),
+        declared: problem.expected,
+        found: one_line(&problem.observed),
+        todo: problem.hint.unwrap_or_else(|| check.rule().fix.to_owned()),
     }
 }

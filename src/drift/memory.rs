@@ -5,12 +5,13 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::judge::{FindingText, Judge, Judged, one};
+use crate::drift::judge::Judge;
 use crate::drift::{Check, Finding, Input, LastRun, LogDamage, RunOutcome};
+use crate::facts::survey::Survey;
+use crate::health::{Judged, NotMade, Problem, one};
 use crate::plan::data_swap::{self, Notes};
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
-use crate::plan::survey::Survey;
 use crate::units::{Age, Span};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
@@ -31,7 +32,7 @@ fn log_current(input: &Input<'_>, until: &Result<OffsetDateTime, String>) -> Jud
     let until = match until {
         Ok(until) => *until,
         Err(why) => {
-            let text = FindingText::new("the backups and any change log can be restored", why);
+            let text = Problem::new("the backups and any change log can be restored", why);
             return one(Some(text.with_hints(&input.memory.backup_hints)));
         }
     };
@@ -39,21 +40,24 @@ fn log_current(input: &Input<'_>, until: &Result<OffsetDateTime, String>) -> Jud
     one((lag > timeout).then(|| {
         let end = until.replace_nanosecond(0).unwrap_or(until).format(&Rfc3339).unwrap_or_default();
         let declared = format!("a change log no more than {} behind", Span::from(timeout));
-        FindingText::new(declared, format!("what it can restore ends at {end}, {} ago", format_duration(lag)))
+        Problem::new(declared, format!("what it can restore ends at {end}, {} ago", format_duration(lag)))
     }))
 }
 
 fn log_intact(input: &Input<'_>) -> Judged {
-    let damage = input.memory.log_damage.as_ref().ok_or("the store of the backups cannot be read")?;
+    let damage =
+        input.memory.log_damage.as_ref().ok_or_else(|| NotMade::unknown("the store of the backups cannot be read"))?;
     let finding = |damage: &LogDamage| {
-        FindingText::new("the backups and the change log are intact", damage.to_string()).about(&damage.part)
+        Problem::new("the backups and the change log are intact", damage.to_string()).about(&damage.part)
     };
     Ok(damage.iter().map(finding).collect())
 }
 
 fn replacement(input: &Input<'_>) -> Judged {
     match data_swap::notes(input.inventory) {
-        _ if input.cluster.runtime.is_external() => Err(crate::facts::inventory::NO_HOST_ACCESS.to_owned()),
+        _ if input.cluster.runtime.is_external() => {
+            Err(NotMade::not_applicable(crate::facts::inventory::NO_HOST_ACCESS))
+        }
         Notes::None => {
             let unreachable: Vec<&str> = input
                 .inventory
@@ -65,15 +69,15 @@ fn replacement(input: &Input<'_>) -> Judged {
             if unreachable.is_empty() {
                 Ok(Vec::new())
             } else {
-                Err(format!("the hosts of {} are unreachable", unreachable.join(", ")))
+                Err(NotMade::unknown(format!("the hosts of {} are unreachable", unreachable.join(", "))))
             }
         }
         // The planner reports which run started it, and which command finishes it.
         Notes::One(_) | Notes::Wrong(_) => {
             let refusals = data_swap::refusals(input.inventory).into_iter();
             let text = |refusal: Refusal| {
-                FindingText::new("no replacement of the cluster's data is in progress", refusal.seen)
-                    .todo(format!("{}; until then, do not start any member manually", refusal.fix))
+                Problem::new("no replacement of the cluster's data is in progress", refusal.seen)
+                    .hint(format!("{}; until then, do not start any member manually", refusal.fix))
             };
             Ok(refusals.map(text).collect())
         }
@@ -104,7 +108,7 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
         }
         Ok(Some(run)) => run,
         Ok(None) => return Ok(Vec::new()),
-        Err(why) => return Err(why.clone()),
+        Err(why) => return Err(NotMade::unknown(why)),
     };
     let how = match outcome {
         RunOutcome::Succeeded | RunOutcome::UnderWay => return Ok(Vec::new()),
@@ -122,16 +126,16 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     if is_as_declared(input, survey) {
         // The run may have changed startup options. Until they are accepted, its changes cannot be distinguished from
         // manual ones.
-        let text = FindingText::new(
+        let text = Problem::new(
             "the state that the last run left has been accepted",
             format!("run {id} {how}; all members now match the spec, but their startup options have not been accepted"),
         );
         return one(Some(
-            text.todo("run `quorate apply`, which accepts the members as they are if it has nothing to do"),
+            text.hint("run `quorate apply`, which accepts the members as they are if it has nothing to do"),
         ));
     }
-    let text = FindingText::new("the last run succeeded", format!("run {id} {how}"));
-    one(Some(text.todo(format!(
+    let text = Problem::new("the last run succeeded", format!("run {id} {how}"));
+    one(Some(text.hint(format!(
         "run `quorate plan` to see the remaining steps, and `quorate runs show {id}` to see what was done"
     ))))
 }
@@ -154,15 +158,15 @@ fn newest_backup(input: &Input<'_>, max_age: Age) -> Judged {
     let declared = format!("a backup no older than {max_age}");
     let backup = match &input.memory.newest_backup {
         Ok(Some(backup)) => backup,
-        Ok(None) => return one(Some(FindingText::new(declared, "no backup of this cluster"))),
-        Err(why) => return one(Some(FindingText::new(declared, why).with_hints(&input.memory.backup_hints))),
+        Ok(None) => return one(Some(Problem::new(declared, "no backup of this cluster"))),
+        Err(why) => return one(Some(Problem::new(declared, why).with_hints(&input.memory.backup_hints))),
     };
     let Some(age) = age(&backup.taken_at, input.now) else {
         let found = format!("backup {} has no valid timestamp", backup.id);
-        return one(Some(FindingText::new(declared, found)));
+        return one(Some(Problem::new(declared, found)));
     };
     one((age > max_age.duration()).then(|| {
-        FindingText::new(
+        Problem::new(
             declared,
             format!("the latest backup, {}, was taken at {}, {} ago", backup.id, backup.taken_at, format_duration(age)),
         )

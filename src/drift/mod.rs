@@ -3,8 +3,8 @@
 //! The input is the declared cluster, one observation of it, the etcd knowledge, the history from the state directory
 //! and the current time. The output is a [`Drift`], which lists every check with its outcome and every finding with its
 //! declared and observed values, or a [`status::Status`], which describes each member. All functions are pure: no I/O
-//! and no clock. Decisions about changing a cluster belong to [`crate::plan`]. A check that exists in both modules uses
-//! the planner's rule name.
+//! and no clock. The checks of health are those of `health`, which the planner refuses on under the same
+//! names.
 
 mod auth;
 mod baseline;
@@ -157,6 +157,9 @@ pub struct CheckResult {
     pub member: Option<MemberName>,
     #[serde(flatten)]
     pub outcome: Outcome,
+    /// The check was not made although it applies, because something that it reads could not be read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unknown: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -167,7 +170,7 @@ pub enum Outcome {
     Found,
     /// The spec ignores what this check would find.
     Ignored,
-    /// The check could not be run.
+    /// The check does not apply, or is `unknown`.
     NotMade {
         why: String,
     },
@@ -219,6 +222,16 @@ impl Drift {
         self.findings.is_empty()
     }
 
+    /// Returns the checks that should have run and could not.
+    pub(crate) fn unknown(&self) -> impl Iterator<Item = &CheckResult> {
+        self.checks.iter().filter(|result| result.unknown)
+    }
+
+    /// Returns whether every check that applies has passed, or is ignored.
+    pub(crate) fn is_clear(&self) -> bool {
+        self.is_none() && self.unknown().next().is_none()
+    }
+
     pub fn count(&self, severity: Severity) -> usize {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
@@ -237,7 +250,7 @@ pub fn find(input: &Input<'_>) -> Drift {
     let input = &Input { cluster: &cluster, ..*input };
     let survey = Survey::from_inventory(input.inventory);
     let blockers = RestartBlockers::find(input);
-    let mut judge = Judge::new(&input.policy.ignore);
+    let mut judge = Judge::new(input.policy);
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
     auth::check(input, &mut judge);

@@ -1,11 +1,12 @@
 //! Reports what would make the planner refuse to restart a member. The checks themselves are the planner's.
 
-use crate::drift::judge::{FindingText, Judge, Judged};
+use crate::drift::judge::Judge;
 use crate::drift::{Check, Finding, Input, Outcome};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::{Judged, NotMade, Problem, member};
 use crate::plan::model::Refusal;
 use crate::plan::restart_refusals;
 use crate::plan::rules::PlanRule;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 
 /// Planner rules that are drift checks under their own name, because the next restart would fail or lose data. Any
 /// other rule is reported as [`Check::MemberRestartable`].
@@ -71,16 +72,13 @@ fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
 }
 
 fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) -> Judged {
-    let host = super::host::host(member)?;
-    let facts = member.facts().ok_or("the member was not found on its host")?;
+    let (host, facts) = (member::host(member)?, member::facts(member)?);
     let (unchecked, failed): (Vec<_>, Vec<_>) =
         refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.iter().any(|rule| refusal.is(*rule)));
     if failed.is_empty() {
         let depends_on_next_start = matches!(check, Check::NoForcedCluster | Check::DataAtNextStart);
         if depends_on_next_start && facts.started_by_other && facts.config_file.is_none() {
-            return Err(
-                "its unit does not start etcd directly, so the options of the next start are unknown".to_owned()
-            );
+            return Err(NotMade::not_applicable(super::host::STARTED_BY_WRAPPER));
         }
         let needs_root = match check {
             Check::NoForcedCluster | Check::DataAtNextStart => facts.environment_unread && facts.config_file.is_none(),
@@ -90,11 +88,11 @@ fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) ->
             _ => !unchecked.is_empty(),
         };
         if needs_root {
-            return Err("the check needs root on the host".to_owned());
+            return Err(NotMade::unknown("the check needs root on the host"));
         }
     }
     let text = |refusal: &Refusal| {
-        let text = FindingText::new(&refusal.must, &refusal.seen).todo(&refusal.fix);
+        let text = Problem::new(&refusal.must, &refusal.seen).hint(&refusal.fix);
         if check == Check::MemberRestartable { text.about(&refusal.rule) } else { text }
     };
     Ok(failed.into_iter().map(text).collect())

@@ -5,11 +5,11 @@ use time::OffsetDateTime;
 
 use crate::diagnosis::Cause;
 use crate::drift::checks::Nature;
-use crate::drift::{self, Baseline, Check, Drift, Finding, Memory};
+use crate::drift::{self, Baseline, Check, CheckResult, Drift, Finding, Memory};
 use crate::facts::inventory::{EtcdFacts, Inventory};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::{capacity, links};
 use crate::knowledge::Knowledge;
-use crate::plan::links;
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::{Cluster, DriftPolicy, Toggle};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
 
@@ -40,6 +40,9 @@ pub struct Status {
     pub wrong: Vec<Finding>,
     /// The root causes of what is wrong, in the order in which to cure them. Some findings may have none.
     pub causes: Vec<Cause>,
+    /// The checks of health that should have run and could not.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unknown: Vec<CheckResult>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -138,20 +141,28 @@ impl Status {
 
 /// Builds the status from one observation.
 pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
-    with_baseline(cluster, inventory, knowledge, None, now)
+    let policy = DriftPolicy { compare_small: Toggle::Off, ..DriftPolicy::default() };
+    with_baseline(cluster, &policy, inventory, knowledge, None, now)
 }
 
-/// The baseline tells where the members were before.
+/// The baseline tells where the members were before. `policy` says whether hashes are expected, and which checks may be
+/// unknown.
 pub(crate) fn with_baseline(
     cluster: &Cluster,
+    policy: &DriftPolicy,
     inventory: &Inventory,
     knowledge: &Knowledge,
     as_left: Option<Baseline>,
     now: OffsetDateTime,
 ) -> Status {
     let survey = Survey::from_inventory(inventory);
-    // This judges any hashes that the observation has.
-    let policy = DriftPolicy { compare_hashes: Toggle::On, ..DriftPolicy::default() };
+    let has_hashes = survey.serving().any(|(_, etcd)| etcd.hash_kv.is_some());
+    let policy = DriftPolicy {
+        compare_hashes: if has_hashes { Toggle::On } else { policy.compare_hashes },
+        ignore: Default::default(),
+        ignore_unknown: policy.ignore_unknown.union(&policy.ignore).cloned().collect(),
+        ..policy.clone()
+    };
     let memory = Memory {
         last_run: Ok(None),
         newest_backup: Ok(None),
@@ -161,7 +172,7 @@ pub(crate) fn with_baseline(
         as_left,
     };
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
-    let Drift { findings: mut wrong, causes, .. } = drift::find(&input);
+    let Drift { findings: mut wrong, causes, checks, .. } = drift::find(&input);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let affects_health = |check: Check| check.nature() == Nature::Unwell || check == Check::MemberDeclared;
     wrong.retain(|finding| affects_health(finding.check));
@@ -177,6 +188,7 @@ pub(crate) fn with_baseline(
         quorum: quorum(&survey),
         revision: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max(),
         members: survey.members.iter().map(|each| member(cluster, &survey, each, knowledge)).collect(),
+        unknown: checks.into_iter().filter(|result| result.unknown && affects_health(result.check)).collect(),
         causes: drift::causes_of(&wrong, causes),
         wrong,
     }
@@ -207,7 +219,7 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
 /// Returns the database size at which a member stops accepting writes, or `None` if there is no limit or it is unknown.
 /// Versions before 3.0 have no database and no such option.
 pub fn quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
-    crate::plan::checks::quota::running(member, knowledge)
+    capacity::running_quota(member, knowledge)
 }
 
 fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
@@ -277,7 +289,7 @@ fn member(cluster: &Cluster, survey: &Survey<'_>, member: &SurveyedMember<'_>, k
     // Indexes of different clusters' logs are not comparable.
     let leader = leader.filter(|leader| etcd.is_some_and(|etcd| etcd.cluster_id == leader.cluster_id));
     let entries = |ahead: Option<RaftIndex>, behind: Option<RaftIndex>| Some(ahead?.0.saturating_sub(behind?.0));
-    let process = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
+    let process = member.own_process();
     MemberStatus {
         name: member.view.name.clone(),
         address: declared.map(|declared| declared.address.clone()).unwrap_or_default(),

@@ -2,6 +2,7 @@
 
 mod foreign_members;
 mod restart;
+mod unknown;
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -10,12 +11,12 @@ use crate::drift::status::{self, Role, Status};
 use crate::drift::{
     Baseline, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
 };
-use crate::facts::inventory::{FailureKind, NextStart, Observed};
+use crate::facts::inventory::{FailureKind, HashKv, NextStart, Observed};
+use crate::facts::survey::Survey;
 use crate::plan::model::Replacement;
-use crate::plan::survey::Survey;
 use crate::plan::tests::builders::*;
 use crate::spec::model::{DriftPolicy, Toggle};
-use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
+use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Sha256};
 use crate::view::testing::fixtures::whole_rollback;
 use crate::view::whole_second;
 
@@ -109,11 +110,16 @@ pub(super) fn status_of(situation: &Situation) -> Status {
 #[test]
 fn a_cluster_as_declared_has_no_drift() {
     for version in ["2.1.1", "2.3.8", "3.1.20", "3.5.33"] {
-        let drift = scenario(healthy(version)).drift();
+        let hash = HashKv { revision: Revision(9), hash: 1, compact_revision: Revision(0) };
+        let drift = scenario(healthy(version).every_etcd(|etcd| etcd.hash_kv = Some(hash))).drift();
         assert!(drift.is_none() && !drift.no_host_reached(), "{:#?}", drift.findings);
         let not_passed: Vec<_> =
             drift.checks.iter().filter(|result| !matches!(result.outcome, Outcome::Holds)).collect();
-        assert!(not_passed.is_empty(), "{not_passed:?}");
+        assert!(
+            not_passed.iter().all(|result| matches!(result.check, Check::LeaderStable | Check::DataEqual)),
+            "{not_passed:?}"
+        );
+        assert!(drift.is_clear(), "{not_passed:?}");
     }
     assert!(
         scenario(healthy("3.5.33").processes()).drift().checks.iter().all(|result| result.check != Check::UnitEnabled)
@@ -322,7 +328,7 @@ fn a_member_list_that_differs_from_the_spec_is_reported() {
     assert_findings(healthy("3.5.33").learner(), &[Check::NoLearner, Check::MemberDeclared]);
     assert_findings(healthy("3.5.33").also_listed(|fourth| fourth.name.clear()), &[Check::MemberStarted]);
     let same_name = healthy("3.5.33").also_listed(|fourth| fourth.name = "m1".to_owned());
-    assert_findings(same_name, &[Check::MemberNamesUnique, Check::MemberDeclared]);
+    assert_findings(same_name, &[Check::MemberNamesUnique]);
     let removed = healthy("3.5.33").every_etcd(|etcd| etcd.members.retain(|listed| listed.name != "m3"));
     assert_eq!(assert_findings(removed, &[Check::MemberListed]).member, Some(name("m3")));
     let differ = healthy("3.5.33").etcd("m1", |etcd| etcd.members.truncate(2));
@@ -396,7 +402,7 @@ fn quorum_is_reported_lost_only_if_that_is_certain() {
 #[test]
 fn an_unhealthy_cluster_is_reported() {
     let found = assert_findings(healthy("3.5.33").alarm("NOSPACE", 2), &[Check::NoAlarm]);
-    assert_eq!(found.found, "NOSPACE on m2");
+    assert_eq!(found.found, "alarm NOSPACE on m2");
     let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.leader = None);
     assert!(assert_findings(inconsistent, &[Check::OneLeader]).found.contains("m1 sees no leader"));
     let lost = healthy("3.5.33").down("m2").down("m3");
@@ -498,7 +504,9 @@ fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
     // unknown until they are accepted.
     let mut since = scenario(healthy("3.2.32")).last_run(failed());
     since.assert_findings(&[Check::RunFinished]);
-    let is_skipped = |result: &&crate::drift::CheckResult| matches!(result.outcome, Outcome::NotMade { .. });
+    let is_skipped = |result: &&crate::drift::CheckResult| {
+        matches!(result.outcome, Outcome::NotMade { .. }) && result.member.is_some()
+    };
     assert!(since.drift().checks.iter().any(|result| is_skipped(&result) && result.check == Check::OptionsUnchanged));
     let approved = since.memory.as_left.take().unwrap().after(Some("20260101T000000Z-a".to_owned()));
     since.memory.as_left = Some(approved);

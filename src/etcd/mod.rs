@@ -31,6 +31,7 @@ mod maintenance;
 mod members;
 mod metrics;
 mod pages;
+mod progress;
 mod responses;
 pub mod snapshot;
 mod snapshot_db;

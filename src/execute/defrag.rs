@@ -2,7 +2,7 @@
 
 use crate::etcd::Alarm;
 use crate::execute::prelude::*;
-use crate::plan::checks::quota::has_room;
+use crate::health::capacity::has_room;
 
 /// Compacts through every member in turn. The first request compacts the whole cluster, but each member frees its pages
 /// in the background, and only its own response shows that it is done.

@@ -3,7 +3,8 @@
 use futures_util::future::{join, join_all};
 
 use crate::execute::prelude::*;
-use crate::plan::{host_of, layout};
+use crate::facts::urls::host_of;
+use crate::plan::layout;
 use crate::runtime::PortState;
 
 const MAX_ROUNDS: u32 = 3;

@@ -4,6 +4,7 @@ mod container;
 mod data_dir;
 mod failure;
 mod launch;
+mod vitals;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
@@ -18,6 +19,7 @@ pub(crate) use failure::Unobserved;
 pub use failure::{Failure, FailureKind};
 pub(crate) use launch::{ComposeFacts, LaunchProblem, Launcher, StartScript};
 pub use launch::{LaunchFacts, PublishedPort};
+pub(crate) use vitals::{Dial, DialOutcome, Limit, RecentLog, Vitals};
 
 use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
@@ -89,6 +91,12 @@ pub struct Inventory {
     /// `None` unless the users and roles were looked up.
     #[serde(skip)]
     pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
+    /// The members that could not be queried, and that have acknowledged the leader's newest entries.
+    #[serde(skip)]
+    pub(crate) up_to_date: BTreeSet<MemberId>,
+    /// The members that are declared absent and still run. Only looked up if no other member has data.
+    #[serde(skip)]
+    pub(crate) running_absent: Vec<MemberName>,
 }
 
 /// An `address` may only be the way to a host. It is the member's own if its peer URL has ever had it.
@@ -246,6 +254,9 @@ pub struct HostFacts {
     /// What kept the member from running, if its exit or its last log lines tell. Not stored.
     #[serde(skip)]
     pub crash: Option<Crash>,
+    /// Not stored.
+    #[serde(skip)]
+    pub(crate) vitals: Vitals,
     /// The record of the host lock, which identifies the run that is changing this member. Not stored.
     #[serde(skip)]
     pub held_by: Option<String>,

@@ -9,4 +9,6 @@ pub(crate) mod log_end;
 pub(crate) mod peer_identity;
 pub(crate) mod service;
 pub mod settings;
+pub(crate) mod survey;
 pub(crate) mod tls_files;
+pub(crate) mod urls;

@@ -79,7 +79,7 @@ fn encoded(content: &[u8]) -> Vec<u8> {
 fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Option<Plan> {
     let stored = serde_json::to_string(&facts).expect("facts serialize");
     // Some fields are transient, and are not stored.
-    let mut kept = HostFacts { ended: None, crash: None, held_by: None, ..facts.clone() };
+    let mut kept = HostFacts { ended: None, crash: None, held_by: None, vitals: Default::default(), ..facts.clone() };
     if let Some(member) = &mut kept.member {
         member.files.clear();
         member.restart = Default::default();
@@ -90,6 +90,8 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     let inventory = Inventory {
         places_here: Vec::new(),
         addresses: Default::default(),
+        up_to_date: Default::default(),
+        running_absent: Vec::new(),
         auth: None,
         cluster: declared.name.clone(),
         taken_at: "2026-11-21T12:00:00Z".to_owned(),

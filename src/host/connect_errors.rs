@@ -9,11 +9,17 @@ use crate::units::shell_words;
 pub(super) struct ConnectFailure {
     pub reason: String,
     pub fix: String,
+    /// No server answered, so the host may be gone. Otherwise the obstacle is a key, an account or a setting.
+    pub is_unanswered: bool,
 }
 
 impl ConnectFailure {
     pub(super) fn new(reason: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { reason: reason.into(), fix: fix.into() }
+        Self { reason: reason.into(), fix: fix.into(), is_unanswered: true }
+    }
+
+    fn denied(reason: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { is_unanswered: false, ..Self::new(reason, fix) }
     }
 }
 
@@ -32,7 +38,7 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
     };
     if has("REMOTE HOST IDENTIFICATION HAS CHANGED") || has("has changed and you have requested strict checking") {
         let offending = if has("Offending") { format!(" ({})", line_with("Offending")) } else { String::new() };
-        return ConnectFailure::new(
+        return ConnectFailure::denied(
             format!(
                 "the host key has changed{offending}: a different machine has that address, or the host was \
                  reinstalled"
@@ -44,19 +50,19 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
         );
     }
     if has("Host key verification failed") || has("host key is known for") {
-        return ConnectFailure::new(
+        return ConnectFailure::denied(
             "the host key is unknown: this machine has never connected to that host",
             format!("run `{by_hand}` once, compare the key's fingerprint with the host's, and accept it"),
         );
     }
     if has("UNPROTECTED PRIVATE KEY FILE") {
-        return ConnectFailure::new(
+        return ConnectFailure::denied(
             "the private key file is readable by others, so ssh ignores it",
             "run `chmod 600` on that file",
         );
     }
     if has("Too many authentication failures") {
-        return ConnectFailure::new(
+        return ConnectFailure::denied(
             "the host gave up after too many keys (Too many authentication failures)",
             "select the right key with `identity_file` in the connection, or IdentityFile in ~/.ssh/config",
         );
@@ -64,14 +70,14 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
     if has("Permission denied") {
         let refused = line_with("Permission denied");
         return match &ssh.identity_file {
-            Some(file) if !file.exists() => ConnectFailure::new(
+            Some(file) if !file.exists() => ConnectFailure::denied(
                 format!(
                     "the identity file {} does not exist, and no other key was accepted ({refused})",
                     file.display()
                 ),
                 "correct `identity_file`",
             ),
-            _ => ConnectFailure::new(
+            _ => ConnectFailure::denied(
                 format!("the host accepts none of the offered keys for this user ({refused})"),
                 format!(
                     "add a public key to that user's authorized_keys, or unlock your key with ssh-add; test with \
@@ -122,19 +128,19 @@ fn explain_network(
     if has("Unable to negotiate") || has("no matching") {
         let fix = "update the old sshd, or allow its algorithm for this host in ~/.ssh/config (HostKeyAlgorithms, \
              KexAlgorithms)";
-        return Some(ConnectFailure::new(line_with("no matching"), fix));
+        return Some(ConnectFailure::denied(line_with("no matching"), fix));
     }
     if has("Bad configuration option") || has("Bad owner or permissions") || has("Can't open user config file") {
         let pattern = ["Bad configuration option", "Bad owner or permissions", "Can't open user config file"]
             .into_iter()
             .find(|pattern| has(pattern))?;
-        return Some(ConnectFailure::new(line_with(pattern), "correct the ssh configuration file"));
+        return Some(ConnectFailure::denied(line_with(pattern), "correct the ssh configuration file"));
     }
     if has("Connection reset") || has("Connection closed") {
         let pattern = if has("Connection reset") { "Connection reset" } else { "Connection closed" };
         let fix =
             "the host closed the connection: check sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
-        return Some(ConnectFailure::new(line_with(pattern), fix));
+        return Some(ConnectFailure::denied(line_with(pattern), fix));
     }
     None
 }

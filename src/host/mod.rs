@@ -69,9 +69,20 @@ struct Inner {
     round_trips: AtomicU64,
 }
 
+pub(crate) struct NotConnected {
+    pub error: HostError,
+    /// No server answered, so the host may be gone.
+    pub is_unanswered: bool,
+}
+
 impl Host {
     /// Opens the connection that all other operations use. Sockets are created in `socket_dir` (mode 0700).
     pub async fn connect(connection: &Connection, socket_dir: &Path) -> Result<Self, HostError> {
+        Self::open(connection, socket_dir).await.map_err(|failure| failure.error)
+    }
+
+    /// Like [`Self::connect`], for a caller that has to tell a lost host from a denied login.
+    pub(crate) async fn open(connection: &Connection, socket_dir: &Path) -> Result<Self, NotConnected> {
         let (label, become_, link) = match connection {
             Connection::Local { become_ } => ("local".to_owned(), *become_, Link::Local),
             Connection::Ssh(ssh) => {
@@ -79,7 +90,8 @@ impl Host {
                 match Reconnecting::connect(ssh, socket_dir).await {
                     Ok(link) => (label, ssh.become_, Link::Ssh(Box::new(link))),
                     Err(failure) => {
-                        return Err(HostError::Connect { host: label, reason: failure.reason, fix: failure.fix });
+                        let error = HostError::Connect { host: label, reason: failure.reason, fix: failure.fix };
+                        return Err(NotConnected { error, is_unanswered: failure.is_unanswered });
                     }
                 }
             }

@@ -4,7 +4,7 @@
 
 use super::{ImportRequest, PASSWORD, Reach};
 use crate::facts::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
-use crate::plan::checks::advice::BECOME_ROOT;
+use crate::health::traces::BECOME_ROOT;
 use crate::units::Advised;
 
 /// Explains why the member cannot be imported, if the cause is missing permissions or credentials.
@@ -24,6 +24,9 @@ pub(super) fn denial(view: &MemberView, request: &ImportRequest) -> Option<Advis
     let kind = &view.failure.kind;
     if let FailureKind::Denied { error: message } = kind {
         return Some(with_hint(message, &login_hint(request)));
+    }
+    if *kind == FailureKind::Tunnel {
+        return Some(with_hint(why, &view.failure.hints.join("; ")));
     }
     if host.unprivileged {
         if !is_running && host.service().is_some_and(|service| service.is_reported_running()) {
@@ -53,7 +56,8 @@ fn login_hint(request: &ImportRequest) -> String {
     match &request.etcd_user {
         None => format!(
             "authentication is enabled: import again with -etcd-user=root (or another user with the root role), and \
-             that user's password in {password}"
+             that user's password in {password}. If users are identified by the common name of a certificate, give that \
+             user's files on the hosts with -client-cert and -client-key instead"
         ),
         Some(user) => format!("check that the etcd user {user:?} exists and has the root role, and check {password}"),
     }

@@ -5,7 +5,7 @@ use super::runner::{candidates, stopped_runner};
 use super::text::quoted;
 use super::{ImportRequest, Obstacles, RunBy, Target};
 use crate::facts::inventory::{HostFacts, Inventory, Launcher, ListedMember, MemberView};
-use crate::plan::host_of;
+use crate::facts::urls::host_of;
 use crate::spec::model::{Container, store_dir};
 use crate::units::Advised;
 

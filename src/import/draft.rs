@@ -7,7 +7,9 @@ use super::runner::{check_endpoints_served, explain_no_member, name_by_processes
 use super::text::{client, connection, password, quoted};
 use super::{ImportRequest, Obstacles, Reach, is_importable};
 use crate::facts::inventory::{Inventory, ListedMember, MemberView};
-use crate::plan::host_of;
+use crate::facts::urls::host_of;
+use crate::health::{Problem, member_list};
+use crate::units::Advised;
 use crate::units::MemberName;
 
 /// A host to observe.
@@ -224,6 +226,7 @@ pub(crate) fn next_request(
         target.name = stopped.and_then(|facts| listed::own_entry(facts).name.parse().ok());
     }
     let list = MemberList::of(inventory);
+    check_names_unique(&list)?;
     // A member that never started has no name, and perhaps no host. The diagnosis reports it.
     for listed in list.members.iter().filter(|listed| !listed.name.is_empty()) {
         let name: MemberName = listed.name.parse().map_err(|error| {
@@ -251,6 +254,13 @@ pub(crate) fn next_request(
         super::container::check_none_left_out(request, inventory)?;
     }
     Ok((next != *request).then_some(next))
+}
+
+/// A spec identifies a member by its name.
+fn check_names_unique(list: &MemberList) -> Result<(), Obstacles> {
+    let obstacle = |problem: Problem| Advised { seen: problem.observed, advice: Vec::from_iter(problem.hint) };
+    let obstacles: Vec<Advised> = member_list::shared_names(&list.members).into_iter().map(obstacle).collect();
+    if obstacles.is_empty() { Ok(()) } else { Err(Obstacles(obstacles)) }
 }
 
 /// Something must show how the members are run. A member that denies access would hide the real member list.

@@ -3,7 +3,7 @@
 use super::text::{client, comment, connection, member_connection, password, quoted};
 use super::{ImportRequest, Obstacles, Reach, Target};
 use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, ListedMember};
-use crate::plan::host_of;
+use crate::facts::urls::host_of;
 use crate::spec::model::External;
 use crate::units::{MemberName, Version};
 

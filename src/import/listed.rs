@@ -1,7 +1,7 @@
 //! The members of the cluster that is imported: as a member lists them, or as the members' options do if none responds.
 
 use crate::facts::inventory::{Inventory, ListedMember, MemberFacts, MemberView};
-use crate::plan::survey::Survey;
+use crate::facts::survey::Survey;
 use crate::units::MemberId;
 
 pub(super) struct MemberList {

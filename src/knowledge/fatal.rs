@@ -1,4 +1,4 @@
-//! Finds the line of a log that says why etcd exited.
+//! Finds the line of a log that says why etcd has exited, or is stuck.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -22,11 +22,37 @@ pub enum Crash {
     BinaryTooOld,
     OutOfMemory,
     TooManyFiles,
+    TooManyThreads,
+    FileTooLarge,
+    /// systemd stopped it, because it had not reported that it is ready.
+    StartTimedOut,
     /// A fatal error that no fact describes.
     Other,
 }
 
+/// What keeps a running member from serving.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stall {
+    DatabaseLocked,
+    TooManyFiles,
+    OtherCluster,
+    SchemeDiffers,
+    CertificateRejected,
+    NameUnresolved,
+    SlowDisk,
+    CatchingUp,
+}
+
 impl Knowledge {
+    /// Returns the newest reason that the lines give for being stuck, with its message.
+    pub(crate) fn stall(&self, lines: &[String]) -> Option<(Stall, String)> {
+        lines.iter().rev().find_map(|line| {
+            let stall = self.logs.iter().find_map(|log| log.stall.filter(|_| log.regex.is_match(line)))?;
+            Some((stall, message_of(line)))
+        })
+    }
+
     /// Returns what the last lines of a process mean. The first fact that matches wins. The version is not compared,
     /// because the binary on disk may not be the one that wrote them.
     pub(crate) fn crash(&self, lines: &[String]) -> Option<Crash> {
@@ -58,6 +84,10 @@ pub(crate) fn fatal_message(log: &[String]) -> Option<String> {
         .or_else(|| newest(|line| RUNTIME_ERRORS.iter().any(|start| line.starts_with(start))))
         .or_else(|| newest(|line| LAST_WARNINGS.iter().any(|text| line.contains(text))))?;
     Some(message_of(line))
+}
+
+pub(crate) fn last_warning(log: &[String]) -> Option<String> {
+    log.iter().rev().find(|line| LogLevel::from_line(line).is_worth_showing()).map(|line| message_of(line))
 }
 
 /// If a joining member has exited because no peer gave it the member list, returns the error of its last request.

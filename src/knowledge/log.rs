@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
-use super::fatal::Crash;
+use super::fatal::{Crash, Stall};
 use super::pattern::Pattern;
 use super::versions::Versions;
 use crate::units::Version;
@@ -26,6 +26,9 @@ pub struct LogPattern {
     /// What keeps a member from running, if it exits with this line.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub crash: Option<Crash>,
+    /// What keeps a running member from serving, if it logs this line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stall: Option<Stall>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -41,6 +44,8 @@ pub enum LogClass {
     Suspect,
     /// Tells why a member has exited. It is only matched against the last lines of a process.
     Fatal,
+    /// Tells why a running member does not serve. It is only matched against the log of such a member.
+    Stuck,
 }
 
 /// The phase in which a line is normal.
@@ -95,6 +100,7 @@ struct Body {
     regex: String,
     cause: Option<String>,
     crash: Option<Crash>,
+    stall: Option<Stall>,
 }
 
 fn any_time() -> LogMoment {
@@ -104,13 +110,16 @@ fn any_time() -> LogMoment {
 impl LogPattern {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
-        let Body { versions, class, moment, regex, cause, crash } = reader.rest()?;
+        let Body { versions, class, moment, regex, cause, crash, stall } = reader.rest()?;
         if crash.is_some() != (class == LogClass::Fatal) {
             return Err(reader.problem("`crash` and class = \"fatal\" must be set together"));
         }
+        if stall.is_some() != (class == LogClass::Stuck) {
+            return Err(reader.problem("`stall` and class = \"stuck\" must be set together"));
+        }
         let regex = Pattern::parse(&regex).map_err(|error| reader.problem(format!("`regex`: {error}")))?;
         reader.finish()?;
-        Ok(Self { fact, versions, class, moment, regex, cause, crash })
+        Ok(Self { fact, versions, class, moment, regex, cause, crash, stall })
     }
 }
 
@@ -137,7 +146,7 @@ impl LogLevel {
         }
     }
 
-    const fn is_worth_showing(self) -> bool {
+    pub(super) const fn is_worth_showing(self) -> bool {
         matches!(self, Self::Warning | Self::Error | Self::Critical)
     }
 }

@@ -43,7 +43,7 @@ pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
 pub use error::{KnowledgeError, Problem};
 pub use explain::{Explanation, FactKind};
 pub use fact::{Fact, Source, SourceKind};
-pub(crate) use fatal::{Crash, fatal_message, peer_error};
+pub(crate) use fatal::{Crash, Stall, fatal_message, last_warning, peer_error};
 pub use feature::{ClientApi, Feature, FeatureFact, Features};
 pub use files::option_types;
 pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};

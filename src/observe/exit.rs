@@ -17,6 +17,7 @@ pub(super) fn describe(end: &ProcessExit) -> String {
     let how = match end.how.as_str() {
         "unknown" if end.said.is_empty() => "its exit status was not recorded".to_owned(),
         "unknown" => "it exited".to_owned(),
+        "timeout" => "systemd stopped it, because it was not ready within TimeoutStartSec".to_owned(),
         "memory" => "the kernel killed it: out of memory".to_owned(),
         "signal" if STOP_SIGNALS.contains(&number) => "it was asked to stop".to_owned(),
         "signal" if number == SIGKILL => "it was killed (signal 9), by another process or the OOM killer".to_owned(),
@@ -33,8 +34,10 @@ pub(super) fn describe(end: &ProcessExit) -> String {
 
 /// Returns `None` if the process was stopped or killed, and so may simply be started again.
 pub(super) fn crash(end: &ProcessExit, knowledge: &Knowledge) -> Option<Crash> {
-    if end.how == "memory" {
-        return Some(Crash::OutOfMemory);
+    match end.how.as_str() {
+        "memory" => return Some(Crash::OutOfMemory),
+        "timeout" => return Some(Crash::StartTimedOut),
+        _ => {}
     }
     let lines = lines(end);
     // Shells and container engines report a signal as 128 plus its number. systemd's own codes begin at 200.

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use crate::facts::inventory::{
     BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, LaunchFacts, MemberFacts, NextStart,
-    RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM,
+    RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, Vitals,
 };
 use crate::facts::settings::parse_marker;
 use crate::observe::certificates;
@@ -14,7 +14,8 @@ use crate::observe::member::{AUTHORITIES, CERTIFICATES, Declared, Resolved, decl
 use crate::observe::prelude::*;
 use crate::observe::probe_output::{DataDir, Point};
 use crate::observe::runtimes::{observer, text_file};
-use crate::observe::{exit, wal};
+use crate::observe::{exit, silent, wal};
+use crate::pki::Certificate;
 use crate::units::{ClusterId, MemberId, Version, absolute, host_text};
 
 /// Builds the facts of one host.
@@ -29,7 +30,19 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         None => None,
     };
     let declared_dir = declared_data_dir(declared.member, declared.runtime);
+    let certificates_in = |option: &str| {
+        let path = &facts.as_ref()?.certificates.iter().find(|certificate| certificate.option == option)?.path;
+        Some(Certificate::all_in(&String::from_utf8_lossy(&output.file("cert", path)?.content)))
+    };
+    let vitals = Vitals {
+        account: setup.account.as_ref().map(|account| account.user.clone()),
+        peer_chain: certificates_in("peer-cert-file").unwrap_or_default(),
+        peer_authorities: certificates_in("peer-trusted-ca-file").unwrap_or_default(),
+        log: silent::recent_log(output, declared.knowledge),
+        ..Vitals::default()
+    };
     let mut host = HostFacts {
+        vitals,
         pod: None,
         etcd_manifests: output.etcd_manifests.clone(),
         launch: LaunchFacts { launchers: output.launch.launchers(), ..LaunchFacts::default() },

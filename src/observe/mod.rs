@@ -7,7 +7,8 @@
 //! An observation takes at most three round trips to a host: the probe; a second for paths that the probe could not
 //! know, or for the certificates of the etcd connection; and a third for those certificates if a config file names
 //! them. Before a version change there is a fourth, if peers know each other only by host name or if v2 keys may be
-//! hidden. etcd itself is queried concurrently over forwarded connections.
+//! hidden. A member that does not respond, or a link that seems broken, costs one more. etcd itself is queried
+//! concurrently over forwarded connections.
 
 mod access;
 pub(crate) mod addresses;
@@ -24,6 +25,7 @@ mod facts;
 mod file_cache;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+pub(crate) mod links;
 mod member;
 mod observation;
 pub mod peer_names;
@@ -33,6 +35,7 @@ mod probe_output;
 mod records;
 mod restart;
 mod runtimes;
+pub(crate) mod silent;
 mod specifiers;
 #[cfg(test)]
 mod tests;

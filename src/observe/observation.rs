@@ -16,12 +16,14 @@ use crate::observe::etcd_query::{self, Depth};
 use crate::observe::external;
 use crate::observe::facts;
 use crate::observe::file_cache::FileCache;
+use crate::observe::links::{self, Peer};
 use crate::observe::member::{self, Declared, Kind};
 use crate::observe::prelude::*;
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::File;
+use crate::observe::silent;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Runtime, Toggle};
-use crate::units::{Advised, Hinted, Version};
+use crate::units::{Advised, Version};
 
 /// How often a member that is being stopped is checked again, once a second.
 const MAX_STOP_CHECKS: u32 = 15;
@@ -98,6 +100,8 @@ pub async fn combine_observations(
         inventory: Inventory {
             places_here: Vec::new(),
             addresses: Default::default(),
+            up_to_date: Default::default(),
+            running_absent: Vec::new(),
             auth: None,
             cluster: cluster.name.clone(),
             taken_at: options.now.format(&Rfc3339).unwrap_or_default(),
@@ -148,15 +152,17 @@ pub async fn observe_member(
     host: &Result<Host, String>,
     options: &ObserveOptions<'_>,
 ) -> MemberObservation {
-    let host = host.clone().map_err(|why| Advised::of(&why));
-    observe_member_for(Purpose::Plan, cluster, member, &host, options).await
+    let host = host.clone().map_err(|why| Advised::of(&why).into());
+    observe_member_for(Purpose::Plan, cluster, member, &host, &[], options).await
 }
 
+/// The member's host dials those of `peers` that are on other hosts.
 pub(crate) async fn observe_member_for(
     purpose: Purpose,
     cluster: &Cluster,
     member: &Member,
-    host: &Result<Host, Advised>,
+    host: &Result<Host, Unobserved>,
+    peers: &[Peer],
     options: &ObserveOptions<'_>,
 ) -> MemberObservation {
     let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
@@ -173,15 +179,16 @@ pub(crate) async fn observe_member_for(
     };
     let host = match host {
         Ok(host) => host,
-        Err(why) => return unknown(declared_label(member), why.clone().into()),
+        Err(why) => return unknown(declared_label(member), why.clone()),
     };
     if let Runtime::External(runtime) = &cluster.runtime {
         let (view, client) = Box::pin(external::observe((cluster, runtime), member, host, options)).await;
         return MemberObservation { view, client, seen_files: FileCache::default() };
     }
-    let observed_host = match observe_host(purpose, cluster, member, host, options).await {
+    let peers = links::remote_peers(cluster, member, peers);
+    let mut observed_host = match observe_host(purpose, cluster, member, host, &peers, options).await {
         Ok(observed_host) => observed_host,
-        Err(error) => return unknown(host.label().to_owned(), error.into()),
+        Err(error) => return unknown(host.label().to_owned(), error),
     };
     tracing::debug!(member = %member.name, "probed the host");
     let (client, etcd) = match &observed_host.endpoint {
@@ -193,6 +200,20 @@ pub(crate) async fn observe_member_for(
         }
         Err(unobserved) => (None, Err(unobserved.clone())),
     };
+    let is_stuck = match &etcd {
+        Ok(facts) => facts.leader.is_none(),
+        Err(unobserved) => unobserved.failure.kind.is_unresponsive(),
+    };
+    if let Some(pid) = observed_host.setup.pid.filter(|_| is_stuck) {
+        let request = ProbeRequest::for_member(member, &cluster.runtime_of(&member.name), Purpose::Check);
+        let mut items = observed_host.seen_files.arguments(&member.name, options.now);
+        items.push(format!("silent={pid}"));
+        let output = Box::pin(probe::run(host, &request, &[], &items, &options.nonce, options.probe_deadline)).await;
+        if let Ok(output) = output {
+            observed_host.facts.vitals.log = silent::recent_log(&output, options.knowledge);
+            observed_host.facts.vitals.limits = output.limits;
+        }
+    }
     let (etcd, failure) = match etcd {
         Ok(facts) => (Observed::Known(facts), Failure::default()),
         Err(Unobserved { why, failure }) => (Observed::Unknown { why }, failure),
@@ -222,16 +243,19 @@ async fn observe_host(
     cluster: &Cluster,
     member: &Member,
     host: &Host,
+    peers: &[Peer],
     options: &ObserveOptions<'_>,
-) -> Result<ObservedHost, Advised> {
+) -> Result<ObservedHost, Unobserved> {
     let runtime = cluster.runtime_of(&member.name);
     let declared = Declared { member, runtime: &runtime, knowledge: options.knowledge, settings: &cluster.settings };
     let request = ProbeRequest::for_member(member, declared.runtime, purpose);
     let first = [(Kind::Data, member::declared_data_dir(member, declared.runtime))];
     let known = options.seen_files.arguments(&member.name, options.now);
     let run = async |request: &ProbeRequest, paths: &[member::ProbePath]| {
-        let output = probe::run(host, request, paths, &known, &options.nonce, options.probe_deadline).await;
-        output.map_err(|error| error.advised()).map(|mut output| {
+        let dials = links::arguments(if request.is_for_member() { peers } else { &[] });
+        let items: Vec<String> = known.iter().cloned().chain(dials).collect();
+        let output = probe::run(host, request, paths, &items, &options.nonce, options.probe_deadline).await;
+        output.map_err(Unobserved::from).map(|mut output| {
             options.seen_files.complete(&member.name, options.now, &mut output);
             output
         })
@@ -279,6 +303,7 @@ async fn observe_host(
     if !unread.is_empty() {
         output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &unread).await?);
     }
+    facts.vitals.dials = links::dials(&output, peers);
     facts.client_certificate = client_certificate(cluster, &output, options.now);
     let endpoint = wanted
         .map_err(not_asked)

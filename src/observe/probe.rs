@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::facts::inventory::Unobserved;
 use crate::host::{Host, HostError, Output, Privilege, Script};
 use crate::observe::member::{Account, ProbePath};
 use crate::observe::observation::Purpose;
@@ -28,6 +29,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("probe/data.sh"),
     include_str!("probe/files.sh"),
     include_str!("probe/exit.sh"),
+    include_str!("probe/links.sh"),
+    include_str!("probe/silent.sh"),
     include_str!("probe/main.sh"),
 );
 
@@ -47,6 +50,16 @@ impl Hinted for ProbeError {
                 vec!["check that the host has a POSIX sh and that the login shell runs commands".to_owned()]
             }
             Self::Answer { .. } => Vec::new(),
+        }
+    }
+}
+
+impl From<ProbeError> for Unobserved {
+    fn from(error: ProbeError) -> Self {
+        match error {
+            ProbeError::Host(HostError::Access { .. })
+            | ProbeError::Answer { problem: RecordError::NoBegin { .. }, .. } => Self::host_denied(error.advised()),
+            _ => error.advised().into(),
         }
     }
 }
@@ -99,6 +112,11 @@ impl ProbeRequest {
         }
     }
 
+    /// Whether it looks for the member, and not only at specific paths.
+    pub fn is_for_member(&self) -> bool {
+        self.mode != "look"
+    }
+
     /// Returns the arguments of the script.
     pub fn args(&self, nonce: &str, paths: &[ProbePath], known: &[String]) -> Vec<String> {
         let fixed = [nonce, self.mode, &self.name, &self.object, &self.dir, &self.store];
@@ -117,17 +135,17 @@ impl ProbeRequest {
     }
 }
 
-/// Runs the probe in one round trip. `known` holds the arguments for files that need not be read again.
+/// Runs the probe in one round trip. `items` holds further arguments, such as those for files that need not be read again.
 pub async fn run(
     host: &Host,
     request: &ProbeRequest,
     paths: &[ProbePath],
-    known: &[String],
+    items: &[String],
     nonce: &str,
     deadline: Duration,
 ) -> Result<ProbeOutput, ProbeError> {
     let script = Script { name: "probe", text: SCRIPT, privilege: Privilege::Elevated, deadline };
-    let args = request.args(nonce, paths, known);
+    let args = request.args(nonce, paths, items);
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let output = host.script(&script, &args).await?;
     read(&output, nonce).map_err(|problem| ProbeError::Answer {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::{Device, Elsewhere};
+use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
 use crate::observe::records::Record;
 use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
 use crate::units::{Bytes, Minor, Sha256};
@@ -21,6 +21,11 @@ pub struct ProbeOutput {
     pub listening: BTreeSet<u16>,
     /// How the member exited, if it is not running.
     pub ended: Option<ProcessExit>,
+    /// Keyed by `HOST PORT`.
+    pub dialed: BTreeMap<String, DialOutcome>,
+    pub limits: Vec<Limit>,
+    /// The end of the log of a member that does not respond, or whose start has timed out.
+    pub recent_log: Vec<u8>,
     /// The holder of the member's lock, as the holder describes itself.
     pub held_by: Option<String>,
     /// Releases cannot be staged in the store.
@@ -64,7 +69,7 @@ pub struct ProbeOutput {
 /// How a member's process exited, and the last lines of its log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProcessExit {
-    /// `status`, `signal`, or `memory` if the OOM killer ended it.
+    /// `status`, `signal`, `memory` if the OOM killer ended it, or `timeout` if systemd gave up on its start.
     pub how: String,
     pub number: u32,
     pub said: Vec<u8>,
@@ -347,6 +352,18 @@ impl ProbeOutput {
                     end.said = record.blob.trim_ascii_end().to_vec();
                 }
             }
+            "dialed" => {
+                let outcome = match first {
+                    "reached" => DialOutcome::Reached,
+                    "refused" => DialOutcome::Refused,
+                    "timed-out" => DialOutcome::TimedOut,
+                    "unreachable" => DialOutcome::Unreachable,
+                    _ => DialOutcome::NotTried,
+                };
+                self.dialed.insert(rest.to_owned(), outcome);
+            }
+            "limit" => self.limits.extend(super::silent::limit(record)),
+            "recent-log" => self.recent_log.clone_from(&record.blob),
             "etcd-manifest" => self.etcd_manifests.push(record.text.clone()),
             key if Unit::KEYS.contains(&key) => self.unit.get_or_insert_default().apply(record),
             key if Managed::KEYS.contains(&key) => self.managed.get_or_insert_default().apply(record),

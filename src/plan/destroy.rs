@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::health::traces;
 use crate::plan::checks::{disk_space, health, restart};
 use crate::plan::model::{BackupAction, MembershipAction, MembershipChange, Note, Retirement, Rung};
 use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
@@ -91,15 +92,17 @@ fn check_member(cluster: &Cluster, request: &Request, member: &SurveyedMember<'_
         return;
     }
     match member.status {
-        MemberState::HostUnknown { why } => {
-            findings.rule(PlanRule::HostReachable).member(member.view).refuse(Finding {
-                observed: why,
-                expected: "every host must be reachable, so that no member is left running",
-                hint: "make the host reachable. If it is lost, set state = \"absent\" in the member's block",
-            });
+        MemberState::HostUnknown { .. } => {
+            for problem in crate::health::member::host_reachable(member).unwrap_or_default() {
+                let reach = problem.hint.clone().unwrap_or_default();
+                let problem =
+                    problem.hint(format!("{reach}. If the host is lost, set state = \"absent\" in the member's block"));
+                let expected = "every host must be reachable, so that no member is left running";
+                findings.rule(PlanRule::HostReachable).member(member.view).refuse_for(problem, expected);
+            }
         }
         MemberState::Absent { host } if !exists(member) => {
-            let found = create::leftovers(cluster, host);
+            let found = traces::leftovers(cluster, host);
             if !found.is_empty() {
                 let seen = format!("{name} was not found, but its host has {}", found.join(", and "));
                 refuse_foreign(Some(member), seen, findings);
@@ -163,8 +166,8 @@ fn final_backup(
     }
     let action = backup::action(cluster, survey, knowledge, &cluster.version);
     let Some(action) = action.filter(|_| survey.infer_quorum() == Some(true)) else {
-        let may_serve = |member: &SurveyedMember<'_>| matches!(member.status, MemberState::Silent { kind, .. } if !kind.is_unresponsive());
-        if request.begun.is_none() || survey.members.iter().any(may_serve) {
+        let may_serve = survey.members.iter().any(SurveyedMember::is_running_unseen);
+        if health::all_queried(survey, findings) && (request.begun.is_none() || may_serve) {
             let (up, voters) = (survey.serving_voters().count(), survey.voters());
             findings.rule(PlanRule::FinalBackup).refuse(Finding {
                 observed: format!("{up} of {voters} voters respond; quorum is {}", survey.quorum()),

@@ -54,6 +54,7 @@ impl Draft {
         let Findings { mut checks, warnings, .. } = findings;
         checks.sort_by_key(|check| check.outcome != CheckOutcome::Passed);
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
+        let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
         Plan {
             format: PLAN_FORMAT,
             made_by: env!("CARGO_PKG_VERSION").to_owned(),
@@ -64,6 +65,7 @@ impl Draft {
             declared: input.cluster.sealed(),
             basis: basis::from_inventory(input.inventory),
             summary: Summary {
+                inaccessible: inaccessible.map(|member| member.view.name.clone()).collect(),
                 from,
                 to,
                 members: survey.members.len(),

@@ -115,7 +115,9 @@ fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings
         run_preflight_checks(input, survey, &path, release_size, &mut findings);
     } else {
         quorum::check(input, survey, &path, &mut findings);
-        super::links::check(survey, &path, &mut findings);
+        if !path.left.is_empty() {
+            health::check_links(survey, &mut findings);
+        }
         backup::check(cluster, survey, knowledge, &mut findings);
         if let Some(action) = backup::action(cluster, survey, knowledge, &path.to) {
             disk_space::check_controller(input, survey, &action, &mut findings);

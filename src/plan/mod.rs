@@ -20,7 +20,6 @@ pub(crate) mod fleet;
 pub mod grounds;
 pub mod layout;
 pub mod leftovers;
-pub(crate) mod links;
 pub(crate) mod maintenance;
 pub(crate) mod membership;
 pub mod model;
@@ -33,7 +32,6 @@ pub mod rules;
 mod runtimes;
 pub(crate) mod steps;
 pub(crate) mod summary;
-pub(crate) mod survey;
 pub(crate) mod urls;
 
 #[cfg(any(test, feature = "fuzz"))]
@@ -121,9 +119,6 @@ pub struct Input<'a> {
 }
 
 pub use checks::declared::{InvalidSetting, invalid_settings as slips_of_settings};
-pub(crate) use checks::disk_space::HEADROOM as DISK_HEADROOM;
-pub(crate) use checks::health::{MAX_CHEAP_HASH, NO_SPACE, QUOTA_SHARE_PERCENT, alarm_hint, query_failure_hint};
-pub(crate) use checks::options::host_of;
 pub(crate) use checks::restartable::restart_refusals;
 pub use create::refused as refused_creation;
 pub(crate) use path::images::images_for;
@@ -255,7 +250,9 @@ fn run_preflight_checks(
     disk_space::check(input, survey, path, release_size, findings);
     options::check(input.cluster, path, &survey.members, input.knowledge, findings);
     quorum::check(input, survey, path, findings);
-    links::check(survey, path, findings);
+    if !path.left.is_empty() {
+        health::check_links(survey, findings);
+    }
     if !path.left.is_empty() {
         backup::check(input.cluster, survey, input.knowledge, findings);
         if let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) {

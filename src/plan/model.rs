@@ -395,6 +395,9 @@ pub struct Summary {
     pub from: Option<Version>,
     pub to: Version,
     pub members: usize,
+    /// The members that run, but denied access or could not be queried.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inaccessible: Vec<MemberName>,
     pub leader: Option<MemberName>,
     pub db_size: Option<Bytes>,
     pub v2_keys: Option<u64>,

@@ -2,6 +2,7 @@
 
 pub(super) use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, MemberFacts, MemberView};
 pub(super) use crate::facts::settings::SettingsChange;
+pub(super) use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 pub(super) use crate::knowledge::{Feature, Knowledge};
 pub(super) use crate::plan::Input;
 pub(super) use crate::plan::checks::findings::{Finding, Findings};
@@ -10,6 +11,5 @@ pub(super) use crate::plan::model::{Action, BinaryChange, Gate, Kind, Plan, Refu
 pub(super) use crate::plan::path::target::Transition;
 pub(super) use crate::plan::rules::PlanRule;
 pub(super) use crate::plan::summary::estimate;
-pub(super) use crate::plan::survey::{MemberState, Survey, SurveyedMember};
 pub(super) use crate::spec::model::{Cluster, SettingsPolicy, Toggle};
 pub(super) use crate::units::{Bytes, MemberName, Minor, Sha256, Span, Version};

@@ -33,7 +33,8 @@ impl Session {
     /// Observes the cluster, takes a backup, and verifies it as the spec requires.
     pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
         let mut live = self.observe(Toggle::Off).await?;
-        let plan = self.decide(&mut live, events, backup::decide).await?;
+        let plan = self.decide(&mut live, events, backup::decide).await;
+        let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         let plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
         let taken = Mutex::new(None);
         let watch = |event: Event| {

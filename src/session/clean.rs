@@ -64,7 +64,7 @@ impl Session {
                 Some(Ok(host)) => {
                     sites.insert(member.name.clone(), (host.clone(), site(&self.cluster, &member.name, facts)?));
                 }
-                Some(Err(why)) => unseen.push(format!("{}: {why}", member.name)),
+                Some(Err(error)) => unseen.push(format!("{}: {}", member.name, error.advised())),
                 None => {}
             }
         }

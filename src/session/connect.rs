@@ -5,16 +5,17 @@ use std::path::Path;
 
 use futures_util::future::try_join_all;
 
+use crate::facts::inventory::Unobserved;
 use crate::host::Host;
 use crate::spec::model::{Cluster, Connection};
-use crate::units::{Advised, Hinted, MemberName};
+use crate::units::{Hinted, MemberName};
 
 /// Each member's connection, or the reason that it failed. An unreachable host is a fact, not an error.
-pub type Hosts = BTreeMap<MemberName, Result<Host, Advised>>;
+pub(crate) type Hosts = BTreeMap<MemberName, Result<Host, Unobserved>>;
 
 /// Opens each distinct connection, and calls `then` on it as soon as it is open. Returns the results for the
 /// connections that opened. The first error from `then` cancels the rest.
-pub async fn connect_each<T, E>(
+pub(crate) async fn connect_each<T, E>(
     cluster: &Cluster,
     socket_dir: &Path,
     then: impl AsyncFn(&Connection, &Host) -> Result<T, E>,
@@ -25,9 +26,10 @@ pub async fn connect_each<T, E>(
             distinct.push(&member.connection);
         }
     }
-    let each = distinct.iter().map(async |connection| match Host::connect(connection, socket_dir).await {
+    let each = distinct.iter().map(async |connection| match Host::open(connection, socket_dir).await {
         Ok(host) => then(connection, &host).await.map(|done| (Ok(host), Some(done))),
-        Err(error) => Ok((Err(error.advised()), None)),
+        Err(failure) if failure.is_unanswered => Ok((Err(failure.error.advised().into()), None)),
+        Err(failure) => Ok((Err(Unobserved::host_denied(failure.error.advised())), None)),
     });
     let (opened, done): (Vec<_>, Vec<_>) = try_join_all(each).await?.into_iter().unzip();
     let host_of = |connection: &Connection| {
@@ -36,7 +38,7 @@ pub async fn connect_each<T, E>(
             .position(|other| *other == connection)
             .and_then(|at| opened.get(at))
             .cloned()
-            .unwrap_or_else(|| Err("no connection was attempted".to_owned().into()))
+            .unwrap_or_else(|| Err(Unobserved::no_answer("no connection was attempted".to_owned())))
     };
     let hosts = cluster.members.iter().map(|member| (member.name.clone(), host_of(&member.connection))).collect();
     Ok((hosts, done.into_iter().flatten().collect()))

@@ -8,8 +8,10 @@ use crate::artifact::{Platform, in_cache};
 use crate::backup::log::{ChangeLog, LogError};
 use crate::diagnosis::{Cause, crash_loop};
 use crate::drift::status::{self, Status};
-use crate::drift::{self, Drift, LastRun, Memory, RunOutcome};
+use crate::drift::{self, Check, Drift, LastRun, Memory, RunOutcome};
 use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::health::cluster::is_without_data;
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::{Purpose, auth};
 use crate::plan::declared_releases;
@@ -21,7 +23,7 @@ use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
 use crate::units::Span;
-use crate::units::{Hinted, Timestamp};
+use crate::units::{Hinted, MemberName, Timestamp};
 
 /// Long enough for an election, or a member's shutdown, to finish.
 const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -63,7 +65,7 @@ impl Session {
 
     pub(super) fn status_of(&self, inventory: &Inventory) -> Status {
         let (knowledge, now) = (&self.modules.knowledge, OffsetDateTime::now_utc());
-        let mut status = status::with_baseline(&self.cluster, inventory, knowledge, self.baseline(), now);
+        let mut status = status::with_baseline(&self.cluster, &self.drift, inventory, knowledge, self.baseline(), now);
         // A user who cannot read the state can still check the cluster.
         status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));
         self.advise_waiting(inventory, &mut status.causes, &mut status.wrong);
@@ -92,17 +94,31 @@ impl Session {
         if users == Toggle::On && self.cluster.auth.is_some() {
             auth::look_up(&self.cluster, &mut live.observation).await;
         }
-        let inventory = live.observation.inventory.clone();
+        let mut inventory = live.observation.inventory.clone();
         live.close().await;
+        if !self.cluster.absent.is_empty() && is_without_data(&Survey::from_inventory(&inventory)) {
+            inventory.running_absent = self.running_absent_members().await?;
+        }
         Ok(inventory)
     }
 
+    async fn running_absent_members(&self) -> Result<Vec<MemberName>, SessionError> {
+        let live = self.observe_in(Purpose::Check, Scope::Membership, Toggle::Off).await?;
+        let survey = Survey::from_inventory(&live.observation.inventory);
+        let running = survey.members.iter().filter(|member| member.has_process() && self.is_absent(&member.view.name));
+        let names = running.map(|member| member.view.name.clone()).collect();
+        live.close().await;
+        Ok(names)
+    }
+
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
-    /// finding that may be transient is reported only if it persists in a second check.
+    /// finding that may be transient, or a hash that a compaction has spoiled, is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
         let inventory = self.observe_health(Toggle::On).await?;
         let drift = self.drift_of(&inventory).await?;
-        if !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
+        let lacks_hash =
+            drift.is_none() && drift.unknown().all(|result| result.check == Check::DataEqual) && !drift.is_clear();
+        if !lacks_hash && !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
             return Ok(drift);
         }
         self.drift_of(&self.observe_until_settled(inventory, Toggle::On).await?).await
@@ -110,7 +126,7 @@ impl Session {
 
     async fn drift_of(&self, inventory: &Inventory) -> Result<Drift, SessionError> {
         let releases = self.releases_in_cache(inventory).await?;
-        let (memory, unreadable) = self.load_memory();
+        let memory = self.load_memory();
         let mut drift = drift::find(&drift::Input {
             cluster: &self.cluster,
             policy: &self.drift,
@@ -125,12 +141,7 @@ impl Session {
         if drift.no_host_reached() {
             return Err(self.nothing_observed_error(inventory));
         }
-        match unreadable {
-            // Without the baseline and the runs, "no drift" is not known. Findings are still reported, so that an
-            // outage of the store hides no failed member.
-            Some(error) if self.state.is_shared() && drift.is_none() => Err(error),
-            _ => Ok(drift),
-        }
+        Ok(drift)
     }
 
     /// Observes for an import, with the users and roles if authentication is enabled.
@@ -157,7 +168,7 @@ impl Session {
         if !self.cluster.runtime.is_external() {
             return error(why.collect());
         }
-        let mut advice = crate::plan::survey::Survey::from_inventory(inventory).failure_hints();
+        let mut advice = Survey::from_inventory(inventory).failure_hints();
         advice.push("check that the members run, and that their client URLs can be reached".to_owned());
         let causes: Vec<_> = why.map(|seen| crate::units::Advised { seen, advice: advice.clone() }).collect();
         SessionError::from_causes(&causes, error)
@@ -173,15 +184,11 @@ impl Session {
         Ok(found)
     }
 
-    /// Returns the cluster's history, and the error if its runs cannot be read.
-    fn load_memory(&self) -> (Memory, Option<SessionError>) {
+    fn load_memory(&self) -> Memory {
         let newest_backup = self.newest_backups.clone().unwrap_or_default().of(&self.cluster);
         // First, because only the next read reports a store that has gone away.
         let as_left = self.baseline();
-        let (last_run, error) = match self.last_changing_run() {
-            Ok(run) => (Ok(run), None),
-            Err(error) => (Err(error.explain().seen), Some(error)),
-        };
+        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
         // A store that has just failed is not waited for again.
         let log = match &newest_backup {
             Ok(_) => ChangeLog::of(&self.cluster).restorable().map_err(|error| error.advised()),
@@ -197,7 +204,7 @@ impl Session {
                 (Some(until), Some(log.damage(Timestamp::now())))
             }
         };
-        (Memory { last_run, newest_backup, backup_hints, log_until, log_damage, as_left }, error)
+        Memory { last_run, newest_backup, backup_hints, log_until, log_damage, as_left }
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.

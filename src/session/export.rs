@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use crate::backup::{self, BackupError};
+use crate::health::capacity::has_room;
 use crate::plan::restore::quota;
 use crate::plan::restore::revisions::recommended_bump;
 use crate::session::Source;
@@ -73,7 +74,7 @@ impl Session {
             kubernetes,
             bump_revision: kubernetes.then(|| recommended_bump(behind())),
             without_history: shrunk.history,
-            exceeded_quota: quota.filter(|quota| !quota::has_room(snapshot.size, *quota)),
+            exceeded_quota: quota.filter(|quota| !has_room(snapshot.size, *quota)),
             lacks_v2_keys: opened.v2_archive.is_some(),
         })
     }

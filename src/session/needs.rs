@@ -67,7 +67,10 @@ impl Session {
     async fn look_up(&self, live: &mut Live, lookup: Lookup) {
         let mut hosts = live.hosts.clone();
         hosts.retain(|name, _| !self.is_absent(name));
-        let plain = hosts.iter().map(|(name, host)| (name.clone(), host.clone().map_err(|why| why.seen))).collect();
+        let plain = hosts
+            .iter()
+            .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.why)))
+            .collect();
         let (observation, nonce, timeout) = (&mut live.observation, new_id(), PROBE_DEADLINE.duration());
         let members = &mut observation.inventory.members;
         match lookup {

@@ -9,11 +9,11 @@ use time::OffsetDateTime;
 use crate::artifact::{Platform, Release};
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, PlaceHere};
-use crate::observe::addresses;
+use crate::facts::survey::Survey;
 use crate::observe::{FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for};
+use crate::observe::{addresses, links, silent};
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
-use crate::plan::survey::Survey;
 use crate::plan::urls::Locator;
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
@@ -92,19 +92,22 @@ impl Session {
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
         let options = || self.observe_options(&seen_files, &nonce, hashes);
+        let last_seen = self.baseline().map(|baseline| baseline.last_seen()).unwrap_or_default();
+        let peers = links::expected_peers(&self.cluster, &last_seen);
         tracing::debug!("connecting to the hosts and observing each one");
         let (hosts, locks, observations) = self
             .connect(&cluster, async |connection, host| {
                 let (host, options) = (Ok(host.clone()), options());
                 let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
-                join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &options))).await
+                join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options)))
+                    .await
             })
             .await?;
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
         for member in &cluster.members {
             if let Some(unreached @ Err(_)) = hosts.get(&member.name) {
-                observations.push(observe_member_for(purpose, &cluster, member, unreached, &options).await);
+                observations.push(observe_member_for(purpose, &cluster, member, unreached, &[], &options).await);
             }
         }
         let mut observation = combine_observations(&cluster, observations, &options).await;
@@ -119,6 +122,8 @@ impl Session {
         }
         observation.inventory.addresses = baseline.addresses();
         self.find_moved_hosts(&mut observation.inventory, &hosts).await;
+        Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
+        Box::pin(silent::look_up_progress(&mut observation)).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
         Ok(Live {
             hosts,
@@ -148,7 +153,7 @@ impl Session {
         let seen_files = FileCache::read(&self.state.seen_files());
         let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
         let members = cluster.members.iter().filter_map(|member| Some((member, hosts.get(&member.name)?)));
-        let each = members.map(|(member, host)| observe_member_for(purpose, cluster, member, host, &options));
+        let each = members.map(|(member, host)| observe_member_for(purpose, cluster, member, host, &[], &options));
         let observation = combine_observations(cluster, join_all(each).await, &options).await;
         self.remember_files(&seen_files, &observation);
         observation
@@ -162,8 +167,15 @@ impl Session {
         let each = self.cluster.members.iter().map(async |new| {
             let cluster = membership::derived_cluster(&self.cluster, &observation.inventory, new, options.knowledge)?;
             Some(
-                observe_member_for(Purpose::Plan, &cluster, cluster.members.first()?, hosts.get(&new.name)?, &options)
-                    .await,
+                observe_member_for(
+                    Purpose::Plan,
+                    &cluster,
+                    cluster.members.first()?,
+                    hosts.get(&new.name)?,
+                    &[],
+                    &options,
+                )
+                .await,
             )
         });
         let observed = join_all(each).await;

@@ -10,11 +10,11 @@ use crate::etcd::Client;
 use crate::execute::availability::Quiet;
 use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{Controller, ExecuteError, StopSignal, execute};
+use crate::facts::survey::Survey;
 use crate::journal::Line;
 use crate::observe::Purpose;
 use crate::observe::addresses::following;
 use crate::plan::model::{Action, StepId};
-use crate::plan::survey::Survey;
 use crate::plan::urls::Locator;
 use crate::session::prelude::*;
 use crate::session::records;
@@ -182,7 +182,7 @@ impl Session {
             Some(Ok(host)) => host.clone(),
             Some(Err(why)) => {
                 let error = |why: Vec<String>| SessionError::NotConnected { member: name.clone(), why: why.concat() };
-                return Err(SessionError::from_causes(std::slice::from_ref(why), error));
+                return Err(SessionError::from_causes(&[why.advised()], error));
             }
             None => return Err(ExecuteError::UnknownMember { member: name.clone() }.into()),
         };

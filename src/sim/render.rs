@@ -143,7 +143,7 @@ fn etcd(world: &World, no: MemberNo, members: ListedMembers) -> EtcdFacts {
         auth_enabled: Some(false),
         denied: None,
         denied_hints: Vec::new(),
-        metrics: None,
+        metrics: Some(Default::default()),
     };
     refresh(world, no, &mut facts);
     facts
@@ -202,6 +202,8 @@ impl Renderer {
         Inventory {
             places_here: Vec::new(),
             addresses: Default::default(),
+            up_to_date: Default::default(),
+            running_absent: Vec::new(),
             auth: None,
             cluster: cluster.name.clone(),
             taken_at: String::new(),
@@ -296,6 +298,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
         listening: BTreeSet::new(),
         ended: None,
         crash: None,
+        vitals: Default::default(),
         held_by: None,
         notes: Vec::new(),
     }

@@ -54,6 +54,8 @@ pub struct Names {
     pub options: Vec<OptionName>,
     /// The drift checks that can be ignored.
     pub checks: Vec<&'static str>,
+    /// All drift checks. Any may be ignored while it is unknown.
+    pub all_checks: Vec<&'static str>,
     /// Validates settings for commands that contact no host. A plan reports these problems in more detail.
     pub unfit: Option<Unfit>,
     /// The latest known release of a minor version, for hints.

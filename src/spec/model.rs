@@ -741,6 +741,8 @@ pub struct DriftPolicy {
     pub compare_small: Toggle,
     /// The names of checks to skip because their findings are intended.
     pub ignore: BTreeSet<String>,
+    /// The names of checks that need not be able to run. Their findings are still reported.
+    pub ignore_unknown: BTreeSet<String>,
     /// The URL to notify of changes.
     pub webhook: Option<NoticeUrl>,
     /// The base URL of an Alertmanager.
@@ -755,6 +757,7 @@ impl Default for DriftPolicy {
             compare_hashes: Toggle::Off,
             compare_small: Toggle::On,
             ignore: BTreeSet::new(),
+            ignore_unknown: BTreeSet::new(),
             webhook: None,
             alertmanager: None,
         }

@@ -1,6 +1,7 @@
 //! Adds the user's options to suggested commands. Without them, the spec might not be found, or might declare a
 //! different version.
 
+use crate::diagnosis::{Action, Step};
 use crate::units::shell_words;
 use crate::view::prelude::*;
 use crate::view::suggested::{self, Needs, Part, SuggestedCommand};
@@ -80,6 +81,14 @@ impl Again {
             }
         }
         completed_hint
+    }
+
+    /// Adds this command's options to a step that runs quorate.
+    pub(crate) fn complete_step(&self, step: &mut Step) {
+        let Action::Command { args } = &step.action else { return };
+        let line = shell_words(&[self.parts().0, args, &self.spec_options()].concat());
+        let note = Some(self.hidden_options_note().trim().to_owned()).filter(|note| !note.is_empty());
+        step.set_command(line, note);
     }
 
     /// A suggested command in backticks, with the options that it needs.

@@ -1,6 +1,7 @@
 //! The commands that a hint suggests, as values.
 //!
-//! Hints are strings in exported types and in journals, so a command is written in them as a code span that begins with
+//! The cures of causes are typed, and do not pass through here. But the hints of errors, refusals and findings are strings
+//! in exported types and in journals, so a command is written in them as a code span that begins with
 //! the program's name. Only that markup and the command line's own syntax have meaning here; the prose has none.
 
 /// Opens the code span of a suggested command.

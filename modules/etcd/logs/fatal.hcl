@@ -32,9 +32,27 @@ log "exit-open-files" {
   in      = "all"
   class   = "fatal"
   crash   = "too-many-files"
-  regex   = "too many open files"
+  regex   = "too many open files|file descriptor limit.* is too low"
   what    = "The process has reached its limit of open files."
   sources = ["code v3.5.33:server/embed/etcd.go"]
+}
+
+log "exit-threads" {
+  in      = "all"
+  class   = "fatal"
+  crash   = "too-many-threads"
+  regex   = "failed to create new OS thread|pthread_create failed|fatal error: newosproc|Failed at step EXEC .*Resource temporarily unavailable"
+  what    = "The service or its account has reached its limit of threads."
+  sources = ["observed 3.5.33"]
+}
+
+log "exit-file-size" {
+  in      = "all"
+  class   = "fatal"
+  crash   = "file-too-large"
+  regex   = "file too large"
+  what    = "A WAL file or the database is larger than the process may write."
+  sources = ["observed 3.5.33"]
 }
 
 log "exit-port" {

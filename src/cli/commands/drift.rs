@@ -133,7 +133,7 @@ fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
     }
     let screen = &context.screen;
     screen.out.write(&render(&drift, args.markdown, screen));
-    Ok(if drift.is_none() { Exit::Success } else { Exit::Found })
+    Ok(if drift.is_clear() { Exit::Success } else { Exit::Found })
 }
 
 async fn check(context: &Context, session: &Session) -> Result<Drift, Failure> {
@@ -314,7 +314,7 @@ fn sweep(driver: &Driver<'_>, fleet: &Fleet, progress: &FleetProgress, stop: Opt
 fn report_on(checked: &Checked, markdown: bool, screen: &Screen) -> Report {
     let row = Row::of_check(checked);
     let Ok(drift) = &checked.drift else { return Report::of_error(row, screen) };
-    let is_routine = drift.is_none() && screen.format == Format::Human;
+    let is_routine = drift.is_clear() && screen.format == Format::Human;
     Report::new(row, if is_routine { String::new() } else { render(drift, markdown, screen) })
 }
 

@@ -102,7 +102,7 @@ pub(in crate::cli) fn exit_of(rows: &[Row]) -> Exit {
     let any = |outcomes: &[Outcome]| rows.iter().any(|row| outcomes.contains(&row.outcome));
     if any(&[Outcome::Failed, Outcome::Refused, Outcome::Missing]) {
         Exit::Error
-    } else if any(&[Outcome::Unhealthy, Outcome::Drifted]) {
+    } else if any(&[Outcome::Unhealthy, Outcome::Drifted, Outcome::Unknown]) {
         Exit::Found
     } else {
         Exit::Success

@@ -1,7 +1,7 @@
 //! Drift checks of a member that runs as a plain process.
 
-use crate::drift::host::{facts, no_response_reason};
 use crate::drift::prelude::*;
+use crate::health::member::{facts, no_response};
 
 pub(super) fn checks(member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![(Check::MemberInFolder, in_folder(member))]
@@ -9,9 +9,9 @@ pub(super) fn checks(member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
 
 fn in_folder(member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
-    let MemberState::Serving { running, .. } = member.status else { return Err(no_response_reason(member)) };
+    let MemberState::Serving { running, .. } = member.status else { return Err(no_response(member)) };
     one(running.is_none().then(|| {
-        FindingText::new(
+        Problem::new(
             format!("the member is run from {}", facts.binary.path),
             "it responds, but no such process is running",
         )

@@ -1,10 +1,11 @@
 //! Drift checks of a static pod's manifest, and of kubeadm's CA.
 
 use crate::drift::baseline;
-use crate::drift::host::{host, require_usable_baseline};
+use crate::drift::host::require_usable_baseline;
 use crate::drift::prelude::*;
 use crate::facts::inventory::CaKeyState;
 use crate::facts::kubeadm::KubeadmPaths;
+use crate::health::member::host;
 use crate::units::whole_second;
 
 pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
@@ -21,8 +22,8 @@ fn kubeadm_ca_key(member: &SurveyedMember<'_>) -> Judged {
     };
     match pod.ca_key {
         CaKeyState::Absent | CaKeyState::Matches => one(None),
-        CaKeyState::Unknown => Err(format!("the host has no openssl, or that cannot read {ca_key}")),
-        CaKeyState::Differs => one(Some(FindingText::new(
+        CaKeyState::Unknown => Err(NotMade::unknown(format!("the host has no openssl, or that cannot read {ca_key}"))),
+        CaKeyState::Differs => one(Some(Problem::new(
             "kubeadm can renew etcd's certificates",
             format!("{ca_key} is not the key of the first CA in {ca_cert}, so `kubeadm upgrade` fails"),
         ))),
@@ -31,8 +32,9 @@ fn kubeadm_ca_key(member: &SurveyedMember<'_>) -> Judged {
 
 fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let before = baseline::known(input, member)?;
-    let pod = host(member)?.pod.as_ref().ok_or("its manifest was not observed")?;
-    let (then, now) = before.unit_sha256.zip(pod.sha256).ok_or("its manifest cannot be read")?;
+    let pod = host(member)?.pod.as_ref().ok_or_else(|| NotMade::unknown("its manifest was not observed"))?;
+    let (then, now) =
+        before.unit_sha256.zip(pod.sha256).ok_or_else(|| NotMade::unknown("its manifest cannot be read"))?;
     one((then != now).then(|| {
         let declared = format!("{} as of {} (sha256 {})", pod.manifest, whole_second(&before.seen_at), then.short());
         let container = member.facts().and_then(|facts| facts.container.as_ref());
@@ -41,7 +43,7 @@ fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged 
             true => "if kubeadm rewrote it, make etcd.local in the ConfigMap kubeadm-config match the spec",
             false => "find out what changed it",
         };
-        FindingText::new(declared, format!("the manifest has changed (sha256 {}{image})", now.short()))
-            .todo(format!("{cause}; {}", baseline::REVERT_OR_ACCEPT_HINT))
+        Problem::new(declared, format!("the manifest has changed (sha256 {}{image})", now.short()))
+            .hint(format!("{cause}; {}", baseline::REVERT_OR_ACCEPT_HINT))
     }))
 }

@@ -1,9 +1,10 @@
 //! Drift checks of a member's systemd unit.
 
 use crate::drift::baseline;
-use crate::drift::host::{host, no_response_reason, require_usable_baseline};
+use crate::drift::host::require_usable_baseline;
 use crate::drift::prelude::*;
 use crate::facts::inventory::UnitFacts;
+use crate::health::member::{host, no_response};
 use crate::spec::model::Systemd;
 use crate::units::whole_second;
 
@@ -17,25 +18,25 @@ pub(super) fn checks(systemd: &Systemd, input: &Input<'_>, member: &SurveyedMemb
     ]
 }
 
-fn unit<'a>(member: &SurveyedMember<'a>) -> Result<&'a UnitFacts, String> {
-    host(member)?.unit.as_ref().ok_or_else(|| "systemd on its host does not respond".to_owned())
+fn unit<'a>(member: &SurveyedMember<'a>) -> Result<&'a UnitFacts, NotMade> {
+    host(member)?.unit.as_ref().ok_or_else(|| NotMade::unknown("systemd on its host does not respond"))
 }
 
 fn unit_loaded(member: &SurveyedMember<'_>) -> Judged {
     let host = host(member)?;
     if !host.systemd {
         let found = format!("{} does not run systemd", host.hostname);
-        return one(Some(FindingText::new("the member's unit must be able to start", found)));
+        return one(Some(Problem::new("the member's unit must be able to start", found)));
     }
     let unit = unit(member)?;
     one((unit.load_state != "loaded")
-        .then(|| FindingText::new(format!("{} can be started", unit.name), format!("it is {}", unit.load_state))))
+        .then(|| Problem::new(format!("{} can be started", unit.name), format!("it is {}", unit.load_state))))
 }
 
 fn unit_reloaded(member: &SurveyedMember<'_>) -> Judged {
     let unit = unit(member)?;
     one(unit.need_daemon_reload.then(|| {
-        FindingText::new(
+        Problem::new(
             format!("systemd has loaded the current {}", unit.name),
             "it changed on disk and has not been reloaded",
         )
@@ -45,17 +46,14 @@ fn unit_reloaded(member: &SurveyedMember<'_>) -> Judged {
 fn unit_enabled(member: &SurveyedMember<'_>) -> Judged {
     let unit = unit(member)?;
     one((unit.file_state == "disabled").then(|| {
-        FindingText::new(
-            format!("{} is enabled", unit.name),
-            "it is disabled, so the member will not start after a reboot",
-        )
+        Problem::new(format!("{} is enabled", unit.name), "it is disabled, so the member will not start after a reboot")
     }))
 }
 
 fn in_unit(systemd: &Systemd, member: &SurveyedMember<'_>) -> Judged {
     // A unit that is declared by an alias runs under its real name.
     let own = unit(member)?.name.as_str();
-    let MemberState::Serving { running, .. } = member.status else { return Err(no_response_reason(member)) };
+    let MemberState::Serving { running, .. } = member.status else { return Err(no_response(member)) };
     let owning_unit = running.and_then(|process| process.unit.as_deref());
     if owning_unit.is_some_and(|unit| unit == systemd.unit || unit == own) {
         return Ok(Vec::new());
@@ -64,19 +62,18 @@ fn in_unit(systemd: &Systemd, member: &SurveyedMember<'_>) -> Judged {
         Some(process) => format!("pid {} belongs to {}", process.pid, process.owner()),
         None => "it responds, but the unit has no running process".to_owned(),
     };
-    one(Some(FindingText::new(format!("the member is run by {}", systemd.unit), found)))
+    one(Some(Problem::new(format!("the member is run by {}", systemd.unit), found)))
 }
 
 fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let before = baseline::known(input, member)?;
-    let unit = member.host().and_then(|host| host.unit.as_ref()).ok_or("systemd on its host does not respond")?;
+    let (unit, before) = (unit(member)?, baseline::known(input, member)?);
     let (Some(then), Some(now)) = (before.unit_sha256, unit.sha256) else {
-        return Err("its unit file cannot be read".to_owned());
+        return Err(NotMade::unknown("its unit file cannot be read"));
     };
     one((then != now).then(|| {
         let declared = format!("{} as of {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
         let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
-        FindingText::new(declared, found).todo(format!(
+        Problem::new(declared, found).hint(format!(
             "check `systemctl cat {}` on its host; {}",
             unit.name,
             baseline::REVERT_OR_ACCEPT_HINT

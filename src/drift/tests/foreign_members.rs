@@ -47,7 +47,10 @@ fn a_foreign_member_among_healthy_members() {
     assert_eq!(checks(&status), [Check::OneCluster]);
     let older = with_alarm.etcd("m1", |etcd| etcd.cluster_version = Some(version("3.4.0")));
     let found = scenario(older).assert_findings(&[Check::OneCluster]);
-    assert_eq!(found[0].found, "m1 belongs to bad, m2 belongs to c0ffee00, m3 belongs to c0ffee00");
+    assert_eq!(
+        found[0].found,
+        "m1 belongs to cluster bad, m2 belongs to cluster c0ffee00, m3 belongs to cluster c0ffee00"
+    );
 }
 
 #[test]
@@ -65,7 +68,10 @@ fn a_foreign_member_in_a_cluster_that_has_lost_quorum() {
         assert_eq!(status.members[last].unwell, None, "it may have the good data");
         let found = scenario(situation).assert_findings(&[Check::OneCluster, Check::OneLeader, Check::MemberRunning]);
         let found_by = |check| found.iter().find(|finding| finding.check == check).unwrap().found.as_str();
-        assert_eq!(found_by(Check::OneLeader), "1 of 3 voters respond, which is not a quorum; m2 sees m2");
+        assert_eq!(
+            found_by(Check::OneLeader),
+            "m2 reports m2, m3 is down; 1 of 3 voters respond, which is not a quorum"
+        );
     }
 }
 
@@ -124,7 +130,7 @@ fn learners_do_not_count_toward_quorum() {
         Check::MemberRunning,
     ]);
     let leader = found.iter().find(|finding| finding.check == Check::OneLeader).unwrap();
-    assert!(leader.found.starts_with("1 of 2 voters respond, which is not a quorum; "), "{leader:?}");
+    assert!(leader.found.ends_with("; 1 of 2 voters respond, which is not a quorum"), "{leader:?}");
 }
 
 /// Quorum depends on which members can reach each other, not on which ones quorate can reach.

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::etcd::{Client, Dialer, Endpoint, TlsAccess};
 use crate::execute::prelude::*;
 use crate::execute::world::{MemberWorld, World};
+use crate::facts::urls::host_of;
 use crate::plan::create::scheme_and_port;
-use crate::plan::host_of;
 use crate::runtime::{layout, read_certificates, read_key};
 use crate::units::absolute;
 

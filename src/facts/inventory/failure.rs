@@ -27,6 +27,10 @@ pub enum FailureKind {
     Tls,
     /// The cluster's only endpoint leads to another member.
     BehindEndpoint,
+    /// No request got through, because SSH does not forward it.
+    Tunnel,
+    /// The host is up, but does not let quorate log in or run commands.
+    HostDenied,
 }
 
 impl FailureKind {
@@ -37,7 +41,7 @@ impl FailureKind {
 
     /// Whether no request was sent.
     pub fn is_not_asked(&self) -> bool {
-        matches!(self, Self::NotAsked | Self::FileMissing)
+        matches!(self, Self::NotAsked | Self::FileMissing | Self::Tunnel)
     }
 }
 
@@ -51,6 +55,14 @@ pub(crate) struct Unobserved {
 impl Unobserved {
     pub fn no_answer(why: String) -> Self {
         Self { why, failure: Failure::default() }
+    }
+
+    pub fn host_denied(Advised { seen, advice }: Advised) -> Self {
+        Self { why: seen, failure: Failure { kind: FailureKind::HostDenied, hints: advice } }
+    }
+
+    pub fn advised(&self) -> Advised {
+        Advised { seen: self.why.clone(), advice: self.failure.hints.clone() }
     }
 
     pub fn not_asked(kind: FailureKind, why: &str) -> Self {
@@ -70,6 +82,7 @@ impl From<EtcdError> for Unobserved {
         let (why, kind) = match cause {
             EtcdError::Denied { .. } => (format!("{NOT_LET_IN}{error}"), FailureKind::Denied { error }),
             EtcdError::Tls { .. } => (error, FailureKind::Tls),
+            EtcdError::Tunnel { .. } => (format!("{NOT_ASKED}{error}"), FailureKind::Tunnel),
             _ => (error, FailureKind::NoAnswer),
         };
         Self { why, failure: Failure { kind, hints } }

@@ -20,7 +20,7 @@ report_exit_reason() { # FALLBACK; yes uses the last line if none matches
             if (++kept <= 6) message = message substr($0, 1, 2000) "\n"
         }
         /"msg":"(Running: |starting an etcd server)"| etcd Version: / { message = ""; at = 0 }
-        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |^fatal error: |^\[signal |no space left|^etcd: |flag provided/ ||
+        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |^fatal error: |^\[signal |no space left|failed to create new OS thread|pthread_create failed|^etcd: |flag provided/ ||
         /^invalid value |"msg":"failed to verify flags"|error verifying flags|cannot be downgraded/ {
             if (!at || NR > at + 3) { message = ""; kept = 0 }
             keep()
@@ -68,10 +68,11 @@ report_unit_exit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     output=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id \
         -p ActiveState -p NRestarts -- "$name" 2>/dev/null)
-    how='' status='' start='' last_pid='' unit_id='' is_up='' was_restarted=''
+    how='' status='' start='' last_pid='' unit_id='' is_up='' was_restarted='' has_timed_out=''
     for line in $output; do
         case $line in
             Result=oom-kill) how=memory ;;
+            Result=timeout) has_timed_out=yes ;;
             # The codes of waitid: 1 is exited, 2 is killed, 3 is killed with a core dump.
             ExecMainCode=1) how=${how:-status} ;;
             ExecMainCode=[23]) how=${how:-signal} ;;
@@ -87,12 +88,15 @@ report_unit_exit() {
         [ -z "$is_up" ] || [ -z "$was_restarted" ] || report_exit_before_restart
         return 0
     fi
+    # A stop that times out ends in SIGKILL.
+    [ -z "$has_timed_out" ] || [ "$status" = 9 ] || how=timeout
     emit ended "$how" "$status"
-    [ "$how" = status ] && [ "$status" != 0 ] || return 0
+    [ "$how" = timeout ] || { [ "$how" = status ] && [ "$status" != 0 ]; } || return 0
     # Read what it logged since that start. journalctl searches from the end, which can be slow if the journal is
     # damaged.
     command -v timeout >/dev/null 2>&1 || return 0
     # Invocation IDs came with systemd 232.
     if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi
-    timeout 2 journalctl -q --no-pager -o cat -n 3000 "$@" 2>/dev/null | report_exit_reason yes
+    timeout 2 journalctl -q --no-pager -o cat -n 3000 "$@" 2>/dev/null |
+        if [ "$how" = timeout ]; then report_recent_log; else report_exit_reason yes; fi
 }

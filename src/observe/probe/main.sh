@@ -122,6 +122,7 @@ main() {
     IFS=$nl
     set -f
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' container='' brief='' own_uid=''
+    dials='' network_of='' silent=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     reported_pids='' runs_etcd='' live_containers='' running='' running_words='' spaces=''
@@ -136,6 +137,9 @@ main() {
         case $item in
             data=/* | binary=/* | config=/* | cert=/* | key=/* | secret=/* | env=/* | image=?*) want "${item%%=*}" "${item#*=}" ;;
             brief) brief=yes ;;
+            dial=?*) dials=$dials${item#*=}$nl ;;
+            network-of=?*) network_of=${item#*=} ;;
+            silent=?*) silent=${item#*=} ;;
             lock=/*) lock=${item#*=} ;;
             container=?*) container=${item#*=} ;;
             digest-of=?*) known_digests=$known_digests${item#*=}$nl ;;
@@ -160,6 +164,7 @@ main() {
         report_store
         report_lock
         [ "$mode" != container ] || report_exited_processes
+        [ -z "$silent" ] || report_silent
         # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
             report_listening
@@ -168,6 +173,7 @@ main() {
         }
     fi
     report_wanted
+    start_dials
     run_slow_checks
     printf '@end %s\n' "$nonce"
 }

@@ -6,10 +6,10 @@ use futures_util::future::join_all;
 
 use super::format::{EndScan, Progress};
 use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
+use crate::facts::inventory::Unobserved;
 use crate::facts::inventory::{DataDirFacts, Inventory};
 use crate::facts::log_end::LogEnd;
 use crate::observe::prelude::*;
-use crate::units::Advised;
 
 /// etcd starts a new file after 64 MB, and the last batch of entries may exceed that.
 const MAX_BLOCKS: u64 = 4096;
@@ -17,7 +17,7 @@ const MAX_BLOCKS: u64 = 4096;
 /// Returns the end of the log of each member that has data and does not respond. Unreadable logs are left out.
 pub(crate) async fn log_ends(
     inventory: &Inventory,
-    hosts: &BTreeMap<MemberName, Result<Host, Advised>>,
+    hosts: &BTreeMap<MemberName, Result<Host, Unobserved>>,
 ) -> BTreeMap<MemberName, LogEnd> {
     let each = inventory.members.iter().filter(|view| view.etcd.known().is_none()).map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;

@@ -11,10 +11,11 @@ use futures_util::future::join_all;
 
 pub(crate) use self::end::log_ends;
 use self::format::{Progress, Scan};
+use crate::facts::inventory::Unobserved;
 use crate::facts::inventory::{Observed, V2Entries};
 use crate::host::{Command, Host};
 use crate::observe::observation::Observation;
-use crate::units::{Advised, Bytes, MemberName, RaftIndex};
+use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// A plan must be quick, so it reads less than a run does. Its estimate then assumes that the log needs clearing.
 const MAX_READ_FOR_PLAN: Bytes = Bytes::mebi(64);
@@ -37,7 +38,7 @@ pub(crate) struct WalTail<'a> {
 }
 
 /// Records the v2 entries of every member that responds.
-pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<MemberName, Result<Host, Advised>>) {
+pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<MemberName, Result<Host, Unobserved>>) {
     let each = observation.inventory.members.iter_mut().map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;
         let (Observed::Known(facts), Observed::Known(etcd)) = (&mut view.host, &view.etcd) else { return None };

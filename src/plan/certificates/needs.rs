@@ -3,8 +3,8 @@
 use super::Observed;
 use super::kubeadm::{self, KubeadmNeeds};
 use crate::facts::tls_files::{Purpose, Side, TlsFile};
+use crate::facts::urls::host_of;
 use crate::pki::Certificate;
-use crate::plan::host_of;
 use crate::plan::model::CertificateFile;
 use crate::plan::prelude::*;
 

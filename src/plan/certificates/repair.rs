@@ -3,6 +3,7 @@
 use super::needs::Needs;
 use super::{Observed, check_served, checks, distrusts_ca, kubeadm, renew, write_trust};
 use crate::plan::checks::findings::names_with_verb;
+use crate::plan::checks::own_data;
 use crate::plan::checks::{health, safe_start};
 use crate::plan::data_swap;
 use crate::plan::prelude::*;
@@ -31,7 +32,7 @@ pub fn steps(
     if !started.is_empty() {
         findings.refusals.extend(data_swap::refusals(input.inventory));
         safe_start::check(survey, findings);
-        health::check_data_cluster_ids(survey, findings);
+        own_data::check_data_cluster_ids(survey, findings);
     }
     let remaining = survey.serving_voters().filter(|(view, _)| !stopped.contains(&view.name)).count();
     if !stopped.is_empty() && remaining < survey.quorum() && !rollout.allow_downtime {

@@ -6,31 +6,9 @@ use crate::spec::model::V2Content;
 
 const REWRITE: &str = "settings = \"rewrite\"";
 
-/// For a host where quorate's commands do not run as root.
-pub const BECOME_ROOT: &str = "run as root on the host: set `become = \"sudo\"` in the `connection` block";
-
 /// The hint for a member in a container that the declared runtime does not start.
 pub const IN_A_CONTAINER: &str = "have a systemd unit, a Compose file or a static pod manifest start the container, \
      and declare it with runtime \"container\" or runtime \"static_pod\"";
-
-/// Returns the hint for a static pod that has its data but no manifest, as after it was stopped by hand.
-pub(crate) fn for_moved_manifest(host: &HostFacts) -> Option<String> {
-    let pod = host.pod.as_ref().filter(|pod| pod.sha256.is_none() && !host.unprivileged)?;
-    host.data_without_member.as_ref().filter(|data| data.has_member)?;
-    let (folder, file) = pod.manifest.rsplit_once('/')?;
-    let above = folder.rsplit_once('/').map_or("", |(above, _)| above);
-    Some(format!(
-        "if the manifest was moved away to stop the member, move it back, or to {above}/{file}.quorate-stopped to leave \
-         the start to quorate. Otherwise correct `manifest` in the `runtime` block"
-    ))
-}
-
-/// Returns the hint for a member whose process or data was found but whose configuration could not be read.
-pub fn for_unreadable_member(host: &HostFacts) -> Option<String> {
-    let runs = host.member.is_none() && host.processes.iter().any(|process| process.is_declared_member);
-    let fix = if host.unprivileged { BECOME_ROOT } else { "fix the member's configuration as reported above" };
-    runs.then(|| format!("{fix}, then plan again")).or_else(|| for_moved_manifest(host))
-}
 
 /// Returns the `rollout` attributes that must still be set before quorate may delete v2 keys.
 pub fn missing_to_delete_v2_keys(cluster: &Cluster) -> Option<String> {

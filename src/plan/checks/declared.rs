@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::urls::host_of;
 use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Replacement};
-use crate::plan::checks::options::host_of;
 use crate::plan::prelude::*;
 use crate::plan::rules::RuleName;
 use crate::settings::{FEATURE_GATES, gates, older_form};

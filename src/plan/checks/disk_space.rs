@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::inventory::{Device, FreeSpace, Holds, PlaceHere};
+use crate::health::capacity::DISK_HEADROOM;
 use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
 use crate::plan::model::BackupAction;
 use crate::plan::path::target;
@@ -11,9 +12,6 @@ use crate::plan::runtimes::planner;
 use crate::plan::steps::backup;
 use crate::site::FIRST_LOG;
 use crate::spec::model::Verify;
-
-/// The space that must remain free on a file system after the plan's writes.
-pub const HEADROOM: Bytes = Bytes::mebi(64);
 
 /// Disk space that the plan needs on a host.
 struct Claim<'a> {
@@ -77,7 +75,7 @@ pub fn check_controller(input: &Input<'_>, survey: &Survey<'_>, action: &BackupA
         file_systems.entry(place.device).or_default().push(place);
     }
     for places in file_systems.values() {
-        let needed = Bytes(places.iter().fold(HEADROOM.0, |sum, place| sum.saturating_add(size(place))));
+        let needed = Bytes(places.iter().fold(DISK_HEADROOM.0, |sum, place| sum.saturating_add(size(place))));
         let free = places.iter().map(|place| place.free).min().unwrap_or_default();
         if free >= needed {
             continue;
@@ -89,7 +87,7 @@ pub fn check_controller(input: &Input<'_>, survey: &Survey<'_>, action: &BackupA
         let parts = parts.collect::<Vec<_>>().join(", ");
         findings.rule(PlanRule::DiskHere).refuse(Finding {
             observed: format!("{free} free on the machine that runs quorate"),
-            expected: format!("{needed} must be free: {parts}, and {HEADROOM} of headroom"),
+            expected: format!("{needed} must be free: {parts}, and {DISK_HEADROOM} of headroom"),
             hint: "free up disk space, set `to` in the `backup` block to a directory with more space, or remove old \
                    backups with `quorate backup prune`",
         });
@@ -118,7 +116,7 @@ pub fn check_joins<'a>(members: impl Iterator<Item = &'a SurveyedMember<'a>>, db
             path: data.path.clone(),
             purpose: format!("the cluster's data and a WAL file in {}", data.path),
             // The headroom covers the second WAL file.
-            size: Bytes(db_size.0.saturating_add(FIRST_LOG.0 - HEADROOM.0)),
+            size: Bytes(db_size.0.saturating_add(FIRST_LOG.0 - DISK_HEADROOM.0)),
             free: data.free,
             device: data.device,
         })
@@ -339,7 +337,7 @@ fn check_claims(claims: Vec<Claim<'_>>, findings: &mut Findings) {
 }
 
 fn needed(claims: &[&Claim<'_>]) -> Bytes {
-    Bytes(claims.iter().fold(HEADROOM.0, |sum, claim| sum.saturating_add(claim.size.0)))
+    Bytes(claims.iter().fold(DISK_HEADROOM.0, |sum, claim| sum.saturating_add(claim.size.0)))
 }
 
 fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Findings) {
@@ -367,7 +365,7 @@ fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Find
     }
     findings.rule(rule).member(first.member.view).refuse(Finding {
         observed: format!("{free} free on the file system of {}", places.join(", ")),
-        expected: format!("{needed} must be free: {}, and {HEADROOM} of headroom", parts.join(", ")),
+        expected: format!("{needed} must be free: {}, and {DISK_HEADROOM} of headroom", parts.join(", ")),
         hint: fix,
     });
 }

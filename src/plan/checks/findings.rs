@@ -1,8 +1,9 @@
 //! The results of the checks: all refusals, warnings and passes, not only the first.
 
 use crate::facts::inventory::MemberView;
+use crate::health::{Judged, Problem};
 use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
-use crate::plan::rules::RuleName;
+use crate::plan::rules::{self, PlanRule, RuleName};
 use crate::units::{MemberName, one_line};
 
 /// Collects the results of the checks during planning.
@@ -81,6 +82,12 @@ impl Violation<'_> {
         }
     }
 
+    /// Refuses because of a health problem. `expected` says why the plan needs the check.
+    pub fn refuse_for(self, problem: Problem, expected: &str) {
+        let hint = problem.hint.unwrap_or_else(|| rules::find(&self.rule).map_or("", |rule| rule.fix).to_owned());
+        self.refuse(Finding { observed: problem.observed, expected, hint });
+    }
+
     pub fn warn(self, text: impl Into<String>) {
         let Self { findings, rule, member, source, .. } = self;
         findings.warnings.push(Note { rule, member, text: text.into(), source });
@@ -102,6 +109,23 @@ pub fn names_with_verb(names: &[MemberName], singular: &str, plural: &str) -> St
 impl Findings {
     pub(crate) fn rule(&mut self, rule: impl RuleName) -> Violation<'_> {
         Violation { findings: self, rule: rule.rule_name().to_owned(), member: None, host: None, source: None }
+    }
+
+    /// Refuses for each problem that a health check has found, and returns whether there was none. A check that was not
+    /// made refuses nothing, because what it depends on has a refusal of its own.
+    pub(crate) fn require(
+        &mut self,
+        rule: PlanRule,
+        member: Option<&MemberView>,
+        judged: Judged,
+        expected: &str,
+    ) -> bool {
+        let problems = judged.unwrap_or_default();
+        let has_passed = problems.is_empty();
+        for problem in problems {
+            self.rule(rule).member(member).refuse_for(problem, expected);
+        }
+        has_passed
     }
 
     /// Fails with the refusals so far, if there are any.

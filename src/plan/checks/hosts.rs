@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::facts::inventory::CertificateFacts;
+use crate::health;
+use crate::health::traces::{self, other_data_dir};
 use crate::knowledge::FlagState;
 use crate::plan::checks::findings::names_with_verb;
-use crate::plan::checks::{advice, architecture, declared, packages, restart};
+use crate::plan::checks::{architecture, declared, packages, restart};
 use crate::plan::layout;
 use crate::plan::prelude::*;
 use crate::plan::runtimes::planner;
 use crate::plan::steps::settings;
 use crate::settings::{is_as_declared, line_to_write, live};
-use crate::spec::model::Member;
 
 /// Checks all hosts.
 pub fn check(
@@ -187,7 +188,7 @@ fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
             },
             expected: "quorate must be able to read and replace a member's binary",
             hint: match member.host() {
-                Some(host) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
+                Some(host) if host.unprivileged => traces::BECOME_ROOT.to_owned(),
                 _ => "find out what denies root access on that host (SELinux, a squashed NFS mount)".to_owned(),
             },
         });
@@ -329,12 +330,6 @@ fn check_declared_options(
     }
 }
 
-/// Returns the member's `data_dir` in the spec, if the member is configured with another.
-pub(crate) fn other_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
-    declared_data_dir(cluster, member)
-        .filter(|wanted| member.facts().is_some_and(|facts| facts.data_dir.path != *wanted))
-}
-
 /// A member whose `data-dir` was mistyped looks as if it had lost its data.
 pub(crate) fn check_data_not_elsewhere(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
@@ -348,11 +343,6 @@ pub(crate) fn check_data_not_elsewhere(cluster: &Cluster, survey: &Survey<'_>, f
             hint: "correct the member's data-dir and start it. If the new directory is right, correct data_dir in the spec",
         });
     }
-}
-
-fn declared_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
-    let is_match = |declared: &&Member| declared.data_dir.is_some() && declared.name == member.view.name;
-    cluster.members.iter().find(is_match)?.data_dir.as_deref()
 }
 
 pub fn certificates(member: &SurveyedMember<'_>, findings: &mut Findings) {
@@ -370,22 +360,14 @@ pub fn check_certificate_files(
     findings: &mut Findings,
 ) {
     for certificate in certificates {
-        if let Some(problem) = &certificate.problem {
-            findings.rule(PlanRule::CertificateReadable).member(view).refuse(Finding {
-                observed: format!("{} ({}): {problem}", certificate.path, certificate.option),
-                expected: "a member's certificates and keys must be readable and match each other, or it fails to \
-                           restart",
-                hint: fix,
-            });
-        } else if !certificate.valid_now {
-            findings.rule(PlanRule::CertificateValid).member(view).refuse(Finding {
-                observed: format!(
-                    "{} ({}) is valid from {} to {}",
-                    certificate.path, certificate.option, certificate.not_before, certificate.not_after
-                ),
-                expected: "certificates must be currently valid, or the member's peers reject it after a restart",
-                hint: "renew the certificate first",
-            });
+        if let Some(problem) = health::certificates::readable(certificate) {
+            let expected =
+                "a member's certificates and keys must be readable and match each other, or it fails to restart";
+            findings.rule(PlanRule::CertificateReadable).member(view).refuse_for(problem.hint(fix), expected);
+        } else if let Some(problem) = health::certificates::valid(certificate) {
+            let expected = "certificates must be currently valid, or the member's peers reject it after a restart";
+            let problem = problem.hint("renew the certificate first");
+            findings.rule(PlanRule::CertificateValid).member(view).refuse_for(problem, expected);
         }
     }
 }

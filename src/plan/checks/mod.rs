@@ -11,6 +11,7 @@ pub(crate) mod hosts;
 pub(crate) mod member_list;
 pub(crate) mod obsolete;
 pub(crate) mod options;
+pub(crate) mod own_data;
 pub(crate) mod packages;
 pub(crate) mod quorum;
 pub(crate) mod quota;

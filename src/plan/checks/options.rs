@@ -463,19 +463,6 @@ fn replaced<'f>(facts: &'f MemberFacts, knowledge: &'f Knowledge) -> impl Iterat
     facts.options.iter().filter_map(move |option| Some((option.name.as_str(), by(&option.name)?)))
 }
 
-/// Returns the host of a URL, or `None` for a Unix socket.
-pub fn host_of(url: &str) -> Option<&str> {
-    let (scheme, rest) = url.split_once("://")?;
-    if scheme.starts_with("unix") {
-        return None;
-    }
-    let authority = rest.split('/').next().unwrap_or_default();
-    match authority.strip_prefix('[') {
-        Some(ipv6) => ipv6.split(']').next(),
-        None => Some(authority.rsplit_once(':').map_or(authority, |(host, _)| host)),
-    }
-}
-
 fn set_twice(facts: &MemberFacts) -> Vec<String> {
     let from = |source: fn(&OptionSource) -> bool| -> BTreeSet<&str> {
         facts.options.iter().filter(|option| source(&option.source)).map(|option| option.name.as_str()).collect()

@@ -3,49 +3,26 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::Alarm;
-use crate::plan::checks::health::QUOTA_SHARE_PERCENT;
+use crate::health::capacity::{QUOTA_OPTION, configured_quota, effective_quota, has_room, running_quota};
 use crate::plan::prelude::*;
 use crate::plan::steps::settings::at_start;
 
-const OPTION: &str = "quota-backend-bytes";
-
-/// Returns whether a database of this size is far enough from a NOSPACE alarm.
-pub fn has_room(size: Bytes, quota: Bytes) -> bool {
-    size.0 / QUOTA_SHARE_PERCENT < quota.0 / 100
-}
-
-fn configured(facts: &MemberFacts) -> Option<&str> {
-    facts.option(OPTION).map(|option| option.value.as_str())
-}
-
-/// Returns `None` if there is no quota: a negative value disables it, and versions before 3.0 have no database.
-fn effective(value: Option<&str>, version: &Version, knowledge: &Knowledge) -> Option<Bytes> {
-    knowledge.flag(OPTION)?.effective(value, version)?.trim().parse().ok().map(Bytes)
-}
-
-/// Returns the quota that a serving member runs with.
-pub fn running(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
-    let etcd = member.etcd()?;
-    let Some(facts) = member.facts() else { return etcd.metrics.as_ref()?.quota };
-    effective(configured(facts), &etcd.server_version, knowledge)
-}
-
 /// Returns the quota of a member that has only the declared settings.
 pub fn declared(cluster: &Cluster, knowledge: &Knowledge) -> Option<Bytes> {
-    effective(cluster.settings.get(OPTION).map(String::as_str), &cluster.version, knowledge)
+    effective_quota(cluster.settings.get(QUOTA_OPTION).map(String::as_str), &cluster.version, knowledge)
 }
 
 /// Returns the quota of a member that starts `version` with its present options.
 pub fn at_next_start(facts: &MemberFacts, version: &Version, knowledge: &Knowledge) -> Option<Bytes> {
-    effective(configured(&at_start(facts)), version, knowledge)
+    effective_quota(configured_quota(&at_start(facts)), version, knowledge)
 }
 
 /// Returns each member's quota once it has started with the declared settings.
 pub fn after_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeMap<MemberName, Bytes> {
-    let declared = cluster.settings.get(OPTION).map(String::as_str);
+    let declared = cluster.settings.get(QUOTA_OPTION).map(String::as_str);
     let quota = |member: &SurveyedMember<'_>| {
         let facts = at_start(member.facts()?);
-        let quota = effective(declared.or(configured(&facts)), &cluster.version, knowledge)?;
+        let quota = effective_quota(declared.or(configured_quota(&facts)), &cluster.version, knowledge)?;
         Some((member.view.name.clone(), quota))
     };
     survey.members.iter().filter_map(quota).collect()
@@ -66,7 +43,7 @@ pub fn has_alarm(survey: &Survey<'_>) -> bool {
 pub fn is_exhausted(survey: &Survey<'_>, knowledge: &Knowledge) -> bool {
     let is_full = |member: &SurveyedMember<'_>| {
         let size = member.etcd().and_then(|etcd| etcd.db_size);
-        size.zip(running(member, knowledge)).is_some_and(|(size, quota)| !has_room(size, quota))
+        size.zip(running_quota(member, knowledge)).is_some_and(|(size, quota)| !has_room(size, quota))
     };
     has_alarm(survey) || survey.members.iter().any(is_full)
 }
@@ -81,7 +58,7 @@ pub fn is_tolerated(survey: &Survey<'_>, path: &Transition, knowledge: &Knowledg
 
 /// Returns whether the cluster is full, and the spec declares a quota that gives every member room.
 pub fn is_raised(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, knowledge: &Knowledge) -> bool {
-    cluster.settings.contains_key(OPTION)
+    cluster.settings.contains_key(QUOTA_OPTION)
         && is_tolerated(survey, path, knowledge)
         && all_fit(survey, &after_restart(cluster, survey, knowledge))
 }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::{create_spec, is_token_of, token_prefix};
+use crate::health::traces::conflicts;
 use crate::plan::Creation;
 use crate::plan::checks::findings::names_with_verb;
 use crate::plan::prelude::*;
@@ -100,33 +101,6 @@ pub fn created_from_older_spec(input: &Input<'_>, survey: &Survey<'_>) -> bool {
             MemberState::Silent { facts, .. } => is_ours(&facts.args) && member.is_starting_without_data(),
             MemberState::Stopped { .. } | MemberState::Serving { .. } | MemberState::HostUnknown { .. } => false,
         })
-}
-
-/// Lists the traces of other etcd members anywhere on the host.
-pub fn conflicts(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
-    let mut found = leftovers(cluster, host);
-    found.extend(host.elsewhere.units.iter().map(|path| format!("the unit {path}, which starts etcd")));
-    let declared = host.data_without_member.as_ref().map(|data| data.path.as_str());
-    let others = host.elsewhere.data.iter().filter(|path| Some(path.as_str()) != declared);
-    found.extend(others.map(|path| format!("member data in {path}")));
-    found
-}
-
-/// Lists the traces of etcd where the declared member would be created.
-pub fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
-    let mut found = Vec::new();
-    if let Some(data) = &host.data_without_member
-        && data.has_member
-    {
-        found.push(format!("member data in {}", data.path));
-    }
-    if cluster.runtime.has_dedicated_hosts() {
-        found.extend(
-            host.processes.iter().map(|process| format!("a running etcd, pid {} ({})", process.pid, process.exe)),
-        );
-    }
-    found.extend(host.service().and_then(|service| service.describe_existing()));
-    found
 }
 
 /// Returns the members of this cluster that the spec does not declare, identified by the token that quorate gave them.

@@ -170,7 +170,7 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
 /// Returns the listen URL for an advertised URL. A host name becomes 0.0.0.0, because etcd binds only to IP addresses
 /// (3.2+ exits on a name).
 fn bindable(url: &str) -> String {
-    match (crate::plan::checks::options::host_of(url), scheme_and_port(url)) {
+    match (crate::facts::urls::host_of(url), scheme_and_port(url)) {
         (Some(host), Some((scheme, port))) if host != "localhost" && host.parse::<std::net::IpAddr>().is_err() => {
             format!("{scheme}://0.0.0.0:{port}")
         }
@@ -185,6 +185,6 @@ pub fn scheme_and_port(url: &str) -> Option<(&str, &str)> {
 }
 
 fn is_loopback(url: &str) -> bool {
-    crate::plan::checks::options::host_of(url)
+    crate::facts::urls::host_of(url)
         .is_some_and(|host| host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback()))
 }

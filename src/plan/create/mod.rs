@@ -16,8 +16,8 @@ use crate::plan::steps::upgrade::release_size;
 use crate::spec::schemes::{self, Misfit};
 
 pub use existing::{
-    add_start_over_hint, conflicts, created_from_older_spec, hosts_are_empty, leftovers, mark_never_served_as_stopped,
-    only_needs_start, refuse_recreation,
+    add_start_over_hint, created_from_older_spec, hosts_are_empty, mark_never_served_as_stopped, only_needs_start,
+    refuse_recreation,
 };
 pub use member::{actions, actions_with, is_token_of, scheme_and_port, site};
 

@@ -1,8 +1,9 @@
 //! Compares the declared members with the member list and the hosts.
 
 use crate::facts::inventory::{Alarm, EtcdFacts, HostFacts, ListedMember};
-use crate::plan::survey::{MemberState, Survey, SurveyedMember};
-use crate::plan::{Input, host_of};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::urls::host_of;
+use crate::plan::Input;
 use crate::spec::model::{Cluster, Member};
 use crate::units::{ClusterId, MemberId, MemberName, Version};
 

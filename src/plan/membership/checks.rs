@@ -68,6 +68,7 @@ pub fn check(
         return;
     }
     health::check(cluster, kept, knowledge, findings);
+    health::check_links(kept, findings);
     allow_full_database(kept, knowledge, findings);
     for member in kept.stopped() {
         let name = &member.view.name;
@@ -91,7 +92,7 @@ fn allow_full_database(kept: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
         quota::tolerate(kept, findings);
         let text = format!(
             "the database may be too large for its quota, and this plan makes no room. If etcd rejects writes afterwards, {}",
-            health::alarm_hint(health::NO_SPACE)
+            crate::health::cluster::NO_SPACE_HINT
         );
         findings.rule(PlanRule::QuotaRoom).warn(text);
     }

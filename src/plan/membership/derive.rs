@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsKind;
-use crate::plan::checks::options::host_of;
+use crate::facts::urls::host_of;
 use crate::plan::prelude::*;
 use crate::plan::urls::list::with_host;
 use crate::site::UnitTemplate;

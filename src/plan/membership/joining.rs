@@ -7,6 +7,7 @@ use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
 use super::{Purpose, bootstrap, container, trial};
 use crate::facts::inventory::OptionSource;
+use crate::health::traces;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{disk_space, safe_start};
 use crate::plan::create;
@@ -221,7 +222,7 @@ fn check_host(cluster: &Cluster, change: &Change<'_>, host: &HostFacts, findings
     host.elsewhere.data.retain(|path| !path.contains(".quorate-"));
     host.elsewhere.units.retain(|path| !path.contains(".quorate-"));
     host.managed.take_if(|_| change.retires);
-    let found = create::conflicts(cluster, &host);
+    let found = traces::conflicts(cluster, &host);
     if !found.is_empty() {
         findings.rule(PlanRule::HostsEmpty).member(change.member.view).refuse(Finding {
             observed: format!("the host of the new member {} has {}", change.name(), found.join(", and ")),

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::derive::flags;
 use crate::facts::inventory::ContainerFacts;
+use crate::facts::urls::host_of;
+use crate::plan::layout;
 use crate::plan::model::CreateAction;
 use crate::plan::prelude::*;
 use crate::plan::steps::settings::at_start;
-use crate::plan::{host_of, layout};
 use crate::site::{Trial, TrialProgram};
 
 type Options<'a> = BTreeMap<&'a str, &'a str>;

@@ -295,6 +295,8 @@ fn predict_inventory(cluster: &Cluster, inventory: &Inventory, input: &Input<'_>
         taken_at: inventory.taken_at.clone(),
         places_here: inventory.places_here.clone(),
         addresses: Default::default(),
+        up_to_date: Default::default(),
+        running_absent: Vec::new(),
         auth: None,
     }
 }

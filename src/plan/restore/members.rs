@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::ListedMember;
-use crate::plan::checks::advice;
+use crate::health::traces;
 use crate::plan::model::{CreateAction, RestoreMember};
 use crate::plan::prelude::*;
 use crate::plan::restore::RestoreInput;
@@ -24,7 +24,7 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
                 .with_hints(&member.view.failure.hints),
             ),
             MemberState::Absent { host } => {
-                let remains = create::leftovers(input.cluster, host);
+                let remains = traces::leftovers(input.cluster, host);
                 if !input.cluster.runtime.is_managed() || !remains.is_empty() {
                     let seen = if remains.is_empty() {
                         "the member was not found on its host".to_owned()
@@ -35,7 +35,7 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
                         observed: seen,
                         expected: "a restored member must already exist (`adopt = true`), or have an empty host on \
                                    which quorate can create it (`adopt = false`)",
-                        hint: advice::for_moved_manifest(host).unwrap_or_else(|| {
+                        hint: traces::moved_manifest_hint(host).unwrap_or_else(|| {
                             "install etcd as on the other hosts, or remove its remains from the host".to_owned()
                         }),
                     });

@@ -1,9 +1,10 @@
 //! Checks that a cluster still accepts writes after a restore.
 
 use crate::facts::inventory::Inventory;
-use crate::plan::checks::health::QUOTA_SHARE_PERCENT;
+use crate::health::capacity;
+use crate::health::capacity::QUOTA_SHARE_PERCENT;
 use crate::plan::checks::quota;
-pub(crate) use crate::plan::checks::quota::{declared, has_room};
+pub(crate) use crate::plan::checks::quota::declared;
 use crate::plan::prelude::*;
 use crate::plan::restore::RestoreInput;
 
@@ -35,7 +36,7 @@ pub(super) fn check_snapshot(from: &RestoreInput<'_>, findings: &mut Findings) {
     let (input, backup) = (&from.input, from.backup);
     let Some(v3) = &backup.v3 else { return };
     if let Some(quota) = smallest(input.cluster, input.inventory, input.knowledge)
-        && !has_room(v3.size, quota)
+        && !capacity::has_room(v3.size, quota)
     {
         findings.rule(PlanRule::QuotaRoom).refuse(Finding {
             observed: format!("the data of {} takes {}, and the quota is {quota}", backup.id, v3.size),
@@ -64,12 +65,13 @@ pub(super) fn check_snapshot(from: &RestoreInput<'_>, findings: &mut Findings) {
 pub(super) fn check_keys(input: &Input<'_>, survey: &Survey<'_>, added: Bytes, findings: &mut Findings) {
     let is_full = quota::has_alarm(survey);
     let shortage = survey.members.iter().find_map(|member| {
-        let (etcd, quota) = (member.etcd()?, quota::running(member, input.knowledge)?);
+        let (etcd, quota) = (member.etcd()?, capacity::running_quota(member, input.knowledge)?);
         let (size, in_use) = (etcd.db_size?, etcd.db_size_in_use.or(etcd.db_size)?);
         // Writes fill the free pages of the file before it grows.
         let after = Bytes(in_use.0 + added.0);
-        let fits =
-            !is_full && size.0 + added.0.min(MAX_REQUEST.0) < quota.0 && (after <= size || has_room(after, quota));
+        let fits = !is_full
+            && size.0 + added.0.min(MAX_REQUEST.0) < quota.0
+            && (after <= size || capacity::has_room(after, quota));
         (!fits).then_some((member, in_use, quota))
     });
     let Some((member, in_use, quota)) = shortage else { return };

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::RollbackPointFacts;
+use crate::facts::survey::Survey;
 use crate::knowledge::{RollbackMethod, Rung};
 use crate::plan::rollback::binaries::MemberVersions;
 use crate::plan::rollback::{BackupTaken, RollbackInput, points};
-use crate::plan::survey::Survey;
 use crate::units::{ClusterName, MemberName, Minor, Version};
 
 /// The options for rolling back a completed upgrade.

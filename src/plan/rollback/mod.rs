@@ -23,6 +23,7 @@ pub(super) use steps::has_process;
 pub(super) use swap_back::health_gates_by_name;
 
 use crate::knowledge::Rung;
+use crate::plan::checks::own_data;
 use crate::plan::checks::{health, safe_start};
 use crate::plan::data_swap::{self, Notes};
 use crate::plan::model::ReplacementKind;
@@ -181,7 +182,7 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
     // history.
     let is_one_cluster = health::one_cluster(&survey, &mut findings);
     if is_one_cluster && from.asked.by == RollbackMethod::Swap {
-        health::check_data_cluster_ids(&survey, &mut findings);
+        own_data::check_data_cluster_ids(&survey, &mut findings);
         safe_start::check(&survey, &mut findings);
     } else {
         survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::RollbackPointFacts;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::rollback::PointSet;
-use crate::plan::survey::{Survey, SurveyedMember};
 use crate::units::{ClusterId, MemberName, Version};
 
 /// Returns every member's rollback point for `version`, or the reasons why the set is incomplete.

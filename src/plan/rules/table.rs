@@ -705,7 +705,7 @@ plan_rules! {
     ObjectsStay: "objects-stay",
         "Restored Kubernetes objects have no deletionTimestamp, and their namespace exists and is not being deleted.",
         "Otherwise Kubernetes deletes them again within seconds of the restore, or cannot use them.",
-        "Find the moment before the deletion began with `quorate backup log -namespace=NAME`, and restore the namespace.";
+        "Find the moment before the deletion began with `quorate backup log -namespace=shop`, and restore that namespace.";
     SurvivorFound: "survivor-found",
         "A cluster is recovered from a declared voter whose data has been shown to start, with an additional option.",
         "All other members copy their data from it.",

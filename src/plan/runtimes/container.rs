@@ -2,7 +2,7 @@
 
 use super::RuntimePlanner;
 use crate::facts::inventory::{LaunchProblem, StartScript};
-use crate::plan::checks::advice;
+use crate::health::traces;
 use crate::plan::prelude::*;
 use crate::spec::model::Container;
 use crate::units::Hinted as _;
@@ -33,7 +33,7 @@ impl RuntimePlanner for Container {
 
     fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
         if host.unprivileged {
-            return advice::BECOME_ROOT.to_owned();
+            return traces::BECOME_ROOT.to_owned();
         }
         "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
     }

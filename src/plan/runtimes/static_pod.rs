@@ -3,7 +3,7 @@
 use super::RuntimePlanner;
 use crate::facts::inventory::PodFacts;
 use crate::facts::settings::SettingsKind;
-use crate::plan::checks::advice;
+use crate::health::traces;
 use crate::plan::path::images::declared_images;
 use crate::plan::prelude::*;
 use crate::plan::steps::settings;
@@ -35,7 +35,7 @@ impl RuntimePlanner for StaticPod {
 
     fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
         if host.unprivileged {
-            return advice::BECOME_ROOT.to_owned();
+            return traces::BECOME_ROOT.to_owned();
         }
         "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
     }

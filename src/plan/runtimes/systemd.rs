@@ -3,7 +3,8 @@
 use super::RuntimePlanner;
 use crate::facts::inventory::{EtcdProcess, UnitFacts};
 use crate::facts::settings::SettingsKind;
-use crate::plan::checks::advice::{self, IN_A_CONTAINER};
+use crate::health::traces;
+use crate::plan::checks::advice::IN_A_CONTAINER;
 use crate::plan::checks::hosts::election_timeout;
 use crate::plan::prelude::*;
 use crate::site::{CreateSpec, SiteError, render_unit};
@@ -22,7 +23,7 @@ impl RuntimePlanner for Systemd {
 
     fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String {
         if host.unprivileged {
-            return advice::BECOME_ROOT.to_owned();
+            return traces::BECOME_ROOT.to_owned();
         }
         format!(
             "set `store_dir` in the runtime block (and `bin_dir`, for members that quorate creates) to a writable \

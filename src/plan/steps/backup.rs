@@ -166,7 +166,8 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
         return Err(findings.refusals);
     };
     // Comparing key by key takes longer than a hash, but no client waits for it. This backup may run every hour.
-    let is_large = source.etcd().and_then(|etcd| etcd.db_size).is_some_and(|size| size >= health::MAX_CHEAP_HASH);
+    let is_large =
+        source.etcd().and_then(|etcd| etcd.db_size).is_some_and(|size| size >= crate::health::cluster::MAX_CHEAP_HASH);
     if let Some(v3) = action.v3.as_mut().filter(|_| is_large) {
         v3.compare_by_hash_kv = false;
     }
@@ -205,6 +206,9 @@ fn require_quorum(cluster: &Cluster, survey: &Survey<'_>, source: &MemberName, f
 }
 
 fn refuse_none_serving(survey: &Survey<'_>, findings: &mut Findings) {
+    if !health::all_queried(survey, findings) {
+        return;
+    }
     let seen: Vec<_> = survey
         .members
         .iter()

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::inventory::UNKNOWN_FILE_SYSTEM;
-use crate::plan::checks::disk_space::HEADROOM;
+use crate::health::capacity;
+use crate::health::capacity::DISK_HEADROOM;
 use crate::plan::checks::quota;
 use crate::plan::model::{DefragAction, Moment, Role};
 use crate::plan::prelude::*;
@@ -30,8 +31,8 @@ pub fn check(survey: &Survey<'_>, version: &Version, compact: bool, knowledge: &
     check_release(version, knowledge, findings);
     for member in &survey.members {
         check_disk(member, findings);
-        let in_use = sizes(member).1.zip(quota::running(member, knowledge));
-        if !compact && in_use.is_some_and(|(in_use, quota)| !quota::has_room(in_use, quota)) {
+        let in_use = sizes(member).1.zip(capacity::running_quota(member, knowledge));
+        if !compact && in_use.is_some_and(|(in_use, quota)| !capacity::has_room(in_use, quota)) {
             let text = format!(
                 "the data and history of {} fill its quota, so defragmenting alone makes no room; add -compact",
                 member.view.name
@@ -77,11 +78,13 @@ fn check_disk(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
     let (size, in_use) = sizes(member);
     let copy = in_use.unwrap_or(size);
-    let needed = Bytes(copy.0.saturating_add(HEADROOM.0));
+    let needed = Bytes(copy.0.saturating_add(DISK_HEADROOM.0));
     if data.file_system != UNKNOWN_FILE_SYSTEM && data.free < needed {
         findings.rule(PlanRule::DiskData).member(member.view).refuse(Finding {
             observed: format!("{} free on the file system of {}", data.free, data.path),
-            expected: format!("{needed} must be free: {copy} for a copy of the database, and {HEADROOM} of headroom"),
+            expected: format!(
+                "{needed} must be free: {copy} for a copy of the database, and {DISK_HEADROOM} of headroom"
+            ),
             hint: "free up disk space there; `quorate clean` removes what earlier runs left",
         });
     }
@@ -106,8 +109,9 @@ pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
         // Only the stopped members start anew.
         let serving: BTreeSet<_> = from.survey.serving().map(|(view, _)| &view.name).collect();
         quotas.retain(|name, _| !serving.contains(name));
-        let running =
-            |member: &SurveyedMember<'_>| Some((member.view.name.clone(), quota::running(member, from.knowledge)?));
+        let running = |member: &SurveyedMember<'_>| {
+            Some((member.view.name.clone(), capacity::running_quota(member, from.knowledge)?))
+        };
         quotas.extend(from.survey.members.iter().filter_map(running));
         disarm(from, quotas, &mut steps);
     }

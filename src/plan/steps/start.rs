@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::{health, hosts, quorum, safe_start};
+use crate::plan::checks::own_data;
+use crate::plan::checks::{hosts, quorum, safe_start};
 use crate::plan::prelude::*;
 use crate::plan::steps::settings;
 use crate::plan::{Creation, create};
@@ -35,7 +36,7 @@ pub fn plan(
     if has_data && (!matches!(input.creation, Creation::CutOff | Creation::Started) || has_served()) {
         refuse_lost_data(survey, &mut findings);
     }
-    health::check_data_cluster_ids(survey, &mut findings);
+    own_data::check_data_cluster_ids(survey, &mut findings);
     safe_start::check_binaries_match_data(input.cluster, survey, input.knowledge, &mut findings);
     findings.stop_if_refused()?;
     if !has_data && absent.is_empty() {

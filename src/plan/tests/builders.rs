@@ -40,6 +40,8 @@ pub fn with_members(running: &str, count: usize) -> Situation {
         inventory: Inventory {
             places_here: Vec::new(),
             addresses: Default::default(),
+            up_to_date: Default::default(),
+            running_absent: Vec::new(),
             auth: None,
             cluster: "prod".parse().unwrap(),
             taken_at: "2026-01-02T03:04:05Z".to_owned(),
@@ -129,6 +131,7 @@ fn host(number: usize, running: &str) -> HostFacts {
         listening: BTreeSet::new(),
         ended: None,
         crash: None,
+        vitals: Default::default(),
         held_by: None,
         notes: Vec::new(),
     }
@@ -202,7 +205,7 @@ fn etcd(number: usize, listed: &ListedMembers, running: &str) -> EtcdFacts {
         auth_enabled: Some(false),
         denied: None,
         denied_hints: Vec::new(),
-        metrics: None,
+        metrics: Some(Default::default()),
         server_version: running,
     }
 }

@@ -399,7 +399,7 @@ fn hint_of_a_host_error_becomes_the_fix() {
     let refusals = away.plan().unwrap_err();
     assert_eq!(
         (refusals[0].seen.as_str(), refusals[0].fix.as_str()),
-        ("h3: cannot connect: no route", "check that the host is up; then plan again")
+        ("h3: cannot connect: no route", "check that the host is up")
     );
 }
 

@@ -4,9 +4,9 @@ use super::list::{
     self, ADVERTISE_CLIENT, ADVERTISE_PEER, ANY_ADDRESS, LISTEN_CLIENT, LISTEN_HTTP, LISTEN_PEER, Options,
 };
 use crate::facts::inventory::ListedMember;
+use crate::facts::urls::host_of;
 use crate::knowledge::Crash;
 use crate::plan::create::scheme_and_port;
-use crate::plan::host_of;
 use crate::plan::model::PeerUrlChange;
 use crate::plan::prelude::*;
 use crate::spec::model::Member;

@@ -7,9 +7,9 @@ use super::list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, Options
 use crate::facts::inventory::{CertificateFacts, Observed};
 use crate::facts::settings::SettingsKind;
 use crate::facts::tls_files::{Side, TLS_OPTIONS};
+use crate::facts::urls::host_of;
 use crate::formats::manifest::Manifest;
 use crate::plan::certificates::tls_hosts;
-use crate::plan::host_of;
 use crate::plan::membership::steps::action;
 use crate::plan::model::{Certification, MembershipChange};
 use crate::plan::prelude::*;

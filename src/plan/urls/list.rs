@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use crate::facts::urls::host_of;
 use crate::plan::create::scheme_and_port;
-use crate::plan::host_of;
 use crate::plan::prelude::*;
 
 pub const ADVERTISE_PEER: &str = "initial-advertise-peer-urls";

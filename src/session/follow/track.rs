@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use super::read::Members;
 use super::{Follower, Host, Task};
 use crate::etcd::{AuthState, Client, EtcdError, HashKv, Metrics};
-use crate::plan::MAX_CHEAP_HASH;
+use crate::health::cluster::MAX_CHEAP_HASH;
 use crate::units::{Advised, ClusterId, Hinted, Revision, Sha256};
 
 /// A member spends at most one part in this many on hashes.

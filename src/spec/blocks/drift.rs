@@ -9,7 +9,7 @@ use crate::spec::prelude::*;
 use crate::units::Age;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["certificates", "backup", "compare_hashes", "ignore", "webhook", "alertmanager"],
+    attributes: &["certificates", "backup", "compare_hashes", "ignore", "ignore_unknown", "webhook", "alertmanager"],
     blocks: &[],
 };
 
@@ -22,26 +22,27 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
         backup: age(&section, "backup", cx),
         compare_hashes: compare_hashes.unwrap_or(default.compare_hashes),
         compare_small: compare_hashes.unwrap_or(default.compare_small),
-        ignore: ignored(&section, cx),
+        ignore: check_names(&section, "ignore", &cx.names.checks.clone(), cx),
+        ignore_unknown: check_names(&section, "ignore_unknown", &cx.names.all_checks.clone(), cx),
         webhook: url(&section, "webhook", cx),
         alertmanager: url(&section, "alertmanager", cx),
     }
 }
 
-fn ignored(section: &Section, cx: &mut Cx) -> BTreeSet<String> {
-    let Some(Placed { value, site }) = section.plain_value("ignore", cx) else { return BTreeSet::new() };
+fn check_names(section: &Section, attribute: &str, known: &[&'static str], cx: &mut Cx) -> BTreeSet<String> {
+    let Some(Placed { value, site }) = section.plain_value(attribute, cx) else { return BTreeSet::new() };
     let (Value::List(items, _) | Value::Set(items)) = &value else {
-        wrong_type(site, "ignore", "a list of check names", &value, cx);
+        wrong_type(site, attribute, "a list of check names", &value, cx);
         return BTreeSet::new();
     };
     let mut names = BTreeSet::new();
     for item in items {
         match item {
-            Value::String(name) if cx.names.checks.is_empty() || cx.names.checks.contains(&name.as_str()) => {
+            Value::String(name) if known.is_empty() || known.contains(&name.as_str()) => {
                 names.insert(name.clone());
             }
             Value::String(name) => {
-                let hint = text::did_you_mean(name, cx.names.checks.iter().copied()).map_or_else(
+                let hint = text::did_you_mean(name, known.iter().copied()).map_or_else(
                     || "`quorate drift` shows the name of each check. Critical checks cannot be ignored.".to_owned(),
                     |near| format!("Did you mean \"{near}\"?"),
                 );
@@ -49,7 +50,7 @@ fn ignored(section: &Section, cx: &mut Cx) -> BTreeSet<String> {
                 cx.reports.error(SpecRule::Value, site, "Unknown check", detail);
             }
             other => {
-                wrong_type(site, "ignore", "a list of check names", other, cx);
+                wrong_type(site, attribute, "a list of check names", other, cx);
             }
         }
     }

@@ -14,6 +14,7 @@ use crate::plan::fleet::ClusterPlan;
 use crate::session::BackupSummary;
 use crate::session::fleet::waves::Skip;
 use crate::units::ClusterName;
+use crate::view::health::drift::unknown_count;
 use crate::view::health::status::members_up;
 use crate::view::plans::plan::{change_summary, version_path};
 use crate::view::prelude::*;
@@ -49,6 +50,8 @@ pub(crate) enum Outcome {
     NoChanges,
     Unhealthy,
     Drifted,
+    /// No drift was found, but some checks could not run.
+    Unknown,
     Paused,
     Interrupted,
     /// The cluster was not started, because of another cluster or a signal.
@@ -71,6 +74,7 @@ impl Outcome {
             Self::NoChanges => "unchanged",
             Self::Unhealthy => "unhealthy",
             Self::Drifted => "drifted",
+            Self::Unknown => "unknown",
             Self::Paused => "paused",
             Self::Interrupted => "interrupted",
             Self::Skipped => "skipped",
@@ -84,7 +88,9 @@ impl Outcome {
         match self {
             Self::Healthy | Self::NoDrift | Self::BackedUp | Self::Applied => Tone::Good,
             Self::NoChanges => Tone::Plain,
-            Self::Changes | Self::Drifted | Self::Paused | Self::Interrupted | Self::Skipped => Tone::Warn,
+            Self::Changes | Self::Drifted | Self::Unknown | Self::Paused | Self::Interrupted | Self::Skipped => {
+                Tone::Warn
+            }
             Self::Unhealthy | Self::Refused | Self::Failed | Self::Missing => Tone::Bad,
         }
     }
@@ -102,7 +108,8 @@ impl Row {
 
     pub(crate) fn of_status(status: &Status) -> Self {
         let (outcome, detail) = match status.is_healthy() {
-            true => (Outcome::Healthy, members_up(status)),
+            true if status.unknown.is_empty() => (Outcome::Healthy, members_up(status)),
+            true => (Outcome::Healthy, format!("{}; {}", members_up(status), unknown_count(status.unknown.len()))),
             false => (Outcome::Unhealthy, format!("{}; {}", members_up(status), failed_checks(&status.wrong))),
         };
         let version = joined(&status.members.iter().filter_map(|member| member.version.clone()).collect());
@@ -117,7 +124,8 @@ impl Row {
         let findings = count(drift.findings.len(), "finding", "findings");
         let checks = failed_checks(&drift.findings);
         let (outcome, detail) = match drift.count(Severity::Critical) {
-            _ if drift.is_none() => (Outcome::NoDrift, String::new()),
+            _ if drift.is_clear() => (Outcome::NoDrift, String::new()),
+            _ if drift.is_none() => (Outcome::Unknown, unknown_count(drift.unknown().count())),
             0 => (Outcome::Drifted, format!("{findings}: {checks}")),
             critical => (Outcome::Drifted, format!("{findings} ({critical} critical): {checks}")),
         };

@@ -10,7 +10,7 @@ use crate::doctor::{
 use crate::facts::inventory::Usage;
 use crate::units::Span;
 use crate::view::health::causes::{write_causes, write_cures};
-use crate::view::health::drift::write_finding;
+use crate::view::health::drift::write_findings;
 use crate::view::health::status::{self, members_up};
 use crate::view::prelude::*;
 use crate::view::terminal::words::format_duration;
@@ -32,10 +32,7 @@ pub(crate) fn doctor_text(report: &Report, verbose: bool, style: Style) -> Strin
     }
     let status = &report.status;
     write_causes(&mut page, &status.causes, verbose);
-    for (index, finding) in status.wrong.iter().filter(|it| it.cause(&status.causes).is_none()).enumerate() {
-        page.blank();
-        write_finding(&mut page, index + 1, finding, &[]);
-    }
+    write_findings(&mut page, status.wrong.iter().filter(|it| it.cause(&status.causes).is_none()), &[]);
     for finding in &report.findings {
         write_doctor_finding(&mut page, finding);
     }

@@ -55,18 +55,18 @@ fn class(tone: Tone) -> &'static str {
 }
 
 fn findings(report: &Report) -> Vec<Value> {
-    let hint = |text: &str| {
+    let hint = |lines: Vec<Line>| {
         let part = |line| match line {
             Line::Prose(text) => json!({ "text": text, "is_command": false }),
             Line::Command(text) => json!({ "text": text, "is_command": true }),
         };
-        suggested::lines(text).into_iter().map(part).collect::<Vec<_>>()
+        lines.into_iter().map(part).collect::<Vec<_>>()
     };
-    let entry = |(tone, label), summary: &str, facts: Vec<(&str, &String)>, hints: Vec<String>| {
-        let cures: Vec<_> = hints.iter().map(|text| hint(text)).collect();
+    let entry = |(tone, label), summary: &str, facts: Vec<(&str, &String)>, hints: Vec<Vec<Line>>| {
+        let cures: Vec<_> = hints.into_iter().map(hint).collect();
         json!({ "tone": class(tone), "label": label, "summary": summary, "facts": facts, "cures": cures })
     };
-    let hints = |cures: &[Cure]| cures.iter().map(Cure::hint).collect();
+    let hints = |cures: &[Cure]| cures.iter().map(super::causes::cure_lines).collect();
     let status = &report.status;
     let causes = status.causes.iter().map(|it| {
         entry(
@@ -76,10 +76,9 @@ fn findings(report: &Report) -> Vec<Value> {
             hints(&it.cures),
         )
     });
-    let others =
-        status.wrong.iter().filter(|it| it.cause(&status.causes).is_none()).map(|it| {
-            entry((Tone::Bad, "Problem:"), &it.found, vec![("expected", &it.declared)], vec![it.todo.clone()])
-        });
+    let others = status.wrong.iter().filter(|it| it.cause(&status.causes).is_none()).map(|it| {
+        entry((Tone::Bad, "Problem:"), &it.found, vec![("expected", &it.declared)], vec![suggested::lines(&it.todo)])
+    });
     let own = report.findings.iter().map(|it| {
         entry(
             label(it.severity),

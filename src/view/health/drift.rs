@@ -9,7 +9,7 @@ use time::format_description::well_known::Rfc3339;
 use crate::diagnosis::Cause;
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
-use crate::drift::{Drift, Finding, Outcome, Severity};
+use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
 use crate::units::whole_second;
 use crate::view::fleet::{self, Row};
 use crate::view::health::causes::write_causes;
@@ -24,7 +24,7 @@ pub fn drift_json(drift: &Drift) -> Value {
 
 pub fn drift_text(drift: &Drift, style: Style) -> String {
     let mut page = Page::new(style);
-    let tone = match (drift.is_none(), drift.count(Severity::Critical)) {
+    let tone = match (drift.is_clear(), drift.count(Severity::Critical)) {
         (true, _) => Tone::Good,
         (false, 0) => Tone::Warn,
         (false, _) => Tone::Bad,
@@ -36,20 +36,22 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
     write_causes(&mut page, &drift.causes, true);
     let (symptoms, others): (Vec<_>, Vec<_>) = drift.findings.iter().partition(|it| it.cause(&drift.causes).is_some());
     if !symptoms.is_empty() {
-        let each: Vec<String> = symptoms.into_iter().map(title).collect();
+        let each: Vec<String> = shared(symptoms).iter().map(|group| title(group)).collect();
         page.blank();
         page.row(2, &[cell(Tone::Faint, "symptoms", LABEL)], Tone::Faint, &each.join(" · "));
     }
-    for (place, finding) in others.into_iter().enumerate() {
-        page.blank();
-        write_finding(&mut page, place + 1, finding, &drift.causes);
-    }
+    write_findings(&mut page, others, &drift.causes);
     if !drift.is_none() {
         page.blank();
     }
     page.text(0, Tone::Plain, &tally(drift));
     for (label, which) in omitted_checks(drift) {
         page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Faint, &which);
+    }
+    if drift.is_none() && !drift.is_clear() {
+        let hint = "give quorate the access that it lacks, or accept the gap by naming the check in `ignore_unknown` in the \
+                    `drift` block";
+        page.hint(2, cell(Tone::Strong, "Fix:", LABEL), hint);
     }
     if let Some(first) = drift.findings.first() {
         let several = drift.findings.iter().any(|finding| finding.check != first.check);
@@ -61,14 +63,21 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
 
 /// Summarizes the result in one line.
 pub(in crate::view) fn headline(drift: &Drift) -> String {
-    if drift.is_none() {
+    if drift.is_clear() {
         return format!("Cluster {} has no drift, and is at the declared version {}.", drift.cluster, drift.declared);
+    } else if drift.is_none() {
+        return format!("Cluster {} may have drifted: {}.", drift.cluster, unknown_count(drift.unknown().count()));
     }
     let critical = match drift.count(Severity::Critical) {
         0 => String::new(),
         number => format!(" ({number} critical)"),
     };
     format!("Cluster {} has drifted: {}{critical}.", drift.cluster, count(drift.findings.len(), "finding", "findings"))
+}
+
+/// `2 checks are unknown`.
+pub(in crate::view) fn unknown_count(number: usize) -> String {
+    format!("{} unknown", count(number, "check is", "checks are"))
 }
 
 /// Counts the checks by outcome.
@@ -80,11 +89,15 @@ pub(in crate::view) fn tally(drift: &Drift) -> String {
         0 => {}
         found => parts.push(format!("{found} failed")),
     }
+    let unknown = drift.unknown().count();
+    if unknown > 0 {
+        parts.push(format!("{unknown} unknown"));
+    }
     match count_where(|outcome| *outcome == Outcome::Ignored) {
         0 => {}
         ignored => parts.push(format!("{ignored} ignored")),
     }
-    match count_where(|outcome| matches!(outcome, Outcome::NotMade { .. })) {
+    match count_where(|outcome| matches!(outcome, Outcome::NotMade { .. })) - unknown {
         0 => {}
         not_made => parts.push(format!("{not_made} skipped")),
     }
@@ -96,26 +109,36 @@ pub(in crate::view) fn tally(drift: &Drift) -> String {
     )
 }
 
-/// Returns labeled lines for the checks that the spec ignores, and for the skipped checks grouped by reason.
+/// Returns labeled lines for the checks that are unknown, that the spec ignores, and that do not apply.
 pub(in crate::view) fn omitted_checks(drift: &Drift) -> Vec<(&'static str, String)> {
-    let mut ignored: BTreeSet<&str> = BTreeSet::new();
-    let mut reasons: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for result in &drift.checks {
-        match &result.outcome {
-            Outcome::Holds | Outcome::Found => {}
-            Outcome::Ignored => drop(ignored.insert(result.check.name())),
-            Outcome::NotMade { why } => {
-                let prefix = result.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
-                reasons.entry(format!("{prefix}{why}")).or_default().push(result.check.name());
-            }
-        }
-    }
+    let ignored = drift.checks.iter().filter(|result| result.outcome == Outcome::Ignored);
+    let ignored: BTreeSet<&str> = ignored.map(|result| result.check.name()).collect();
     let ignored_line = (!ignored.is_empty()).then(|| {
         let names: Vec<&str> = ignored.into_iter().collect();
         ("ignored", format!("{} (ignored in the spec)", names.join(", ")))
     });
-    let skipped_lines = reasons.into_iter().map(|(why, checks)| ("skipped", format!("{}: {why}", checks.join(", "))));
-    ignored_line.into_iter().chain(skipped_lines).collect()
+    let unknown = by_reason(drift.unknown()).into_iter().map(|line| ("unknown", line));
+    let skipped = by_reason(drift.checks.iter().filter(|result| !result.unknown));
+    unknown.chain(ignored_line).chain(skipped.into_iter().map(|line| ("skipped", line))).collect()
+}
+
+/// Returns a line for each reason why checks were not made. Members that lack the same checks for it share the line.
+pub(super) fn by_reason<'a>(results: impl Iterator<Item = &'a CheckResult>) -> Vec<String> {
+    let mut checks: BTreeMap<(Option<&MemberName>, &str), Vec<&str>> = BTreeMap::new();
+    for result in results {
+        if let Outcome::NotMade { why } = &result.outcome {
+            checks.entry((result.member.as_ref(), why)).or_default().push(result.check.name());
+        }
+    }
+    let mut members: BTreeMap<(&str, Vec<&str>), Vec<&str>> = BTreeMap::new();
+    for ((member, why), checks) in checks {
+        members.entry((why, checks)).or_default().extend(member.map(MemberName::as_str));
+    }
+    let line = |((why, checks), members): ((&str, Vec<&str>), Vec<&str>)| match members.is_empty() {
+        true => format!("{}: {why}", checks.join(", ")),
+        false => format!("{}: {}: {why}", checks.join(", "), members.join(", ")),
+    };
+    members.into_iter().map(line).collect()
 }
 
 /// Returns the member or cluster that a finding is about.
@@ -124,20 +147,57 @@ pub(in crate::view) fn subject(finding: &Finding) -> String {
     words::subject_name(finding.member.as_ref(), host)
 }
 
-fn title(finding: &Finding) -> String {
-    format!("{}: {} ({})", subject(finding), finding.check.name(), finding.severity.word())
+/// Groups the findings that several members share: those of one check that have the same subject and the same fix.
+fn shared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<Vec<&'a Finding>> {
+    let mut groups: Vec<Vec<&Finding>> = Vec::new();
+    let mut places = BTreeMap::new();
+    for (index, finding) in findings.into_iter().enumerate() {
+        let alone = finding.member.is_none().then_some(index);
+        let key = (finding.check, &finding.subject, &finding.todo, alone);
+        let place = *places.entry(key).or_insert(groups.len());
+        groups.resize_with(groups.len().max(place + 1), Vec::new);
+        groups[place].push(finding);
+    }
+    groups
 }
 
-/// The fix is left out if one of the causes has it.
-pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &Finding, causes: &[Cause]) {
-    let tone = match finding.severity {
-        Severity::Critical => Tone::Bad,
-        Severity::Warning => Tone::Warn,
-    };
-    page.row(2, &[cell(tone, &number.to_string(), 4)], Tone::Strong, &title(finding));
-    let last = finding.cause(causes).map_or(("fix", &finding.todo), |cause| ("cause", &cause.summary));
-    for (label, text) in [("declared", &finding.declared), ("found", &finding.found), last] {
+fn title(group: &[&Finding]) -> String {
+    let mut members: Vec<&str> = group.iter().filter_map(|finding| Some(finding.member.as_ref()?.as_str())).collect();
+    members.dedup();
+    let subject = if members.len() > 1 { members.join(", ") } else { subject(group[0]) };
+    format!("{subject}: {} ({})", group[0].check.name(), group[0].severity.word())
+}
+
+/// Writes what several members share once. The fix is left out if one of the causes has it.
+pub(in crate::view) fn write_findings<'a>(
+    page: &mut Page,
+    findings: impl IntoIterator<Item = &'a Finding>,
+    causes: &[Cause],
+) {
+    for (index, group) in shared(findings).iter().enumerate() {
+        let first = group[0];
+        let tone = match first.severity {
+            Severity::Critical => Tone::Bad,
+            Severity::Warning => Tone::Warn,
+        };
+        page.blank();
+        page.row(2, &[cell(tone, &(index + 1).to_string(), 4)], Tone::Strong, &title(group));
+        write_values(page, "declared", group, |finding| &finding.declared);
+        write_values(page, "found", group, |finding| &finding.found);
+        let (label, text) = first.cause(causes).map_or(("fix", &first.todo), |cause| ("cause", &cause.summary));
         page.hint(6, cell(Tone::Faint, label, LABEL), text);
+    }
+}
+
+/// Writes the value once if all members have it, and otherwise each member's.
+fn write_values(page: &mut Page, label: &str, group: &[&Finding], value: impl Fn(&Finding) -> &String) {
+    if group.iter().all(|finding| value(finding) == value(group[0])) {
+        return page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, value(group[0]));
+    }
+    for (index, finding) in group.iter().enumerate() {
+        let member = finding.member.as_ref().map_or("", MemberName::as_str);
+        let label = if index == 0 { label } else { "" };
+        page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, &format!("{member}: {}", value(finding)));
     }
 }
 
@@ -155,7 +215,7 @@ pub fn check_log_text(last: &Last, style: Style) -> String {
             page.text(2, Tone::Faint, &format!("More about it: quorate explain {}", trouble.rule));
         }
         Ok(drift) => {
-            page.row(0, at, if drift.is_none() { Tone::Good } else { Tone::Warn }, &headline(drift));
+            page.row(0, at, if drift.is_clear() { Tone::Good } else { Tone::Warn }, &headline(drift));
             for finding in &drift.findings {
                 page.text(
                     2,
@@ -302,8 +362,8 @@ fn suite(drift: &Drift) -> Suite {
     let counts = [
         drift.checks.len(),
         count(|outcome| *outcome == Outcome::Found),
-        0,
-        count(|outcome| matches!(outcome, Outcome::Ignored | Outcome::NotMade { .. })),
+        drift.unknown().count(),
+        count(|outcome| matches!(outcome, Outcome::Ignored | Outcome::NotMade { .. })) - drift.unknown().count(),
     ];
     let mut out = String::new();
     for result in &drift.checks {
@@ -318,7 +378,8 @@ fn suite(drift: &Drift) -> Suite {
                 out.push_str(&format!("{head}><skipped message=\"ignored in the spec\"/></testcase>\n"))
             }
             Outcome::NotMade { why } => {
-                out.push_str(&format!("{head}><skipped message=\"{}\"/></testcase>\n", xml(why)))
+                let element = if result.unknown { "error" } else { "skipped" };
+                out.push_str(&format!("{head}><{element} message=\"{}\"/></testcase>\n", xml(why)));
             }
             Outcome::Found => {
                 let own = drift

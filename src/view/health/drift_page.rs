@@ -61,7 +61,7 @@ pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
     for row in &rows {
         let class = match row.outcome {
             Outcome::NoDrift => "good",
-            Outcome::Drifted => "warning",
+            Outcome::Drifted | Outcome::Unknown => "warning",
             _ => "critical",
         };
         body.push_str(&format!(
@@ -73,7 +73,7 @@ pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
         ));
     }
     body.push_str("</tbody>\n</table>\n");
-    for drift in last.clusters.iter().flat_map(|checked| &checked.drift).filter(|drift| !drift.is_none()) {
+    for drift in last.clusters.iter().flat_map(|checked| &checked.drift).filter(|drift| !drift.is_clear()) {
         write_drift(&mut body, drift);
     }
     body.push_str(&footer(every, last.took, last.counts));
@@ -104,7 +104,7 @@ fn document(subject: &str, body: &str) -> String {
 }
 
 fn write_drift(body: &mut String, drift: &Drift) {
-    let class = match (drift.is_none(), drift.count(Severity::Critical)) {
+    let class = match (drift.is_clear(), drift.count(Severity::Critical)) {
         (true, _) => "good",
         (false, 0) => "warning",
         (false, _) => "critical",

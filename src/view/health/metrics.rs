@@ -227,6 +227,8 @@ impl Metrics {
             let number = drift.checks.iter().filter(|result| word_of(&result.outcome) == word).count();
             self.line("quorate_drift_checks", &format!("outcome=\"{word}\""), &number.to_string());
         }
+        self.head("quorate_drift_checks_unknown", "Number of the checks that were not made although they apply.");
+        self.line("quorate_drift_checks_unknown", "", &drift.unknown().count().to_string());
         self.head("quorate_drift_run_under_way", "Whether a run is changing the cluster (1) or not (0).");
         self.line("quorate_drift_run_under_way", "", if drift.under_way.is_some() { "1" } else { "0" });
         self.head("quorate_certificate_not_after_seconds", "Unix time at which a member's certificate expires.");

@@ -3,13 +3,14 @@
 use console::measure_text_width;
 use serde_json::Value;
 
+use crate::diagnosis::{Cause, CauseKind};
 use crate::drift::Check;
 use crate::drift::status::{MemberStatus, Role, Status};
-use crate::plan::NO_SPACE;
+use crate::facts::inventory::Alarm;
 use crate::units::Bytes;
 use crate::units::whole_second;
 use crate::view::health::causes::write_causes;
-use crate::view::health::drift::write_finding;
+use crate::view::health::drift::{by_reason, unknown_count, write_findings};
 use crate::view::prelude::*;
 
 const LABEL: usize = 10;
@@ -41,6 +42,10 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
         write_row(&mut page, "version", &versions(status));
         write_row(&mut page, "revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
     }
+    // A cause already says why the checks that depend on it are unknown.
+    if verbose || status.causes.is_empty() {
+        by_reason(status.unknown.iter()).iter().for_each(|line| write_row(&mut page, "unknown", line));
+    }
     if verbose {
         write_row(&mut page, "checked", &whole_second(&status.looked_at));
     }
@@ -55,10 +60,7 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
     if !findings.is_empty() {
         page.blank();
         page.text(0, Tone::Bad, if verbose || status.causes.is_empty() { "Problems" } else { "Other problems" });
-        for (index, finding) in findings.into_iter().enumerate() {
-            page.blank();
-            write_finding(&mut page, index + 1, finding, &status.causes);
-        }
+        write_findings(&mut page, findings, &status.causes);
     }
     page.finish()
 }
@@ -75,22 +77,37 @@ pub(in crate::view) fn members_up(status: &Status) -> String {
     let leader = status.leader.as_ref().map(|leader| format!(", leader {leader}")).unwrap_or_default();
     let hidden = status.members.iter().filter(|member| member.role == Role::BehindEndpoint).count();
     let hidden = if hidden == 0 { String::new() } else { format!(", {hidden} not checked behind the one endpoint") };
-    format!("{up} of {} up{hidden}{leader}", count(status.members.len(), "member", "members"))
+    let members = count(status.members.len(), "member", "members");
+    let with_role = |roles: &[Role]| status.members.iter().filter(|member| roles.contains(&member.role)).count();
+    let (unasked, unseen) = (with_role(&[Role::Unasked]), with_role(&[Role::Unseen, Role::Unreachable]));
+    match (up, unasked) {
+        (0, _) if unasked + unseen > 0 => format!("{} of {members} could not be queried", unasked + unseen),
+        (_, 0) => format!("{up} of {members} up{hidden}{leader}"),
+        _ => format!("{up} of {members} up, {unasked} could not be queried{hidden}{leader}"),
+    }
 }
 
 pub(super) fn headline(status: &Status) -> (Tone, String) {
     let members = members_up(status);
-    if status.is_healthy() {
+    if status.is_healthy() && status.unknown.is_empty() {
         return (Tone::Good, format!("is healthy: {members}."));
+    } else if status.is_healthy() {
+        return (Tone::Warn, format!("shows no problem, but {}: {members}.", unknown_count(status.unknown.len())));
+    } else if status.causes.iter().any(|cause| cause.kind == CauseKind::OnlyAbsentRun) {
+        return (Tone::Bad, "runs only on members that are declared absent.".to_owned());
     }
     if status.wrong.iter().any(|finding| finding.check == Check::ClusterCreated) {
         return (Tone::Bad, "has no data on any declared member.".to_owned());
     }
     let own = status.members.iter().filter(|member| member.role != Role::Stranger);
-    let is_full = own.flat_map(|member| &member.alarms).any(|alarm| alarm == NO_SPACE);
+    let is_full = own.flat_map(|member| &member.alarms).any(|alarm| alarm == Alarm::NO_SPACE);
     let has_no_leader = status.leader.is_none() && status.members.iter().all(|member| member.role != Role::Leader);
+    let lacks_only_access =
+        status.wrong.iter().all(|finding| finding.cause(&status.causes).is_some_and(Cause::is_about_access));
     let (tone, state) = match status.quorum.and_then(|quorum| quorum.held) {
         Some(true) if is_full => (Tone::Bad, "is out of space and rejects writes"),
+        Some(true) if lacks_only_access => (Tone::Warn, "has quorum, but cannot be fully checked"),
+        None if lacks_only_access => (Tone::Warn, "cannot be checked"),
         Some(true) if has_no_leader => (Tone::Bad, "has no leader and rejects writes"),
         Some(true) => (Tone::Warn, "is degraded"),
         Some(false) => (Tone::Bad, "has no quorum and rejects writes"),
@@ -178,7 +195,12 @@ fn role(member: &MemberStatus) -> Option<&'static str> {
 }
 
 fn health(status: &Status, member: &MemberStatus) -> (Tone, String) {
+    let is_denied = status
+        .wrong
+        .iter()
+        .any(|finding| finding.check == Check::LetIn && finding.member.as_ref() == Some(&member.name));
     let state = match member.role {
+        _ if is_denied => "access denied",
         Role::Stranger => "in another cluster",
         Role::Silent => "not responding",
         Role::Unasked => "access denied",
@@ -210,6 +232,7 @@ fn quorum(status: &Status) -> String {
             Some(false) => "no quorum",
             None => "quorum is unknown",
         };
+        let votes = if quorum.serving == 0 { format!("{} needed", quorum.needed) } else { votes };
         return format!("{votes}; {} could not be checked; {verdict}", quorum.out_of_sight);
     }
     match quorum.may_fail.filter(|_| quorum.held == Some(true)) {

@@ -81,8 +81,14 @@ fn cluster_line(plan: &Plan) -> String {
         .any(|check| check.rule == PlanRule::MembersHealthy.name() && check.outcome == CheckOutcome::Passed);
     let state =
         if checked && down.is_empty() && up == summary.members && !replaces_unchecked(plan) { "healthy" } else { "up" };
-    let mut facts = vec![format!("{up} of {members} {state}")];
-    if !down.is_empty() && up > 0 {
+    let inaccessible: Vec<&str> = summary.inaccessible.iter().map(MemberName::as_str).collect();
+    let down: Vec<&str> = down.into_iter().filter(|name| !inaccessible.contains(name)).collect();
+    let is_unknown = up == 0 && !inaccessible.is_empty();
+    let mut facts = vec![if is_unknown { members } else { format!("{up} of {members} {state}") }];
+    if !inaccessible.is_empty() {
+        facts.push(format!("access to {} denied", listed(&inaccessible)));
+    }
+    if !down.is_empty() && (up > 0 || is_unknown) {
         facts.push(format!("no response from {}", listed(&down)));
     }
     facts.extend(summary.leader.as_ref().map(|leader| format!("leader {leader}")));

@@ -32,7 +32,8 @@ pub(crate) fn exported_text(exported: &Exported, style: Style) -> String {
         "The file is not encrypted. Restore it with the tool that runs the cluster, or on each member with:",
     );
     // The API server keeps serving what it has cached unless the revision rises.
-    let bump = exported.bump_revision.map(|bump| format!(" --bump-revision={bump} --mark-compacted")).unwrap_or_default();
+    let bump =
+        exported.bump_revision.map(|bump| format!(" --bump-revision={bump} --mark-compacted")).unwrap_or_default();
     page.verbatim(4, Tone::Plain, &escape(&format!("etcdutl snapshot restore {}{bump}", shell_word(&path))));
     page.finish()
 }

@@ -179,9 +179,13 @@ impl Page {
 
     /// Like [`Self::row`], for a hint. Each command that it suggests gets its own line, so that it can be copied whole.
     pub(in crate::view) fn hint(&mut self, indent: usize, label: Cell<'_>, hint: &str) {
+        self.advice(indent, label, suggested::lines(hint));
+    }
+
+    pub(in crate::view) fn advice(&mut self, indent: usize, label: Cell<'_>, lines: Vec<Line>) {
         let width = label.columns.max(measure_text_width(label.text) + 1);
         let mut label = Some(label);
-        for line in suggested::lines(hint) {
+        for line in lines {
             match (line, label.take()) {
                 (Line::Prose(text), Some(label)) => self.row(indent, &[label], Tone::Plain, &text),
                 (Line::Prose(text), None) => self.text(indent + width, Tone::Plain, &text),

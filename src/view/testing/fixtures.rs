@@ -208,6 +208,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         declared: declared(to),
         basis,
         summary: Summary {
+            inaccessible: Vec::new(),
             from: from.map(version),
             to: version(to),
             members: 3,
@@ -445,6 +446,7 @@ pub fn creation() -> Plan {
     };
     let mut plan = plan(Kind::Create, basis, None, to);
     plan.summary = Summary {
+        inaccessible: Vec::new(),
         from: None,
         to: version(to),
         members: 3,

@@ -193,7 +193,8 @@ proptest! {
 #[tokio::test]
 async fn a_file_that_is_copied_back_counts_again() {
     let store = Store::recorded().await;
-    let is_chosen = |file: &PathBuf| file.ends_with("b11/snapshot.db") || file.to_string_lossy().contains("/00000000000000000007-");
+    let is_chosen =
+        |file: &PathBuf| file.ends_with("b11/snapshot.db") || file.to_string_lossy().contains("/00000000000000000007-");
     let files: Vec<_> =
         store.files().into_iter().filter(is_chosen).map(|file| (std::fs::read(&file).unwrap(), file)).collect();
     for (bytes, file) in &files {

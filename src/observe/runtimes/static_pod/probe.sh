@@ -22,15 +22,21 @@ is_used_by_container() { # PATH
     return 1
 }
 
-report_pod_exit() {
-    [ -f "$name" ] && [ -n "${pod:-}" ] || return 0
+find_pod_log() {
+    [ -f "$name" ] && [ -n "${pod:-}" ] || return 1
     set +f
     # shellcheck disable=SC2012 # the kubelet chooses these names
     file=$(ls -td /var/log/pods/*_"$pod"-*/*/*.log 2>/dev/null | head -n 1)
     set -f
-    [ -n "$file" ] || return 0
+    [ -n "$file" ]
+}
+
+print_pod_log() { find_pod_log && tail -c 262144 "$file" 2>/dev/null | cut -d ' ' -f 4-; }
+
+report_pod_exit() {
+    find_pod_log || return 0
     emit ended unknown
-    tail -c 262144 "$file" 2>/dev/null | cut -d ' ' -f 4- | report_exit_reason no
+    print_pod_log | report_exit_reason no
 }
 
 # Reports the static pods that run etcd, so that `import` can recognize them.

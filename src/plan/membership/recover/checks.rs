@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Request;
 use super::survivor::Survivor;
 use crate::facts::inventory::FailureKind;
-use crate::plan::checks::disk_space::HEADROOM;
+use crate::facts::urls::host_of;
+use crate::health::capacity::DISK_HEADROOM;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{health, restart, safe_start};
-use crate::plan::host_of;
 use crate::plan::prelude::*;
 use crate::spec::listed;
 use crate::spec::model::Member;
@@ -56,19 +56,11 @@ pub fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Fin
 /// Refuses if the spec is why a running member cannot be queried, because that member may be healthy.
 pub fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
     health::all_authorized(survey, findings);
-    for member in &survey.members {
-        let MemberState::Silent { why, kind, .. } = member.status else { continue };
-        if kind.is_not_asked() || *kind == FailureKind::Tls {
-            let text = Finding {
-                observed: format!("the process of {} is running, but {why}", member.view.name),
-                expected: "quorate must be able to query every running member, which may have quorum",
-                hint: health::query_failure_hint(member).to_owned(),
-            };
-            findings
-                .rule(PlanRule::MemberAsked)
-                .member(member.view)
-                .refuse(text.with_hints(&member.view.failure.hints));
-        }
+    health::all_queried(survey, findings);
+    for member in survey.members.iter().filter(|member| member.view.failure.kind == FailureKind::Tls) {
+        let expected = "quorate must be able to query every running member, which may have quorum";
+        let judged = crate::health::member::responds(survey, member);
+        findings.require(PlanRule::MemberAsked, Some(member.view), judged, expected);
     }
 }
 
@@ -241,8 +233,8 @@ pub fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'
         refuse(PlanRule::SurvivorFound, seen, "remove that option for now");
     }
     let data = &facts.data_dir;
-    if data.free < HEADROOM {
-        let seen = format!("a start in {} needs {HEADROOM}, but {} are free", data.path, data.free);
+    if data.free < DISK_HEADROOM {
+        let seen = format!("a start in {} needs {DISK_HEADROOM}, but {} are free", data.path, data.free);
         refuse(PlanRule::DiskData, seen, "free up disk space");
     } else if !chosen.has_space_for_copy() {
         let text = format!(

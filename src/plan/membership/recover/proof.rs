@@ -2,8 +2,8 @@
 
 use super::survivor::Survivor;
 use crate::facts::inventory::Damage;
+use crate::health::capacity::DISK_HEADROOM;
 use crate::knowledge::Knowledge;
-use crate::plan::checks::disk_space::HEADROOM;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::membership::trial::Existing;
 use crate::site::Trial;
@@ -70,6 +70,6 @@ impl Survivor<'_> {
     }
 
     pub fn space_for_copy(&self) -> Bytes {
-        Bytes(rollback_point_size(self.facts).0.saturating_add(HEADROOM.0))
+        Bytes(rollback_point_size(self.facts).0.saturating_add(DISK_HEADROOM.0))
     }
 }

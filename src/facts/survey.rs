@@ -1,4 +1,4 @@
-//! Classifies each declared member by its current state, for the planner's decisions.
+//! Classifies each declared member by its current state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +45,7 @@ pub struct Survey<'a> {
     cluster: Option<ClusterId>,
     voters: usize,
     leader: Option<&'a MemberName>,
+    agreed_list: Option<&'a [ListedMember]>,
     /// Indexes into `members`.
     by_name: BTreeMap<&'a MemberName, usize>,
     /// Indexes into `members`, for those serving in the declared cluster.
@@ -56,7 +57,15 @@ impl<'a> Survey<'a> {
         let members: Vec<_> =
             inventory.members.iter().map(|view| SurveyedMember { view, status: status(view) }).collect();
         let by_name = members.iter().enumerate().map(|(index, member)| (&member.view.name, index)).collect();
-        let mut survey = Self { members, cluster: None, voters: 0, leader: None, by_name, by_id: BTreeMap::new() };
+        let mut survey = Self {
+            members,
+            cluster: None,
+            voters: 0,
+            leader: None,
+            agreed_list: None,
+            by_name,
+            by_id: BTreeMap::new(),
+        };
         survey.cluster = survey.declared_cluster();
         // If two members report the same ID, the first one wins.
         for (index, member) in survey.members.iter().enumerate() {
@@ -66,6 +75,7 @@ impl<'a> Survey<'a> {
         }
         survey.voters = survey.listed_voters();
         survey.leader = survey.agreed_leader();
+        survey.agreed_list = survey.common_list();
         survey
     }
 
@@ -79,6 +89,20 @@ impl<'a> Survey<'a> {
         let mut lists: Vec<_> = self.serving_in_cluster().map(|(_, etcd)| &etcd.members).collect();
         lists.dedup();
         lists.into_iter()
+    }
+
+    /// Returns the member list, if all members that serve the declared cluster report the same membership.
+    pub fn agreed_list(&self) -> Option<&'a [ListedMember]> {
+        self.agreed_list
+    }
+
+    fn common_list(&self) -> Option<&'a [ListedMember]> {
+        let identities = |list: &'a ListedMembers| -> BTreeSet<_> {
+            list.iter().map(|entry| (entry.id, &entry.peer_urls, entry.is_learner)).collect()
+        };
+        let mut lists = self.lists();
+        let first = lists.next()?;
+        lists.all(|other| identities(other) == identities(first)).then_some(first.as_slice())
     }
 
     pub fn serving(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
@@ -336,11 +360,18 @@ impl<'a> SurveyedMember<'a> {
         matches!(self.status, MemberState::Serving { .. } | MemberState::Silent { .. })
     }
 
+    /// Whether the member runs, and may well serve its clients although quorate cannot query it.
+    pub fn is_running_unseen(&self) -> bool {
+        matches!(self.status, MemberState::Silent { kind, .. } if !kind.is_unresponsive())
+    }
+
+    pub fn own_process(&self) -> Option<&'a EtcdProcess> {
+        self.host()?.processes.iter().find(|process| process.is_declared_member)
+    }
+
     /// Returns a key that distinguishes the member's process from processes on other hosts.
     fn process(&self) -> Option<(&'a str, Option<(u32, u64)>)> {
-        let host = self.host()?;
-        let own = host.processes.iter().find(|process| process.is_declared_member);
-        Some((host.hostname.as_str(), own.map(|process| (process.pid, process.started))))
+        Some((self.host()?.hostname.as_str(), self.own_process().map(|process| (process.pid, process.started))))
     }
 
     pub fn facts(&self) -> Option<&'a MemberFacts> {
@@ -381,7 +412,7 @@ impl<'a> SurveyedMember<'a> {
     }
 
     /// Returns the member's configured peer URLs.
-    fn peer_urls(&self) -> Vec<&'a str> {
+    pub fn peer_urls(&self) -> Vec<&'a str> {
         let configured = self.facts().and_then(|facts| facts.option("initial-advertise-peer-urls"));
         configured.map(|option| option.value.split(',').map(str::trim).collect()).unwrap_or_default()
     }

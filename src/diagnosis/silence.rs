@@ -1,0 +1,67 @@
+//! Why a member runs but does not respond, by what its host and its log show.
+
+use super::{CauseKind, Input, access};
+use crate::facts::inventory::{HostFacts, Limit};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::Stall;
+
+/// Returns the kind and its evidence. `why` is the error of the request. A limit comes first, because it also makes the
+/// member log errors about its peers.
+pub(super) fn explain(
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    member: &SurveyedMember<'_>,
+    host: &HostFacts,
+    why: &str,
+) -> (CauseKind, Option<String>) {
+    if member.own_process().is_some_and(|process| process.suspended) {
+        return (CauseKind::Suspended, None);
+    } else if let Some(limit) = host.vitals.limits.first() {
+        let (kind, evidence) = of_limit(limit);
+        return (kind, Some(evidence));
+    }
+    match from_log(survey, host) {
+        Some((CauseKind::TooManyFiles, message)) => (CauseKind::TooManyFiles, Some(message)),
+        _ if access::is_up_to_date(input, survey, member) => {
+            (CauseKind::ClientPortBlocked, Some(format!("the leader reports it connected and up to date, but {why}")))
+        }
+        Some((kind, message)) => (kind, Some(message)),
+        None => {
+            let log = match &host.vitals.log {
+                None => "; its log cannot be read".to_owned(),
+                Some(log) => log.last_warning.iter().map(|warning| format!("; it last warned: {warning}")).collect(),
+            };
+            (CauseKind::Unresponsive, Some(format!("{why}{log}")))
+        }
+    }
+}
+
+fn of_limit(limit: &Limit) -> (CauseKind, String) {
+    match limit {
+        Limit::Frozen { .. } => (CauseKind::Suspended, "its cgroup is frozen".to_owned()),
+        Limit::Traced { by } => (CauseKind::Suspended, format!("process {by} traces it")),
+        Limit::OpenFiles { max } => (CauseKind::TooManyFiles, format!("it is at its limit of {max} open files")),
+        Limit::Tasks { max } => (CauseKind::TooManyThreads, format!("its cgroup is at its limit of {max} tasks")),
+        Limit::Memory { max } => (CauseKind::OutOfMemory, format!("its cgroup keeps reaching its limit of {max}")),
+        Limit::Cpu { percent } => (CauseKind::CpuThrottled, format!("it uses up its {percent} % of a CPU")),
+        Limit::DiskWait => (CauseKind::DiskStalled, "a thread stays in an uninterruptible wait".to_owned()),
+    }
+}
+
+/// Returns the cause that the member's log names, with the message that does.
+pub(super) fn from_log(survey: &Survey<'_>, host: &HostFacts) -> Option<(CauseKind, String)> {
+    let (stall, message) = host.vitals.log.as_ref()?.stall.as_ref()?;
+    let kind = match stall {
+        Stall::DatabaseLocked => CauseKind::DatabaseLocked,
+        Stall::TooManyFiles => CauseKind::TooManyFiles,
+        // Both ends log the mismatch, so only a quorum of the others shows whose data is foreign.
+        Stall::OtherCluster if survey.has_quorum() => CauseKind::ForeignData,
+        Stall::OtherCluster => return None,
+        Stall::SchemeDiffers => CauseKind::PeerSchemeDiffers,
+        Stall::CertificateRejected => CauseKind::PeerCertificateRejected,
+        Stall::NameUnresolved => CauseKind::NameUnresolved,
+        Stall::SlowDisk => CauseKind::DiskStalled,
+        Stall::CatchingUp => CauseKind::CatchingUp,
+    };
+    Some((kind, format!("it logs: {message}")))
+}

@@ -1,0 +1,64 @@
+//! A check whose source is cut off is unknown, and never disappears.
+
+use super::*;
+use crate::view::{Style, drift_text};
+
+fn names(drift: &Drift) -> Vec<(Check, Option<String>)> {
+    drift.checks.iter().map(|result| (result.check, result.member.as_ref().map(ToString::to_string))).collect()
+}
+
+#[test]
+fn no_check_disappears_with_its_source() {
+    let mut whole = scenario(healthy("3.5.33")).policy(|policy| policy.compare_small = Toggle::Off);
+    (whole.memory.log_until, whole.memory.log_damage) = (Some(Ok(now())), Some(Vec::new()));
+    assert!(whole.drift().is_clear(), "{}", drift_text(&whole.drift(), Style::plain(100)));
+    let on_hosts = |cut: &dyn Fn(Situation) -> Situation| DriftScenario {
+        situation: cut(whole.situation.clone()),
+        ..whole.clone()
+    };
+    let in_memory = |memory: Memory| DriftScenario { memory, ..whole.clone() };
+    let denied = FailureKind::Denied { error: "denied".to_owned() };
+    for (cut, unknown) in [
+        (on_hosts(&|all| all.unreachable("m1")), Check::DiskData),
+        (on_hosts(&|all| all.denying_login("m1")), Check::UnitLoaded),
+        (on_hosts(&|all| all.host("m1", |host| host.unprivileged = true)), Check::StartPermitted),
+        (on_hosts(&|all| all.hidden("m1", FailureKind::Tunnel)), Check::MemberAnswers),
+        (on_hosts(&|all| all.silent("m1")), Check::QuotaRoom),
+        (on_hosts(&|all| all.etcd("m1", |etcd| etcd.metrics = None)), Check::LeaderStable),
+        (on_hosts(&|all| all.hidden("m1", denied.clone())), Check::MembersHealthy),
+        (
+            in_memory(Memory { last_run: Err("away".to_owned()), as_left: None, ..whole.memory.clone() }),
+            Check::RunFinished,
+        ),
+        (
+            in_memory(Memory { log_until: Some(Err("away".to_owned())), log_damage: None, ..whole.memory.clone() }),
+            Check::LogIntact,
+        ),
+    ] {
+        let drift = cut.drift();
+        let text = drift_text(&drift, Style::plain(1000));
+        assert_eq!(names(&drift), names(&whole.drift()), "{text}");
+        assert!(drift.unknown().any(|result| result.check == unknown), "{unknown:?}: {text}");
+        assert!(text.split_once("  unknown  ").unwrap().1.contains(unknown.name()), "{text}");
+        assert!(!drift.is_clear() && !text.contains("no drift"), "{text}");
+    }
+}
+
+#[test]
+fn only_the_gap_is_ignored_and_not_the_finding() {
+    let ignoring = |situation| {
+        scenario(situation).policy(|policy| {
+            policy.compare_small = Toggle::Off;
+            policy.ignore_unknown = ["leader-stable".to_owned(), "no-alarm".to_owned()].into();
+        })
+    };
+    assert!(ignoring(healthy("3.5.33").etcd("m1", |etcd| etcd.metrics = None)).drift().is_clear());
+    assert_eq!(ignoring(healthy("3.5.33").alarm("NOSPACE", 1)).drift().findings[0].check, Check::NoAlarm);
+}
+
+#[test]
+fn what_members_share_is_printed_once() {
+    let text = drift_text(&scenario(healthy("3.5.33").to("3.6.14")).drift(), Style::plain(100));
+    assert!(text.contains("m1, m2, m3: version-as-declared"), "{text}");
+    assert_eq!(text.matches("declared  3.6.14").count(), 1, "{text}");
+}

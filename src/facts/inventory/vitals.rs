@@ -1,0 +1,98 @@
+//! What a host shows of a running member's links, and of whatever holds it up.
+
+use std::fmt;
+
+use crate::knowledge::Stall;
+use crate::pki::Certificate;
+use crate::units::{Bytes, MemberName};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Vitals {
+    /// The attempts of this host to connect to the members on other hosts.
+    pub dials: Vec<Dial>,
+    /// The account that the member's unit runs it as, if not root.
+    pub account: Option<String>,
+    /// The certificates in `peer-cert-file`.
+    pub peer_chain: Vec<Certificate>,
+    /// The certificates in `peer-trusted-ca-file`.
+    pub peer_authorities: Vec<Certificate>,
+    /// Only looked up for a member that does not respond, as is `log`.
+    pub limits: Vec<Limit>,
+    /// `None` if it was not read, or could not be.
+    pub log: Option<RecentLog>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Dial {
+    pub to: MemberName,
+    pub url: String,
+    pub outcome: DialOutcome,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DialOutcome {
+    Reached,
+    Refused,
+    TimedOut,
+    /// There is no route, or the name does not resolve.
+    Unreachable,
+    /// The host has no program to connect with, or cannot connect from the network of the member's container.
+    NotTried,
+}
+
+impl DialOutcome {
+    pub fn has_failed(self) -> bool {
+        matches!(self, Self::Refused | Self::TimedOut | Self::Unreachable)
+    }
+}
+
+impl fmt::Display for DialOutcome {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Reached => "connected",
+            Self::Refused => "connection refused",
+            Self::TimedOut => "no response",
+            Self::Unreachable => "no route, or an unknown name",
+            Self::NotTried => "not tried",
+        })
+    }
+}
+
+/// Something on the host that keeps a process from working.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Limit {
+    /// Its cgroup is frozen. Writing `thawed` to `file` undoes that.
+    Frozen {
+        file: String,
+        thawed: String,
+    },
+    /// A debugger has stopped it.
+    Traced {
+        by: u32,
+    },
+    OpenFiles {
+        max: u64,
+    },
+    /// Its cgroup may have no more threads.
+    Tasks {
+        max: u64,
+    },
+    /// It spends its time reclaiming memory.
+    Memory {
+        max: Bytes,
+    },
+    /// It uses up its share of every period.
+    Cpu {
+        percent: u64,
+    },
+    /// A thread stays in an uninterruptible wait.
+    DiskWait,
+}
+
+/// What a member has logged last.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct RecentLog {
+    /// The reason that its lines give for being stuck, with the message that gives it.
+    pub stall: Option<(Stall, String)>,
+    pub last_warning: Option<String>,
+}

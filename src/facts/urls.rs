@@ -1,0 +1,19 @@
+//! The parts of the URLs in options and member lists.
+
+/// Returns the host of a URL, or `None` for a Unix socket.
+pub(crate) fn host_of(url: &str) -> Option<&str> {
+    let (scheme, rest) = url.split_once("://")?;
+    if scheme.starts_with("unix") {
+        return None;
+    }
+    let authority = rest.split('/').next().unwrap_or_default();
+    match authority.strip_prefix('[') {
+        Some(ipv6) => ipv6.split(']').next(),
+        None => Some(authority.rsplit_once(':').map_or(authority, |(host, _)| host)),
+    }
+}
+
+/// Returns the host and the port of a URL.
+pub(crate) fn address_of(url: &str) -> Option<(&str, u16)> {
+    Some((host_of(url)?, url.trim_end_matches('/').rsplit_once(':')?.1.parse().ok()?))
+}

@@ -1,0 +1,73 @@
+//! Checks of a member's certificates, by themselves and as its peers see them.
+
+use super::{Problem, member_list};
+use crate::facts::inventory::CertificateFacts;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::urls::host_of;
+use crate::units::MemberName;
+
+/// `/etc/etcd/peer.crt (peer-cert-file)`.
+pub(crate) fn describe(certificate: &CertificateFacts) -> String {
+    format!("{} ({})", certificate.path, certificate.option)
+}
+
+pub(crate) fn readable(certificate: &CertificateFacts) -> Option<Problem> {
+    let observed = format!("{}: {}", describe(certificate), certificate.problem.as_ref()?);
+    Some(Problem::new("the member can read its certificates and keys, and they match", observed))
+}
+
+pub(crate) fn valid(certificate: &CertificateFacts) -> Option<Problem> {
+    (certificate.problem.is_none() && !certificate.valid_now).then(|| {
+        let CertificateFacts { not_before, not_after, .. } = certificate;
+        let observed = format!("{} is valid from {not_before} to {not_after}", describe(certificate));
+        Problem::new("certificates are currently valid", observed)
+    })
+}
+
+/// Why the files of a member keep it from talking to its peers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Mismatch<'a> {
+    /// Its certificate does not cover the host of its peer URL.
+    WrongHost { certificate: &'a CertificateFacts, host: &'a str },
+    /// The CA file of this other member does not vouch for its certificate.
+    Untrusted { certificate: &'a CertificateFacts, by: &'a MemberName, ca_file: &'a CertificateFacts },
+    /// Its own CA file vouches for none of its peers.
+    TrustsNoPeer { ca_file: &'a CertificateFacts },
+}
+
+fn file<'a>(member: &SurveyedMember<'a>, option: &str) -> Option<&'a CertificateFacts> {
+    member.facts()?.certificates.iter().find(|file| file.option == option && file.problem.is_none())
+}
+
+/// Returns `None` if the files do not tell.
+fn trusts(verifier: &SurveyedMember<'_>, peer: &SurveyedMember<'_>) -> Option<bool> {
+    let (trusted, chain) = (&verifier.host()?.vitals.peer_authorities, &peer.host()?.vitals.peer_chain);
+    (!trusted.is_empty() && !chain.is_empty()).then(|| trusted.iter().any(|authority| authority.anchors(chain)))
+}
+
+/// Compares the member's peer certificate with its URL and with the other members' trust. etcd reads a CA file only when
+/// it starts, so a mismatch explains a symptom, but does not prove one.
+pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> Option<Mismatch<'a>> {
+    let (certificate, ca_file) = (file(member, "peer-cert-file")?, file(member, "peer-trusted-ca-file")?);
+    let leaf = member.host()?.vitals.peer_chain.first()?;
+    let urls: Vec<&str> = match member_list::newest(survey).and_then(|list| member.entry_in(list)) {
+        Some(entry) => entry.peer_urls.iter().map(String::as_str).collect(),
+        None => member.peer_urls(),
+    };
+    let host = urls.iter().find(|url| url.starts_with("https://")).and_then(|url| host_of(url))?;
+    // Old versions accept the host as the common name of a certificate that has no other names.
+    let has_names = !certificate.dns_names.is_empty() || !certificate.ip_addresses.is_empty();
+    if has_names && !urls.iter().filter_map(|url| host_of(url)).any(|host| leaf.covers(host)) {
+        return Some(Mismatch::WrongHost { certificate, host });
+    }
+    // Whoever disagrees with most of the others is at fault.
+    let others = || survey.members.iter().filter(|other| other.view.name != member.view.name);
+    let is_most = |count: usize| count * 2 > others().count();
+    let doubters: Vec<_> = others().filter(|other| trusts(other, member) == Some(false)).collect();
+    if is_most(doubters.len()) {
+        let ca_file = file(doubters[0], "peer-trusted-ca-file")?;
+        return Some(Mismatch::Untrusted { certificate, by: &doubters[0].view.name, ca_file });
+    }
+    is_most(others().filter(|other| trusts(member, other) == Some(false)).count())
+        .then_some(Mismatch::TrustsNoPeer { ca_file })
+}

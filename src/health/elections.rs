@@ -1,0 +1,62 @@
+//! Checks that the leader rarely changes, and finds the member that makes it.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::cluster::require_serving_member;
+use super::{Judged, NotMade, Problem, one};
+use crate::facts::inventory::Metrics;
+use crate::facts::survey::Survey;
+use crate::units::{MemberName, Span};
+
+/// etcd's own alert fires at this many leader changes in [`ELECTION_WINDOW`].
+pub(crate) const ELECTIONS_IN_WINDOW: u64 = 4;
+const ELECTION_WINDOW: Duration = Duration::from_secs(15 * 60);
+/// A rolling restart of five members causes fewer.
+const MIN_ELECTIONS: u64 = 6;
+/// A leader that waits this long for its disk misses five heartbeats at the default interval.
+const STALL: Duration = Duration::from_millis(500);
+
+/// Returns the leader changes of a process and its age, if they are too many for that time.
+pub(crate) fn frequent_elections(metrics: &Metrics, now: OffsetDateTime) -> Option<(u64, Span)> {
+    let changes = metrics.leader_changes.saturating_sub(1);
+    let age = u64::try_from(now.unix_timestamp()).ok()?.saturating_sub(metrics.started_at?);
+    let is_frequent = changes.saturating_mul(ELECTION_WINDOW.as_secs()) >= ELECTIONS_IN_WINDOW.saturating_mul(age);
+    (changes >= MIN_ELECTIONS && is_frequent).then_some((changes, Span::from_secs(age)))
+}
+
+/// Returns the metrics of all serving voters, or the first voter without any.
+pub(crate) fn voters_metrics<'a>(survey: &Survey<'a>) -> Result<Vec<(&'a MemberName, &'a Metrics)>, &'a MemberName> {
+    survey.serving_voters().map(|(view, etcd)| Ok((&view.name, etcd.metrics.as_deref().ok_or(&view.name)?))).collect()
+}
+
+/// Every voter must have seen the elections, so a repair that restarts one also ends the problem.
+pub(crate) fn leader_stable(survey: &Survey<'_>, now: OffsetDateTime) -> Judged {
+    require_serving_member(survey)?;
+    if survey.serving_voters().any(|(_, etcd)| etcd.revision.is_none()) {
+        return Err(NotMade::not_applicable("etcd 2 does not count its elections"));
+    }
+    let voters =
+        voters_metrics(survey).map_err(|name| NotMade::unknown(format!("the metrics of {name} cannot be read")))?;
+    let counts: Option<Vec<_>> = voters.iter().map(|(_, metrics)| frequent_elections(metrics, now)).collect();
+    one(counts.into_iter().flatten().max().map(|(changes, age)| {
+        Problem::new("the leader rarely changes", format!("there were {changes} leader changes in {age}"))
+    }))
+}
+
+/// Blames a member by what only it can cause: its own disk stalls, or heartbeats that it sent late as the leader. The
+/// members that time out and start elections are its victims.
+pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<(&'a MemberName, String)> {
+    let outlier = |count: &dyn Fn(&Metrics) -> u64| {
+        let mut counts: Vec<(u64, &MemberName)> = members.iter().map(|(name, it)| (count(it), *name)).collect();
+        counts.sort();
+        let (most, name) = counts.pop()?;
+        (most > counts.last().map_or(0, |(next, _)| next.saturating_mul(3))).then_some((name, most))
+    };
+    if let Some((name, stalls)) = outlier(&|metrics| metrics.wal_fsync.count_above(STALL)) {
+        return Some((name, format!("{name}: {stalls} WAL syncs took more than {}", Span::from(STALL))));
+    }
+    let (name, late) = outlier(&|metrics| metrics.late_heartbeats)?;
+    Some((name, format!("{name}: it sent {late} heartbeats late as the leader")))
+}

@@ -1,0 +1,149 @@
+//! The connections between the voters.
+//!
+//! Each host dials the peer URLs of the others. etcd's own `etcd_network_active_peers` shows a connection that was closed or
+//! rejected, but stays at 1 while packets are silently dropped, so it can only prove that a link is broken.
+
+use std::collections::BTreeSet;
+
+use super::cluster::{require_all_visible, require_serving_member};
+use super::{Judged, NotMade, Problem};
+use crate::facts::inventory::{Dial, DialOutcome, NO_HOST_ACCESS};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::units::MemberName;
+
+/// Two members, in the order of the spec.
+pub(crate) type Link<'a> = [&'a MemberName; 2];
+
+/// Returns the pairs of serving voters that cannot reach each other.
+pub(crate) fn broken<'a>(survey: &Survey<'a>) -> Vec<Link<'a>> {
+    broken_among(survey, |member| is_serving_voter(survey, member))
+}
+
+/// Like [`broken`], with the members that run but do not respond. One that is held up on its host may not accept
+/// connections either, which says nothing about the network.
+pub(crate) fn broken_with_silent<'a>(survey: &Survey<'a>) -> Vec<Link<'a>> {
+    broken_among(survey, |member| match member.status {
+        MemberState::Silent { .. } => {
+            let is_suspended = member.own_process().is_some_and(|process| process.suspended);
+            !is_suspended && member.host().is_some_and(|host| host.vitals.limits.is_empty())
+        }
+        _ => is_serving_voter(survey, member),
+    })
+}
+
+fn is_serving_voter(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
+    member.etcd().is_some_and(|etcd| !etcd.is_learner && Some(etcd.cluster_id) == survey.cluster_id())
+}
+
+fn broken_among<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>) -> bool) -> Vec<Link<'a>> {
+    let has_evidence = |member: &&SurveyedMember<'a>| {
+        member.has_process() && (active_peers(member).is_some() || member.host().is_some())
+    };
+    let members: Vec<_> = survey.members.iter().filter(|member| is_wanted(member)).filter(has_evidence).collect();
+    // Most observations have nothing to pair up, and a cluster may have very many members.
+    let is_suspect = |member: &SurveyedMember<'_>| {
+        active_peers(member).is_some() || dials(member).any(|dial| dial.outcome.has_failed())
+    };
+    if !members.iter().any(|member| is_suspect(member)) {
+        return Vec::new();
+    }
+    let mut links = Vec::new();
+    for (index, one) in members.iter().enumerate() {
+        for other in &members[index + 1..] {
+            if failed_dial(one, other).or(failed_dial(other, one)).is_some() || are_disconnected(one, other) {
+                links.push([&one.view.name, &other.view.name]);
+            }
+        }
+    }
+    links
+}
+
+fn active_peers<'a>(member: &SurveyedMember<'a>) -> Option<&'a BTreeSet<crate::units::MemberId>> {
+    let etcd = member.etcd()?;
+    etcd.metrics.as_ref()?.active_peers.get(&etcd.member_id)
+}
+
+/// Whether both report that they have no connection to the other.
+fn are_disconnected(one: &SurveyedMember<'_>, other: &SurveyedMember<'_>) -> bool {
+    let (Some(own), Some(its)) = (one.etcd(), other.etcd()) else { return false };
+    active_peers(one).is_some_and(|peers| !peers.contains(&its.member_id))
+        && active_peers(other).is_some_and(|peers| !peers.contains(&own.member_id))
+        && own.members == its.members
+}
+
+fn dials<'a>(from: &SurveyedMember<'a>) -> impl Iterator<Item = &'a Dial> + use<'a> {
+    from.host().into_iter().flat_map(|host| &host.vitals.dials)
+}
+
+/// Returns a dial that failed, unless another URL of `to` was reached. A member that does not serve may not listen yet.
+fn failed_dial<'a>(from: &SurveyedMember<'a>, to: &SurveyedMember<'_>) -> Option<&'a Dial> {
+    let own = || dials(from).filter(|dial| dial.to == to.view.name);
+    let counts =
+        |dial: &Dial| dial.outcome.has_failed() && (dial.outcome != DialOutcome::Refused || to.etcd().is_some());
+    own().next().filter(|_| own().all(counts))
+}
+
+/// Returns whether any other host could connect to the member's peer port, or `None` if none has tried.
+pub(crate) fn is_reached(survey: &Survey<'_>, name: &MemberName) -> Option<bool> {
+    let all = survey.members.iter().flat_map(dials).filter(|dial| dial.to == *name);
+    all.filter(|dial| dial.outcome != DialOutcome::NotTried).map(|dial| dial.outcome == DialOutcome::Reached).max()
+}
+
+/// Returns members without which all links work, those with the most broken links first. Quorum must not count on them.
+pub(crate) fn at_fault(mut links: Vec<Link<'_>>) -> BTreeSet<&MemberName> {
+    let mut members = BTreeSet::new();
+    let degree = |links: &[Link<'_>], name: &MemberName| links.iter().filter(|link| link.contains(&name)).count();
+    while let Some(&worst) = links.iter().flatten().max_by_key(|name| degree(&links, name)) {
+        links.retain(|link| !link.contains(&worst));
+        members.insert(worst);
+    }
+    members
+}
+
+/// Returns a serving member that has no connection to `member`, if that cannot be queried through the one endpoint.
+pub(crate) fn misses<'a>(survey: &Survey<'a>, member: &SurveyedMember<'_>) -> Option<&'a MemberName> {
+    if !member.is_behind_endpoint() {
+        return None;
+    }
+    survey.serving_voters().find_map(|(view, etcd)| {
+        let active = etcd.metrics.as_ref()?.active_peers.get(&etcd.member_id)?;
+        (!active.contains(&member.entry_in(&etcd.members)?.id)).then_some(&view.name)
+    })
+}
+
+/// Returns what shows that the link is broken, for each direction in which a dial has failed.
+pub(crate) fn evidence(survey: &Survey<'_>, [one, other]: Link<'_>) -> Vec<String> {
+    let describe = |(from, to): (&MemberName, &MemberName)| {
+        let Dial { url, outcome, .. } = failed_dial(survey.member(from)?, survey.member(to)?)?;
+        Some(format!("{from} cannot connect to {to} at {url}: {outcome}"))
+    };
+    let dials: Vec<String> = [(one, other), (other, one)].into_iter().filter_map(describe).collect();
+    if dials.is_empty() { vec![format!("etcd_network_active_peers is 0 on both {one} and {other}")] } else { dials }
+}
+
+pub(crate) fn connected(survey: &Survey<'_>) -> Judged {
+    require_serving_member(survey)?;
+    require_all_visible(survey)?;
+    let problem = |[one, other]: Link<'_>| {
+        Problem::new("all voters are connected", format!("{one} and {other} cannot reach each other"))
+            .about(format!("{one} {other}"))
+            .hint("check the routes, firewalls and peer certificates between their hosts")
+    };
+    let problems: Vec<Problem> = broken(survey).into_iter().map(problem).collect();
+    if !problems.is_empty() {
+        return Ok(problems);
+    }
+    for member in &survey.members {
+        let name = &member.view.name;
+        if member.view.is_external {
+            return Err(NotMade::not_applicable(NO_HOST_ACCESS));
+        } else if member.host().is_none() {
+            return Err(NotMade::unknown(format!("the links of {name} cannot be tried without its host")));
+        } else if dials(member).any(|dial| dial.outcome == DialOutcome::NotTried) {
+            return Err(NotMade::unknown(format!(
+                "the host of {name} has neither bash nor curl, or cannot dial from the network of its container"
+            )));
+        }
+    }
+    Ok(Vec::new())
+}

@@ -1,0 +1,17 @@
+//! Judges the health of a cluster from one observation. No I/O and no clock.
+//!
+//! Each check is a function that passes, fails with [`Problem`]s, or is [`NotMade`]. `status`, `drift`, `doctor` and
+//! `import` report the results, the planner refuses on those that its steps need, and `diagnosis` finds their causes.
+//! Every threshold of health is defined here.
+
+pub(crate) mod capacity;
+pub(crate) mod certificates;
+pub(crate) mod cluster;
+pub(crate) mod elections;
+pub(crate) mod links;
+pub(crate) mod member;
+pub(crate) mod member_list;
+pub(crate) mod traces;
+mod verdict;
+
+pub(crate) use verdict::{Judged, NotMade, Problem, one};

@@ -1,0 +1,86 @@
+//! What a host has of etcd, where the declared member or its data is missing.
+
+use crate::facts::inventory::HostFacts;
+use crate::facts::survey::SurveyedMember;
+use crate::spec::model::{Cluster, Member};
+
+/// For a host where quorate's commands do not run as root.
+pub(crate) const BECOME_ROOT: &str = "run as root on the host: set `become = \"sudo\"` in the `connection` block";
+
+/// Lists the traces of other etcd members anywhere on the host.
+pub(crate) fn conflicts(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
+    let mut found = leftovers(cluster, host);
+    found.extend(host.elsewhere.units.iter().map(|path| format!("the unit {path}, which starts etcd")));
+    let declared = host.data_without_member.as_ref().map(|data| data.path.as_str());
+    let others = host.elsewhere.data.iter().filter(|path| Some(path.as_str()) != declared);
+    found.extend(others.map(|path| format!("member data in {path}")));
+    found
+}
+
+/// Lists the traces of etcd where the declared member would be created.
+pub(crate) fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
+    let mut found = Vec::new();
+    if let Some(data) = &host.data_without_member
+        && data.has_member
+    {
+        found.push(format!("member data in {}", data.path));
+    }
+    if cluster.runtime.has_dedicated_hosts() {
+        found.extend(
+            host.processes.iter().map(|process| format!("a running etcd, pid {} ({})", process.pid, process.exe)),
+        );
+    }
+    found.extend(host.service().and_then(|service| service.describe_existing()));
+    found
+}
+
+pub(crate) fn describe_missing_member(cluster: &Cluster, host: &HostFacts) -> String {
+    let found = conflicts(cluster, host);
+    let mut seen = if found.is_empty() {
+        "found no unit, process or data directory for this member".to_owned()
+    } else {
+        format!("the member was not found, but the host has {}", found.join(", and "))
+    };
+    if !cluster.runtime.is_managed() {
+        if let Some(missing) = host.service().and_then(|service| service.describe_missing()) {
+            seen.push_str(&format!("; {missing}"));
+        }
+        for process in &host.processes {
+            seen.push_str(&format!("; pid {} belongs to {}", process.pid, process.owner()));
+        }
+    }
+    for note in &host.notes {
+        seen.push_str(&format!("; {note}"));
+    }
+    seen
+}
+
+/// Returns the hint for a static pod that has its data but no manifest, as after it was stopped by hand.
+pub(crate) fn moved_manifest_hint(host: &HostFacts) -> Option<String> {
+    let pod = host.pod.as_ref().filter(|pod| pod.sha256.is_none() && !host.unprivileged)?;
+    host.data_without_member.as_ref().filter(|data| data.has_member)?;
+    let (folder, file) = pod.manifest.rsplit_once('/')?;
+    let above = folder.rsplit_once('/').map_or("", |(above, _)| above);
+    Some(format!(
+        "if the manifest was moved away to stop the member, move it back, or to {above}/{file}.quorate-stopped to leave \
+         the start to quorate. Otherwise correct `manifest` in the `runtime` block"
+    ))
+}
+
+/// Returns the hint for a member whose process or data was found but whose configuration could not be read.
+pub(crate) fn unreadable_member_hint(host: &HostFacts) -> Option<String> {
+    let runs = host.member.is_none() && host.processes.iter().any(|process| process.is_declared_member);
+    let fix = if host.unprivileged { BECOME_ROOT } else { "fix the member's configuration as reported above" };
+    runs.then(|| format!("{fix}, then plan again")).or_else(|| moved_manifest_hint(host))
+}
+
+/// Returns the member's `data_dir` in the spec, if the member is configured with another.
+pub(crate) fn other_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
+    declared_data_dir(cluster, member)
+        .filter(|wanted| member.facts().is_some_and(|facts| facts.data_dir.path != *wanted))
+}
+
+fn declared_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
+    let is_match = |declared: &&Member| declared.data_dir.is_some() && declared.name == member.view.name;
+    cluster.members.iter().find(is_match)?.data_dir.as_deref()
+}
