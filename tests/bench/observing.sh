@@ -55,7 +55,8 @@ follow() {
   until grep -q 'is verified' "$WORK/follower.log"; do sleep 1; done
   sleep 60
   stop_service
-  rm -r "$WORK/follower.log" "$SPEC/.quorate/backups/_log"
+  : >"$WORK/follower.log"
+  rm -r "$SPEC/.quorate/backups/_log"
 }
 
 kinds=(idle snapshot status drift doctor backup follow log)

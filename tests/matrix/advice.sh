@@ -24,6 +24,7 @@ follow_advice() {
   assert_contains "$(<"$WORK/output")" "Cause: "
   run_expect 2 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" status
   assert_at_most "$(wc -l <"$WORK/OUT")" "$MAX_STATUS_LINES" "lines of status: $OUT"
+  [[ $EXPECT != advised ]] || assert_cause
   for ((round = 0; round < 6; round++)); do
     if quorate status -json >"$WORK/status"; then return; fi
     assert_matches_schema "$WORK/status"
@@ -35,13 +36,33 @@ follow_advice() {
       [[ $(jq -r .type <<<"$step") != command ]] || ((++commands <= MAX_COMMANDS)) || fail "too many commands: $step"
       take_step "$step"
     done
+    # A repair on a host has no gate that waits for the member.
+    [[ $EXPECT != advised ]] || retry 60 "the cluster is healthy" quorate status
   done
   fail "the cluster is still unhealthy after $round rounds"
+}
+
+# Checks that the fault is the only cause, and that no cure discards data.
+assert_cause() {
+  run_expect 2 quorate status -json
+  assert_eq "$(json "$WORK/OUT" '[.status.causes[] | .kind, .members[]] | join(" ")')" "$CAUSE ${CULPRITS:-${VICTIMS[*]}}" "the causes"
+  for command in -replace recover restore; do assert_not_contains "$(json "$WORK/OUT" '.status.causes')" "$command"; done
+  [[ $CAUSE != link-broken ]] || assert_link_stops_restart
+}
+
+assert_link_stops_restart() {
+  assert_eq "$(json "$WORK/OUT" .status.quorum.may_fail)" 0 "the failures tolerated"
+  run_quorate 1 restart -auto-approve
+  assert_contains "$(<"$WORK/output")" peer-links
 }
 
 take_step() {
   local words member
   member=$(jq -r .member <<<"$1")
+  if jq -e '.type == "host" and .command' <<<"$1" >/dev/null; then
+    for member in $(jq -r '.members[]' <<<"$1"); do at "$member" "$(jq -r .command <<<"$1")"; done
+    return
+  fi
   case $(jq -r '.edit // .action // .type' <<<"$1") in
     command)
       mapfile -t words < <(jq -r '.args[]' <<<"$1")
@@ -50,6 +71,7 @@ take_step() {
     add-member) add_to_spec "$(jq -r '"member \"\(.member)\" {\\n\([.attributes | to_entries[] | "\(.key) = \"\(.value)\"\\n"] | add)}"' <<<"$1")" ;;
     set-address) move_member "$member" "$(spare_for "$member")" ;;
     free-disk-space) clear_disk_full "$(jq -r '.members[0]' <<<"$1")" ;;
+    raise-limit | release-lock | fix-certificates | repair-network) clear_fault ;;
     start) for member in $(jq -r '.members[]' <<<"$1"); do start_member "$member"; done ;;
     *) fail "this fault should not need: $1" ;;
   esac

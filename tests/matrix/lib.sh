@@ -12,6 +12,8 @@
 . "$TESTS/matrix/layouts.sh"
 # shellcheck source=tests/matrix/faults.sh
 . "$TESTS/matrix/faults.sh"
+# shellcheck source=tests/matrix/stalls.sh
+. "$TESTS/matrix/stalls.sh"
 # shellcheck source=tests/matrix/repairs.sh
 . "$TESTS/matrix/repairs.sh"
 # shellcheck source=tests/matrix/advice.sh

@@ -14,19 +14,19 @@ possible_pairs() {
   done | grep -vxFf <(printf '%s\n' "${IMPOSSIBLE_PAIRS[@]}") | sort
 }
 covered_pairs() {
-  table_rows | sed 's/ kill:[^ ]*/ kill/' |
+  table_rows | grep -v ' advised$' | sed 's/ kill:[^ ]*/ kill/' |
     awk '{ for (i = 2; i < NF; i++) for (j = i + 1; j < NF; j++) print $i, $j }' | sort -u
 }
 assert_eq "$(comm -23 <(possible_pairs) <(covered_pairs))" "" "pairs that no case covers"
 assert_eq "$(comm -13 <(possible_pairs) <(covered_pairs))" "" "pairs that are unknown or impossible"
-assert_eq "$(table_rows | awk '$NF != "repaired" && $NF != "refused"')" "" "cases with an unknown outcome"
+assert_eq "$(table_rows | awk '$NF != "repaired" && $NF != "refused" && $NF != "advised"')" "" "cases with an unknown outcome"
 assert_eq "$(table_rows | cut -d' ' -f1 | sort | uniq -d)" "" "names that several cases have"
 
 log "every layout and fault that is written has cases"
 functions() { compgen -A function "$1_" | sed "s/^$1_//; s/_/-/g" | sort; }
 values() { xargs -n 1 <<<"$1" | sed 's/-majority$//' | sort -u; }
 assert_eq "$(functions layout)" "$(values "${DIMENSIONS[0]}")" layouts
-assert_eq "$(functions fault)" "$(values "${DIMENSIONS[1]}")" faults
+assert_eq "$(functions fault)" "$(values "${DIMENSIONS[1]} $(table_rows | awk '$NF == "advised" { print $3 }')")" faults
 
 log "the parts add up to the table"
 for family in part part-advice; do
