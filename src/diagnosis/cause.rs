@@ -67,8 +67,8 @@ kinds! {
     DiskStalled: Down, "NAMES waits for its disk", "NAMES wait for their disks";
     DatabaseLocked: Down, "NAMES waits for its database to open", "NAMES wait for their databases to open";
     CatchingUp: Down, "NAMES is receiving the leader's database", "NAMES are receiving the leader's database";
-    ClientPortBlocked: Down, "NAMES works, but its client port does not respond",
-        "NAMES work, but their client ports do not respond";
+    ClientPortBlocked: Down, "NAMES follows the leader, but its client port does not respond",
+        "NAMES follow the leader, but their client ports do not respond";
     PeerSchemeDiffers: Down, "NAMES and its peers disagree on whether to use TLS", "NAMES disagree on whether to use TLS";
     PeerCertificateRejected: Down, "NAMES and its peers reject each other's certificates",
         "NAMES and their peers reject each other's certificates";

@@ -65,6 +65,31 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     Some(cause)
 }
 
+/// Most members serve another cluster than the one on record, whose data a minority still has. Replacing that minority, as
+/// for any other foreign data, would discard the last copy.
+pub(super) fn outvoted(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let (recorded, served) =
+        input.last_cluster_id.zip(survey.cluster_id()).filter(|(recorded, served)| recorded != served)?;
+    let has_recorded = |member: &&SurveyedMember<'_>| {
+        member.etcd().map(|etcd| etcd.cluster_id).or_else(|| member.facts()?.data_dir.cluster_id) == Some(recorded)
+    };
+    let keepers: Vec<&MemberName> =
+        survey.members.iter().filter(has_recorded).map(|member| &member.view.name).collect();
+    keepers.first()?;
+    let others: Vec<MemberName> = survey.serving_in_cluster().map(|(view, _)| view.name.clone()).collect();
+    let (kept, them) = (names(keepers.iter().copied()), names(&others));
+    let text = format!("stop {them}, and correct their addresses or give them back their own data");
+    let stop = Step::on_hosts(HostAction::Stop, keepers.iter().copied(), format!("stop {kept}"));
+    let accept = Cure::of([stop, Step::apply(keepers.iter().copied())])
+        .when("only if the cluster was restored or rebuilt on purpose")
+        .risk(format!("That moves the last data of cluster {recorded} aside."));
+    let cause = Cause::new(CauseKind::ForeignData, others.clone())
+        .evidence([format!("they serve cluster {served}, but the state records {recorded}, whose data is on {kept}")])
+        .cure(Cure::of([Step::on_hosts(HostAction::Stop, &others, text)]))
+        .cure(accept);
+    Some(cause.affecting_others(true))
+}
+
 /// Returns the alarms of one kind about the members that still exist.
 fn current_alarms<'a>(survey: &Survey<'a>, kind: &str) -> Vec<&'a Alarm> {
     alarms(survey).into_iter().filter(|alarm| alarm.kind == kind && !is_stale(survey, alarm)).collect()

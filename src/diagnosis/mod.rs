@@ -27,7 +27,7 @@ use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
 use crate::spec::model::Cluster;
-use crate::units::MemberName;
+use crate::units::{ClusterId, MemberName};
 
 pub(crate) use cause::{Cause, CauseKind};
 pub(crate) use cure::{Action, Cure, HostAction, SpecEdit, Step};
@@ -41,6 +41,8 @@ pub(crate) struct Input<'a> {
     pub knowledge: &'a Knowledge,
     /// Each member that has served, with the peer URL that it had when it was last accepted.
     pub last_seen: &'a [(MemberName, String)],
+    /// The ID that the members last agreed on.
+    pub last_cluster_id: Option<ClusterId>,
     pub now: OffsetDateTime,
 }
 
@@ -63,7 +65,7 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
 }
 
 fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
-    if let Some(cause) = data::nowhere(input, survey) {
+    if let Some(cause) = data::nowhere(input, survey).or_else(|| data::outvoted(input, survey)) {
         return vec![cause];
     }
     let mut causes = Vec::from_iter(network::expired_certificates(input, survey));

@@ -8,6 +8,7 @@ use super::repair::Repair;
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
 use crate::facts::inventory::ListedMember;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::links;
 use crate::health::member_list::newest;
 use crate::units::MemberName;
 
@@ -132,7 +133,12 @@ impl<'a> Outage<'a> {
         // one that is down, so the repairs of the later causes would have to come first.
         let is_ready =
             |other: &Ailment<'_>| other.outlook == Outlook::Startable && (other.kind <= kind || other.repair.is_none());
-        let can_apply = self.strays.is_empty() && self.ailments.iter().all(is_ready);
+        // It also needs to see their data, and waits for the health of the others, which a broken link may rule out.
+        let is_hidden = |member: &SurveyedMember<'_>| member.host().is_some_and(|host| host.vitals.is_data_hidden);
+        let can_apply = self.strays.is_empty()
+            && self.ailments.iter().all(is_ready)
+            && !self.survey.members.iter().any(is_hidden)
+            && links::broken(self.survey).is_empty();
         let start = match kind {
             CauseKind::Unresponsive => Some(Step::on_hosts(
                 HostAction::Restart,

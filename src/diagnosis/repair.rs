@@ -79,7 +79,7 @@ pub(super) fn of(kind: CauseKind, survey: &Survey<'_>, member: &SurveyedMember<'
             let mut hosts: Vec<&str> = urls.iter().filter_map(|url| host_of(url)).collect();
             hosts.retain(|host| !list::is_loopback(host) && *host != list::ANY_ADDRESS);
             hosts.dedup();
-            let address = if hosts.is_empty() { "its old address".to_owned() } else { listed(hosts.into_iter()) };
+            let address = if hosts.is_empty() { "its old address".to_owned() } else { listed(hosts) };
             Repair::new(Action::RestoreAddress, format!("give the host {address} again"))
         }
         CauseKind::PermissionDenied => grant_access(member.facts()?, member.host()?.vitals.account.as_deref()),
@@ -107,7 +107,12 @@ pub(super) fn of(kind: CauseKind, survey: &Survey<'_>, member: &SurveyedMember<'
         }
         CauseKind::ClientPortBlocked => {
             let urls = list::urls(member.facts()?, LISTEN_CLIENT).join(", ");
-            Repair::new(Action::RepairNetwork, format!("let the host's firewall accept its own connections to {urls}"))
+            Repair::new(
+                Action::RepairNetwork,
+                format!(
+                    "wait if the log shows a defragmentation or a start, and otherwise let the firewall accept the host's own connections to {urls}"
+                ),
+            )
         }
         CauseKind::PeerSchemeDiffers => {
             let files = option_files(member.facts()?);

@@ -21,7 +21,7 @@ pub(super) fn explain(
         return (kind, Some(evidence));
     }
     match from_log(survey, host) {
-        Some((CauseKind::TooManyFiles, message)) => (CauseKind::TooManyFiles, Some(message)),
+        Some((kind @ (CauseKind::TooManyFiles | CauseKind::CatchingUp), message)) => (kind, Some(message)),
         _ if access::is_up_to_date(input, survey, member) => {
             (CauseKind::ClientPortBlocked, Some(format!("the leader reports it connected and up to date, but {why}")))
         }
@@ -43,7 +43,9 @@ fn of_limit(limit: &Limit) -> (CauseKind, String) {
         Limit::OpenFiles { max } => (CauseKind::TooManyFiles, format!("it is at its limit of {max} open files")),
         Limit::Tasks { max } => (CauseKind::TooManyThreads, format!("its cgroup is at its limit of {max} tasks")),
         Limit::Memory { max } => (CauseKind::OutOfMemory, format!("its cgroup keeps reaching its limit of {max}")),
-        Limit::Cpu { percent } => (CauseKind::CpuThrottled, format!("it uses up its {percent} % of a CPU")),
+        Limit::Cpu { percent } => {
+            (CauseKind::CpuThrottled, format!("it uses up its share, which is at most {percent} % of a CPU"))
+        }
         Limit::DiskWait => (CauseKind::DiskStalled, "a thread stays in an uninterruptible wait".to_owned()),
     }
 }

@@ -288,8 +288,15 @@ fn empty_hosts_are_judged_by_where_the_cluster_was_last_seen() {
     let cause = |url: Option<&str>| {
         let last_seen = Vec::from_iter(url.map(|url| ("m1".parse().unwrap(), url.to_owned())));
         let (cluster, inventory) = (&situation.cluster, &situation.inventory);
-        let cause =
-            diagnose(&Input { cluster, inventory, knowledge: &KNOWLEDGE, last_seen: &last_seen, now: NOW }).remove(0);
+        let cause = diagnose(&Input {
+            cluster,
+            inventory,
+            knowledge: &KNOWLEDGE,
+            last_seen: &last_seen,
+            last_cluster_id: None,
+            now: NOW,
+        })
+        .remove(0);
         (cause.kind, cures(&cause))
     };
     assert_eq!(cause(None), (Kind::NotCreated, "apply | backup list, restore BACKUP".to_owned()));
@@ -300,6 +307,27 @@ fn empty_hosts_are_judged_by_where_the_cluster_was_last_seen() {
     left.inventory.running_absent = vec!["old".parse().unwrap()];
     let status = assert_causes(&left, &[(Kind::OnlyAbsentRun, "SetState, apply")]);
     assert!(!status_text(&status, Style::plain(100)).contains("no data"));
+}
+
+#[test]
+fn the_cluster_on_record_is_not_outvoted() {
+    let recorded = crate::units::ClusterId(7);
+    let situation = cluster().etcd("m1", |etcd| etcd.cluster_id = recorded);
+    let blamed = |last_cluster_id| {
+        let (cluster, inventory) = (&situation.cluster, &situation.inventory);
+        let causes =
+            diagnose(&Input { cluster, inventory, knowledge: &KNOWLEDGE, last_seen: &[], last_cluster_id, now: NOW });
+        (super::names(&causes[0].members), cures(&causes[0]))
+    };
+    assert_eq!(blamed(None), ("m1".to_owned(), "Stop, apply -replace=m1".to_owned()));
+    assert_eq!(blamed(Some(recorded)), ("m2 and m3".to_owned(), "Stop | Stop, apply -replace=m1".to_owned()));
+}
+
+#[test]
+fn a_stopped_member_is_started_in_spite_of_a_broken_link() {
+    let situation = cluster().cut("m1", "m2").down("m3");
+    assert_causes(&situation, &[(Kind::LinkBroken, "RepairNetwork"), (Kind::Stopped, "Start")]);
+    assert!(situation.plan().is_ok());
 }
 
 #[test]

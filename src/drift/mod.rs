@@ -263,7 +263,15 @@ pub fn find(input: &Input<'_>) -> Drift {
     memory::override_hints_during_replacement(input, &mut findings);
     let last_seen = input.memory.as_left.as_ref().map(Baseline::last_seen).unwrap_or_default();
     let Input { cluster, inventory, knowledge, now, .. } = *input;
-    let causes = diagnosis::diagnose(&diagnosis::Input { cluster, inventory, knowledge, last_seen: &last_seen, now });
+    let last_cluster_id = input.memory.as_left.as_ref().and_then(|baseline| baseline.cluster_id);
+    let causes = diagnosis::diagnose(&diagnosis::Input {
+        cluster,
+        inventory,
+        knowledge,
+        last_seen: &last_seen,
+        last_cluster_id,
+        now,
+    });
     let causes = causes_of(&findings, causes);
     for finding in &mut findings {
         if let Some(cause) = finding.cause(&causes) {

@@ -11,12 +11,12 @@ use crate::drift::status::{self, Role, Status};
 use crate::drift::{
     Baseline, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
 };
-use crate::facts::inventory::{FailureKind, HashKv, NextStart, Observed};
+use crate::facts::inventory::{FailureKind, NextStart, Observed};
 use crate::facts::survey::Survey;
 use crate::plan::model::Replacement;
 use crate::plan::tests::builders::*;
 use crate::spec::model::{DriftPolicy, Toggle};
-use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Sha256};
+use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
 use crate::view::testing::fixtures::whole_rollback;
 use crate::view::whole_second;
 
@@ -110,8 +110,7 @@ pub(super) fn status_of(situation: &Situation) -> Status {
 #[test]
 fn a_cluster_as_declared_has_no_drift() {
     for version in ["2.1.1", "2.3.8", "3.1.20", "3.5.33"] {
-        let hash = HashKv { revision: Revision(9), hash: 1, compact_revision: Revision(0) };
-        let drift = scenario(healthy(version).every_etcd(|etcd| etcd.hash_kv = Some(hash))).drift();
+        let drift = scenario(healthy(version)).drift();
         assert!(drift.is_none() && !drift.no_host_reached(), "{:#?}", drift.findings);
         let not_passed: Vec<_> =
             drift.checks.iter().filter(|result| !matches!(result.outcome, Outcome::Holds)).collect();
@@ -334,7 +333,7 @@ fn a_member_list_that_differs_from_the_spec_is_reported() {
     let differ = healthy("3.5.33").etcd("m1", |etcd| etcd.members.truncate(2));
     assert_findings(differ, &[Check::MemberListAgreed]);
     let swapped = healthy("3.5.33").every_etcd(|etcd| etcd.members[0].name = "db-a".to_owned());
-    assert!(assert_findings(swapped, &[Check::MemberNamed]).found.starts_with("etcd lists it as db-a ("));
+    assert!(assert_findings(swapped, &[Check::MemberNamed]).found.contains("is named db-a ("));
     let down = healthy("3.5.33").down("m3").every_etcd(|etcd| etcd.members[2].name = "db-c".to_owned());
     assert_findings(down, &[Check::MemberRunning, Check::MemberNamed]);
     assert_findings(healthy("3.5.33").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
@@ -404,7 +403,7 @@ fn an_unhealthy_cluster_is_reported() {
     let found = assert_findings(healthy("3.5.33").alarm("NOSPACE", 2), &[Check::NoAlarm]);
     assert_eq!(found.found, "alarm NOSPACE on m2");
     let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.leader = None);
-    assert!(assert_findings(inconsistent, &[Check::OneLeader]).found.contains("m1 sees no leader"));
+    assert!(assert_findings(inconsistent, &[Check::OneLeader]).found.contains("m1 reports no leader"));
     let lost = healthy("3.5.33").down("m2").down("m3");
     let found = assert_findings(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
     assert!(found.found.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");

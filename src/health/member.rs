@@ -88,6 +88,9 @@ fn missing_member_hint(cluster: &Cluster, host: &HostFacts) -> String {
 
 pub(crate) fn has_data(member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
+    if member.etcd().is_none() && host(member)?.vitals.is_data_hidden {
+        return Err(NotMade::unknown("quorate's account is not allowed to read its data directory"));
+    }
     let MemberState::NeverStarted { facts } = member.status else { return Ok(Vec::new()) };
     let observed = format!("the member is configured, but has no data in {}", facts.data_dir.path);
     one(Some(Problem::new("the member has its data", observed).hint(format!(

@@ -35,6 +35,9 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         Some(Certificate::all_in(&String::from_utf8_lossy(&output.file("cert", path)?.content)))
     };
     let vitals = Vitals {
+        is_data_hidden: facts
+            .as_ref()
+            .is_some_and(|facts| output.data.get(&facts.data_dir.path).is_some_and(|data| data.is_hidden)),
         account: setup.account.as_ref().map(|account| account.user.clone()),
         peer_chain: certificates_in("peer-cert-file").unwrap_or_default(),
         peer_authorities: certificates_in("peer-trusted-ca-file").unwrap_or_default(),
@@ -169,7 +172,7 @@ fn member_facts(
         let beside = output.data.get(&wal).and_then(|wal| wal.space_beside.as_ref().or(wal.space.as_ref()));
         data.wal_room = beside.map(|space| FreeSpace { free: space.free, device: space.device });
         data.has_served |= output.data.get(&wal).is_some_and(|wal| wal.has_served);
-        data.lacks_log = data.has_member && !output.data.get(&wal).is_some_and(|wal| wal.has_log);
+        data.lacks_log = data.has_member && !output.data.get(&wal).is_some_and(|wal| wal.has_log || wal.is_hidden);
         data.log_ends = output.data.get(&wal).and_then(|wal| wal.log_ends).or(data.log_ends);
         let log_size = output.data.get(&wal).and_then(|wal| wal.log_size);
         data.log_size = log_size.filter(|_| data.newest_snap.is_none());
@@ -291,7 +294,8 @@ fn data_dir_facts(output: &ProbeOutput, path: &str, data: &DataDir) -> DataDirFa
     let owner = wal::format::owner_of(&data.log_head);
     DataDirFacts {
         path: path.to_owned(),
-        has_member: data.has_member,
+        // Data that cannot be seen must never be taken for lost.
+        has_member: data.has_member || data.is_hidden,
         owner: data.owner.clone(),
         mode: data.mode.clone(),
         size: output.sizes.get(path).copied().unwrap_or_default(),
@@ -303,7 +307,7 @@ fn data_dir_facts(output: &ProbeOutput, path: &str, data: &DataDir) -> DataDirFa
         log_size: data.log_size,
         log_begins: data.log_begins,
         log_ends: data.log_ends,
-        lacks_log: data.has_member && !data.has_log,
+        lacks_log: data.has_member && !data.has_log && !data.is_hidden,
         wal_dir: None,
         wal_size: None,
         wal_room: None,

@@ -136,6 +136,8 @@ pub struct DataDir {
     pub mode: String,
     pub owner: String,
     pub has_member: bool,
+    /// The probing account cannot look into it.
+    pub is_hidden: bool,
     pub db: Option<Bytes>,
     pub newest_snap: Option<(Bytes, String)>,
     /// The newest snapshot contains v2 keys.
@@ -464,6 +466,7 @@ impl DataDir {
                 let id = words.next();
                 self.owner = account(words.next(), id);
             }
+            "hidden" => self.is_hidden = true,
             "has-member" => self.has_member = true,
             "db" => self.db = first.parse().ok().map(Bytes),
             "snap" => self.newest_snap = first.parse().ok().map(|size| (Bytes(size), rest.to_owned())),

@@ -250,7 +250,8 @@ fn run_preflight_checks(
     disk_space::check(input, survey, path, release_size, findings);
     options::check(input.cluster, path, &survey.members, input.knowledge, findings);
     quorum::check(input, survey, path, findings);
-    if !path.left.is_empty() {
+    // Starting a stopped member can only help.
+    if path.left.iter().filter_map(|name| survey.member(name)).any(SurveyedMember::has_process) {
         health::check_links(survey, findings);
     }
     if !path.left.is_empty() {

@@ -11,11 +11,13 @@ use crate::session::run_under_way;
 
 impl Session {
     pub(super) fn diagnose(&self, inventory: &Inventory) -> Vec<Cause> {
+        let baseline = self.baseline().unwrap_or_default();
         diagnosis::diagnose(&diagnosis::Input {
             cluster: &self.cluster,
             inventory: &inventory.only(|name| !self.is_absent(name)),
             knowledge: &self.modules.knowledge,
-            last_seen: &self.baseline().map(|baseline| baseline.last_seen()).unwrap_or_default(),
+            last_seen: &baseline.last_seen(),
+            last_cluster_id: baseline.cluster_id,
             now: OffsetDateTime::now_utc(),
         })
     }

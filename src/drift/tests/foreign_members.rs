@@ -68,10 +68,7 @@ fn a_foreign_member_in_a_cluster_that_has_lost_quorum() {
         assert_eq!(status.members[last].unwell, None, "it may have the good data");
         let found = scenario(situation).assert_findings(&[Check::OneCluster, Check::OneLeader, Check::MemberRunning]);
         let found_by = |check| found.iter().find(|finding| finding.check == check).unwrap().found.as_str();
-        assert_eq!(
-            found_by(Check::OneLeader),
-            "m2 reports m2, m3 is down; 1 of 3 voters respond, which is not a quorum"
-        );
+        assert!(found_by(Check::OneLeader).ends_with("is down; 1 of 3 voters respond, which is not a quorum"));
     }
 }
 

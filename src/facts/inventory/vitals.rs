@@ -12,6 +12,8 @@ pub(crate) struct Vitals {
     pub dials: Vec<Dial>,
     /// The account that the member's unit runs it as, if not root.
     pub account: Option<String>,
+    /// The probing account cannot look into the data directory, which is then assumed to have its data.
+    pub is_data_hidden: bool,
     /// The certificates in `peer-cert-file`.
     pub peer_chain: Vec<Certificate>,
     /// The certificates in `peer-trusted-ca-file`.

@@ -204,6 +204,9 @@ report_data() {
     if cd -P -- "$1" 2>/dev/null; then real=$PWD; else real=$(readlink -f "$1" 2>/dev/null); fi
     cd / || return 0
     report_points "${real:-$1}"
+    # A directory that this account cannot search looks empty.
+    nearest "$1/member/wal"
+    [ ! -d "$near" ] || [ -x "$near" ] || emit hidden
     [ -d "$1/member" ] || report_unmounted "$1"
     [ -d "$1" ] || return 0
     directory=${directory#*|}

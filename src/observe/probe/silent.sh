@@ -48,6 +48,7 @@ print_sample() {
     find_cgroup memory
     awk '$1 == "high" || $1 == "max" { sum += $2 } END { print "reclaims", sum + 0 }' "$group/memory.events" 2>/dev/null
     ! read_number "$group/memory.failcnt" || echo "reclaims $value"
+    ! grep -qsx 'under_oom 1' "$group/memory.oom_control" || echo exhausted
     set +f
     grep -ls '^State:.D' "/proc/$silent"/task/*/status | sed 's/^/waits /'
     set -f
@@ -57,10 +58,11 @@ print_sample() {
 report_throttling() {
     throttled=$({ print_sample && sleep 1 && echo later && print_sample; } | awk '
         $1 == "later" { sign = 1; next }
+        $1 == "exhausted" { exhausted = 1; next }
         $1 == "waits" { if (sign && $2 in waited) disk = 1; waited[$2]; next }
         { added[$1] += sign ? $2 : -$2 }
         END {
-            if (added["reclaims"] >= 10) print "memory"
+            if (exhausted || added["reclaims"] >= 10) print "memory"
             else if (disk) print "disk"
             else if (added["nr_throttled"] * 2 > added["nr_periods"]) print "cpu"
         }')
@@ -75,7 +77,7 @@ report_throttling() {
         cpu)
             find_cgroup cpu
             emit limit cpu "$(cat "$group/cpu.max" "$group/cpu.cfs_quota_us" "$group/cpu.cfs_period_us" 2>/dev/null | tr '\n' ' ' |
-                awk '$2 > 0 { print int($1 * 100 / $2) }')"
+                awk '$2 > 0 { print int(($1 * 100 + $2 - 1) / $2) }')"
             ;;
     esac
 }

@@ -100,3 +100,10 @@ assert_unknown disk-data host-inaccessible
 
 run_expect 0 quorate drift
 assert_eq "$(each_lab_host etcd_pid)" "$started" "the processes of etcd"
+
+log "a stopped member's data, which only root can see"
+on_host h1 'chmod 700 /var/lib/etcd && systemctl stop etcd'
+sed -i '/become/d' "$SPEC/cluster.hcl"
+run_expect 2 quorate status -json
+assert_eq "$(json "$WORK/OUT" '[.status.causes[].kind] | join(" ")')" stopped "the causes"
+assert_contains "$(json "$WORK/OUT" '.status.unknown[].check')" member-has-data

@@ -29,7 +29,7 @@ assert_eq "$(json "$WORK/OUT" '[.runs[] | [.id, .state]]')" "$local_runs" "the r
 from job run_expect 0 quorate drift
 
 log "a drift check that cannot read the state does not pass"
-AWS_SECRET_ACCESS_KEY=wrong from job run_expect 1 quorate drift -all
+AWS_SECRET_ACCESS_KEY=wrong from job run_expect 2 quorate drift -all
 assert_contains "$OUT$ERR" "the store denied access"
 AWS_SECRET_ACCESS_KEY=wrong from job run_expect 2 quorate drift -var release=3.3.27
 
