@@ -70,7 +70,7 @@ take_step() {
       ;;
     add-member) add_to_spec "$(jq -r '"member \"\(.member)\" {\\n\([.attributes | to_entries[] | "\(.key) = \"\(.value)\"\\n"] | add)}"' <<<"$1")" ;;
     set-address) move_member "$member" "$(spare_for "$member")" ;;
-    free-disk-space) clear_disk_full "$(jq -r '.members[0]' <<<"$1")" ;;
+    free-disk-space) for member in $(jq -r '.members[]' <<<"$1"); do clear_disk_full "$member"; done ;;
     raise-limit | release-lock | fix-certificates | repair-network) clear_fault ;;
     start) for member in $(jq -r '.members[]' <<<"$1"); do start_member "$member"; done ;;
     *) fail "this fault should not need: $1" ;;

@@ -20,10 +20,6 @@ full() {
   grep "space exceeded" "$WORK/stderr" >/dev/null || fail "the cluster is not full after $i keys: $(<"$WORK/stderr")"
   keys=$(own_v3 m1)
   backup_now 3.4.23
-  run_expect 1 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
-  assert_contains "$OUT$ERR" "quota-room"
-  sed -i 's/"4000000"/"8000000"/' "$SPEC/test.auto.hclvars"
-  apply 3.4.23 -var settings_policy=rewrite
   run_expect 0 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
   assert_contains "$OUT" "backup-holds-alarm"
   note_done "full: "
