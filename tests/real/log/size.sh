@@ -37,6 +37,10 @@ for version in "${versions[@]}"; do
 
   log "$version: a backlog of $writes revisions"
   stop_service
+  # After so large a deletion, 3.4 takes only about 80 transactions a second until it restarts.
+  stop_manually m1
+  start_manually m1
+  wait_for 120 "m1 responds" responds m1
   fill --prefix=/backlog/ "--keys=$writes" --batch=1 --workers=64
   # The same revision is found in the cluster's own history, far behind its end.
   run_expect 0 quorate backup log -live -prefix=/registry/ -deletions -limit=1 -json
