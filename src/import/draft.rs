@@ -226,7 +226,7 @@ pub(crate) fn next_request(
         target.name = stopped.and_then(|facts| listed::own_entry(facts).name.parse().ok());
     }
     let list = MemberList::of(inventory);
-    check_names_unique(&list)?;
+    check_names_unique(&list.members)?;
     // A member that never started has no name, and perhaps no host. The diagnosis reports it.
     for listed in list.members.iter().filter(|listed| !listed.name.is_empty()) {
         let name: MemberName = listed.name.parse().map_err(|error| {
@@ -257,9 +257,9 @@ pub(crate) fn next_request(
 }
 
 /// A spec identifies a member by its name.
-fn check_names_unique(list: &MemberList) -> Result<(), Obstacles> {
+pub(super) fn check_names_unique(list: &[ListedMember]) -> Result<(), Obstacles> {
     let obstacle = |problem: Problem| Advised { seen: problem.observed, advice: Vec::from_iter(problem.hint) };
-    let obstacles: Vec<Advised> = member_list::shared_names(&list.members).into_iter().map(obstacle).collect();
+    let obstacles: Vec<Advised> = member_list::shared_names(list).into_iter().map(obstacle).collect();
     if obstacles.is_empty() { Ok(()) } else { Err(Obstacles(obstacles)) }
 }
 

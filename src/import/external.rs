@@ -98,6 +98,7 @@ impl Attempt {
             };
             return Err(Obstacles(seeds.members.iter().map(reason).collect()));
         };
+        super::draft::check_names_unique(&first.members)?;
         if answers.iter().any(|(etcd, _)| etcd.cluster_id != first.cluster_id) {
             return Err(Obstacles(vec!["the endpoints belong to different clusters".to_owned().into()]));
         }
