@@ -1,6 +1,6 @@
 //! Remembers that a stored file was found damaged, so that commands which only list the store know it too.
 //!
-//! A marker object beside the file says so. It counts only until the file is written again, so a file that is put back from
+//! A marker beside the file records that. It counts only until the file is written again, so a file that is put back from
 //! a copy needs no further step.
 
 use std::fs::Metadata;

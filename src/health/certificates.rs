@@ -29,9 +29,9 @@ pub(crate) fn valid(certificate: &CertificateFacts) -> Option<Problem> {
 pub(crate) enum Mismatch<'a> {
     /// Its certificate does not cover the host of its peer URL.
     WrongHost { certificate: &'a CertificateFacts, host: &'a str },
-    /// The CA file of this other member does not vouch for its certificate.
+    /// The CA file of this other member does not verify its certificate.
     Untrusted { certificate: &'a CertificateFacts, by: &'a MemberName, ca_file: &'a CertificateFacts },
-    /// Its own CA file vouches for none of its peers.
+    /// Its own CA file does not verify the certificates of most of its peers.
     TrustsNoPeer { ca_file: &'a CertificateFacts },
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> 
     if has_names && !urls.iter().filter_map(|url| host_of(url)).any(|host| leaf.covers(host)) {
         return Some(Mismatch::WrongHost { certificate, host });
     }
-    // Whoever disagrees with most of the others is at fault.
+    // The member that disagrees with most of the others is at fault.
     let others = || survey.members.iter().filter(|other| other.view.name != member.view.name);
     let is_most = |count: usize| count * 2 > others().count();
     let doubters: Vec<_> = others().filter(|other| trusts(other, member) == Some(false)).collect();
