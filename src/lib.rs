@@ -22,6 +22,7 @@ pub mod backup;
 pub mod cli;
 pub mod crypto;
 mod diagnosis;
+mod diff;
 mod doctor;
 pub mod drift;
 pub mod etcd;

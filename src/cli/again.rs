@@ -35,7 +35,7 @@ fn until(plan: &Plan) -> Option<String> {
     let goal = plan.goal().minor();
     let changes_version = plan.kind.moves_to_declared_version();
     let changes_version = changes_version && plan.summary.from.as_ref() != Some(&plan.summary.to);
-    let changes_version = changes_version || (plan.kind.only_changes_members() && !plan.later.is_empty());
+    let changes_version = changes_version || plan.later.iter().any(|later| later.from != later.to);
     (changes_version && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
 }
 

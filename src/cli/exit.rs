@@ -20,7 +20,7 @@ pub const MEANINGS: &[Meaning] = &[
     },
     Meaning {
         codes: &[2],
-        meaning: "`plan -detailed-exitcode`: there are changes. `drift`: drift was found. `status`: the cluster is \
+        meaning: "`plan -detailed-exitcode`: the cluster differs from the spec. `drift`: drift was found. `status`: the cluster is \
              unhealthy. `doctor`: it is unhealthy, or has a warning. `import`: it is unhealthy, or the generated spec does \
              not produce an empty plan. `rehearse`: the rehearsal failed.",
     },

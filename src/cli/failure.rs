@@ -176,9 +176,12 @@ impl From<ApplyError> for Failure {
                 );
                 Self::hinted(CommandRule::Approved, message, "run the same command again to create a new plan")
             }
-            ApplyError::UnapprovedRung { approved, planned } => Self::hinted(
+            ApplyError::UnapprovedStage { subject, version } => Self::hinted(
                 CommandRule::Approved,
-                format!("the next rung was approved for {approved}, but now leads to {planned}, which is not approved"),
+                format!(
+                    "the next stage ({}, at {version}) is not in the approved plan",
+                    crate::view::subject_name(subject)
+                ),
                 "run `quorate plan` to see the remaining work, then `quorate apply` to continue",
             ),
         }

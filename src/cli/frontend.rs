@@ -12,10 +12,11 @@ use super::{again, records, session};
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::plan::model::Plan;
+use crate::plan::rules::PlanRule;
 use crate::session::frontend::{Approval, Approver, Completed, Frontend, Progress};
 use crate::session::{Events, Planned, Ran, Session, SessionError};
 use crate::units::{MemberName, Span};
-use crate::view::{CompletedRungs, rung_text};
+use crate::view::{CompletedRungs, stage_text};
 
 /// Runs a command that locks the cluster, plans once, asks for approval and executes the plan. The plan is shown before
 /// a terminal is required, so that it can be previewed without one.
@@ -126,10 +127,10 @@ impl Frontend for TerminalFrontend<'_> {
     fn report(&self, progress: Progress<'_>) {
         let screen = &self.context.screen;
         match progress {
-            Progress::NextRung(plan) if screen.format == Format::Human && !screen.verbose => {
-                screen.out.write(&rung_text(plan, screen.style()));
+            Progress::NextStage { plan, completed, shown } if screen.format == Format::Human && !screen.verbose => {
+                screen.out.write(&stage_text(plan, completed.rungs, shown, screen.style()));
             }
-            Progress::Planned(plan) | Progress::NextRung(plan) => screen.show_plan(plan),
+            Progress::Planned(plan) | Progress::NextStage { plan, .. } => screen.show_plan(plan),
             Progress::BaselineAccepted(members) => self.notice(format!(
                 "the startup options of {} changed since they were last approved, and are now the drift baseline",
                 members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
@@ -140,11 +141,17 @@ impl Frontend for TerminalFrontend<'_> {
                 }
             }
             Progress::Soaking { next, duration } => {
-                self.notice(format!("the rung to {next} starts in {duration} (rung_soak)"));
+                self.notice(format!("the next stage, to {next}, starts in {duration} (rung_soak)"));
             }
-            Progress::Finished { goal, completed } => {
-                let took = Span::from_secs(completed.took.as_secs());
-                self.notice(format!("completed {} rungs to {goal} in {took}", completed.rungs));
+            Progress::Finished { approved, completed } => {
+                if completed.rungs > 1 {
+                    let (goal, took) = (approved.goal(), Span::from_secs(completed.took.as_secs()));
+                    self.notice(format!("completed {} stages in {took}; the cluster runs {goal}", completed.rungs));
+                }
+                // This is the one warning about what to do after the run, and the plan may have scrolled away.
+                for note in approved.warnings.iter().filter(|note| note.is(PlanRule::OldAddress)) {
+                    self.notice(note.text.clone());
+                }
             }
         }
     }

@@ -1,8 +1,8 @@
 //! Members whose hosts have other addresses than the member list.
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, Step, names};
+use crate::diff::Locator;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::plan::urls::Locator;
 use crate::units::MemberName;
 
 /// Finds the members that the spec has followed to their new addresses.

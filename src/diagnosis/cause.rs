@@ -108,6 +108,9 @@ kinds! {
     CertificateExpired: Certificate | BrokenLink, "a certificate of NAMES has expired", "certificates of NAMES have expired";
     CertificateMismatch: Down | BrokenLink, "the peer certificate of NAMES does not fit its cluster",
         "the peer certificates of NAMES do not fit their cluster";
+    SourceAddressRemoved: Down | NoQuorum | BrokenLink,
+        "NAMES still connects to its peers from an address that its host no longer has",
+        "NAMES still connect to their peers from addresses that their hosts no longer have";
     LinkBroken: BrokenLink, "NAMES is cut off from several peers", "NAMES cannot reach each other";
     RepeatedElections: Elections, "the leader keeps changing, because NAMES is slow", "the leader keeps changing";
     DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data";

@@ -70,6 +70,10 @@ fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     }
     let mut causes = Vec::from_iter(network::expired_certificates(input, survey));
     let moved = addresses::moved(input, survey);
+    // A member that has yet to move is restarted by that.
+    if moved.is_none() {
+        causes.extend(network::removed_source_addresses(survey));
+    }
     if causes.is_empty() && moved.is_none() {
         causes.extend(network::mismatched_certificates(survey));
     }
@@ -89,7 +93,7 @@ fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     if causes.is_empty() {
         causes.extend(network::repeated_elections(survey, input.now));
     }
-    causes.extend(unfinished::upgrade(survey));
+    causes.extend(unfinished::upgrade(input, survey));
     causes
 }
 

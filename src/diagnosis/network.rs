@@ -87,6 +87,22 @@ fn describe_mismatch(mismatch: &Mismatch<'_>) -> (String, String) {
     }
 }
 
+/// Finds the members whose peer connections hang, because their source address was removed while they ran.
+pub(super) fn removed_source_addresses(survey: &Survey<'_>) -> Option<Cause> {
+    let affected = survey.members.iter().filter_map(|member| {
+        let (name, sources) = (&member.view.name, &member.host()?.vitals.stale_sources);
+        (!sources.is_empty())
+            .then(|| (name.clone(), format!("{name} has peer connections from {}", sources.join(", "))))
+    });
+    let (members, evidence): (Vec<_>, Vec<_>) = affected.unzip();
+    if members.is_empty() {
+        return None;
+    }
+    let text = format!("restart etcd on {}, so that it connects from the new address", names(&members));
+    let cure = Cure::of([Step::on_hosts(HostAction::Restart, &members, text)]);
+    Some(Cause::new(CauseKind::SourceAddressRemoved, members).evidence(evidence).cure(cure).affecting_others(true))
+}
+
 /// Returns a cause for each member with several broken links, and for each other link.
 pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
     let mut links = links::broken_with_silent(survey);

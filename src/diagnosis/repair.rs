@@ -1,12 +1,13 @@
 //! What has to be done on the host of a member, with the file, the account and the value.
 
 use super::{CauseKind, HostAction, Step, names};
+use crate::diff::url_list;
+use crate::diff::url_list::{LISTEN_CLIENT, LISTEN_PEER};
 use crate::facts::inventory::{DataDirFacts, Limit, MemberFacts, Permission};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::{address_of, host_of};
 use crate::health::capacity::DISK_HEADROOM;
 use crate::health::certificates;
-use crate::plan::urls::list::{self, LISTEN_CLIENT, LISTEN_PEER};
 use crate::spec::listed;
 use crate::units::{MemberName, shell_word, shell_words};
 
@@ -77,7 +78,7 @@ pub(super) fn of(kind: CauseKind, survey: &Survey<'_>, member: &SurveyedMember<'
         CauseKind::AddressChanged => {
             let urls = listen_urls(member.facts()?);
             let mut hosts: Vec<&str> = urls.iter().filter_map(|url| host_of(url)).collect();
-            hosts.retain(|host| !list::is_loopback(host) && *host != list::ANY_ADDRESS);
+            hosts.retain(|host| !url_list::is_loopback(host) && *host != url_list::ANY_ADDRESS);
             hosts.dedup();
             let address = if hosts.is_empty() { "its old address".to_owned() } else { listed(hosts) };
             Repair::new(Action::RestoreAddress, format!("give the host {address} again"))
@@ -106,7 +107,7 @@ pub(super) fn of(kind: CauseKind, survey: &Survey<'_>, member: &SurveyedMember<'
             Repair::new(Action::ReleaseLock, text)
         }
         CauseKind::ClientPortBlocked => {
-            let urls = list::urls(member.facts()?, LISTEN_CLIENT).join(", ");
+            let urls = url_list::urls(member.facts()?, LISTEN_CLIENT).join(", ");
             Repair::new(
                 Action::RepairNetwork,
                 format!(
@@ -180,7 +181,7 @@ fn check_disk(member: &SurveyedMember<'_>) -> Option<Repair> {
 }
 
 fn listen_urls(facts: &MemberFacts) -> Vec<String> {
-    [LISTEN_PEER, LISTEN_CLIENT].into_iter().flat_map(|option| list::urls(facts, option)).collect()
+    [LISTEN_PEER, LISTEN_CLIENT].into_iter().flat_map(|option| url_list::urls(facts, option)).collect()
 }
 
 fn free_port(member: &SurveyedMember<'_>) -> Option<Repair> {

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::diff::url_list;
 use crate::drift::prelude::*;
 use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::plan::urls::list;
 use crate::spec::model::{Cluster, Connection, Member};
 use crate::units::whole_second;
 use crate::units::{ClusterId, ClusterName, Sha256};
@@ -121,7 +121,7 @@ impl Baseline {
     pub(crate) fn addresses(&self) -> BTreeMap<MemberName, Addresses> {
         self.addresses
             .iter()
-            .map(|(name, own)| (name.clone(), Addresses { own: own.clone(), has_host_moved: false }))
+            .map(|(name, own)| (name.clone(), Addresses { own: own.clone(), ..Addresses::default() }))
             .collect()
     }
 
@@ -130,8 +130,8 @@ impl Baseline {
         for member in &cluster.members {
             let facts = inventory.member(&member.name).and_then(|view| view.host.known()?.member.as_ref());
             let accepted = || self.members.get(&member.name).map(|it| it.peer_urls.clone()).unwrap_or_default();
-            if list::has_host(
-                &facts.map_or_else(accepted, |facts| list::urls(facts, list::ADVERTISE_PEER)),
+            if url_list::has_host(
+                &facts.map_or_else(accepted, |facts| url_list::urls(facts, url_list::ADVERTISE_PEER)),
                 &member.address,
             ) {
                 self.addresses.entry(member.name.clone()).or_default().insert(member.address.clone());

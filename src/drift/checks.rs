@@ -90,6 +90,7 @@ checks! {
     StartPermitted: "start-permitted", Critical, Unwell;
     MemberRestartable: "member-restartable", Warning, Undeclared;
     KubeadmCaKey: "kubeadm-ca-key", Warning, Undeclared;
+    CertificatesAsDeclared: "certificates-as-declared", Warning, Undeclared;
 }
 
 /// How urgently a finding needs attention.

@@ -3,6 +3,7 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::diff::{Aspect, Diff};
 use crate::drift::judge::Judge;
 use crate::drift::memory::format_duration;
 use crate::drift::prelude::*;
@@ -10,17 +11,14 @@ use crate::drift::{CertificateEnd, RunOutcome, baseline, runtimes};
 use crate::facts::inventory::CertificateFacts;
 use crate::health::certificates::{describe, readable, valid};
 use crate::health::cluster::is_without_data;
-use crate::health::member::{self, NOT_RUNNING, etcd, facts, host};
+use crate::health::member::{self, NOT_RUNNING, facts, host};
 use crate::health::{capacity, member_list};
-use crate::settings::{is_as_declared, live};
-use crate::spec::model::SettingsPolicy;
 use crate::units::Sha256;
 
 pub(super) const STARTED_BY_WRAPPER: &str =
     "its unit does not start etcd directly, so the options of the next start are unknown";
-const ENVIRONMENT_UNREAD: &str = "quorate's account is not allowed to read the environment of the process";
-
-pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>, diff: &Diff, judge: &mut Judge) {
+    let compared = |aspect| diff.judged(aspect, Some(&member.view.name));
     let mut record = |check, judged| judge.record(check, Some(member.view), judged);
     record(Check::HostReachable, member::host_reachable(member));
     let unless_empty_cluster =
@@ -41,17 +39,17 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     record(Check::QuotaRoom, capacity::quota_room(member, input.knowledge));
     record(Check::Fragmentation, capacity::fragmentation(member));
     record(Check::DiskData, capacity::disk_room(member));
-    record(Check::VersionAsDeclared, version(input, member));
+    record(Check::VersionAsDeclared, compared(Aspect::Version));
     record(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
     record(Check::BinaryOfRelease, binary_of_release(input, survey, member));
     for (check, judged) in runtimes::checks(input, member) {
         record(check, judged);
     }
-    record(Check::SettingsAsDeclared, settings(input, member));
+    record(Check::SettingsAsDeclared, compared(Aspect::Options));
     let options = facts(member)
         .and_then(|facts| require_usable_baseline(input).and_then(|()| baseline::options(input, member, facts)));
     record(Check::OptionsUnchanged, options);
-    record(Check::DataDirAsDeclared, data_dir(input, member));
+    record(Check::DataDirAsDeclared, compared(Aspect::DataDir));
     record(Check::NextStart, next_start(member));
     record(Check::CertificateReadable, certificates(member, readable));
     record(Check::CertificateValid, certificates(member, valid));
@@ -76,14 +74,9 @@ pub fn certificate_expiries(survey: &Survey<'_>) -> Vec<CertificateEnd> {
     survey.members.iter().flat_map(expiries_of).collect()
 }
 
-fn version(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let (declared, runs) = (&input.cluster.version, &etcd(member)?.server_version);
-    one((runs != declared).then(|| Problem::new(declared.to_string(), runs.to_string())))
-}
-
 /// Detects a member that is down and whose binary is too old to start in its cluster.
 fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Judged> {
-    let cluster = crate::plan::steps::repair::too_old_for(member, survey, input.knowledge)?;
+    let cluster = crate::plan::checks::safe_start::too_old_for(member, survey, input.knowledge)?;
     let binary = &member.facts()?.binary;
     let found = format!("the file is {}, which cannot start in a {cluster} cluster", binary.version.as_ref()?);
     Some(one(Some(Problem::new(format!("{} is a {cluster} release", binary.path), found))))
@@ -182,30 +175,6 @@ fn compare_binary_with_peers(survey: &Survey<'_>, member: &SurveyedMember<'_>) -
     Some(vec![Problem::new(declared, format!("the process runs sha256 {}", own.short()))])
 }
 
-fn settings(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let facts = facts(member)?;
-    let (guessed, known): (Vec<_>, Vec<_>) =
-        input.cluster.settings.iter().partition(|(name, _)| facts.is_guessed(name));
-    let todo = match input.cluster.rollout.settings {
-        SettingsPolicy::Keep => Check::SettingsAsDeclared.rule().fix,
-        SettingsPolicy::Rewrite => {
-            "run `quorate plan` to see how the member gets the declared value, or change the spec"
-        }
-    };
-    let differing = known.into_iter().filter_map(|(name, declared)| {
-        let live = live(facts, name, input.knowledge);
-        (!is_as_declared(name, live, declared)).then(|| {
-            let found = live.map_or_else(|| format!("{name} is not set"), |value| format!("{name} = \"{value}\""));
-            Problem::new(format!("{name} = \"{declared}\""), found).about(name).hint(todo)
-        })
-    });
-    let differing: Vec<Problem> = differing.collect();
-    if differing.is_empty() && !guessed.is_empty() {
-        return Err(NotMade::unknown(ENVIRONMENT_UNREAD));
-    }
-    Ok(differing)
-}
-
 /// Checks that the baseline is usable. An unfinished run may have changed members without recording their final state.
 pub(super) fn require_usable_baseline(input: &Input<'_>) -> Result<(), NotMade> {
     match &input.memory.last_run {
@@ -217,17 +186,6 @@ pub(super) fn require_usable_baseline(input: &Input<'_>) -> Result<(), NotMade> 
         }
         _ => Ok(()),
     }
-}
-
-fn data_dir(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let facts = facts(member)?;
-    let declared = input.cluster.members.iter().find(|declared| declared.name == member.view.name);
-    if facts.is_guessed("data-dir") && facts.option("data-dir").is_none() {
-        return Err(NotMade::unknown(ENVIRONMENT_UNREAD));
-    }
-    let wanted =
-        declared.and_then(|declared| declared.data_dir.as_ref()).filter(|wanted| **wanted != facts.data_dir.path);
-    one(wanted.map(|wanted| Problem::new(wanted, facts.data_dir.path.as_str())))
 }
 
 fn next_start(member: &SurveyedMember<'_>) -> Judged {

@@ -39,10 +39,12 @@ pub use compat::*;
 pub use crate::facts::log_damage::LogDamage;
 
 use crate::diagnosis::{self, Cause};
+use crate::diff::certificates::Observed;
+use crate::diff::obsolete;
+use crate::diff::{Aspect, Diff};
 use crate::drift::prelude::*;
 use crate::facts::inventory::Inventory;
 use crate::knowledge::Knowledge;
-use crate::plan::checks::obsolete;
 use crate::plan::model::ReleasePin;
 use crate::spec::model::{Cluster, DriftPolicy};
 use judge::Judge;
@@ -246,6 +248,17 @@ impl Drift {
 
 /// Compares the observed cluster with the spec and checks its health.
 pub fn find(input: &Input<'_>) -> Drift {
+    find_with_certificates(input, None)
+}
+
+/// Like [`find`]. `certificates` are the members' files and the declared CAs, or why they could not be read.
+pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Result<Observed, String>>) -> Drift {
+    let diff = Diff::between(&crate::diff::Input {
+        cluster: input.cluster,
+        inventory: input.inventory,
+        knowledge: input.knowledge,
+        certificates: certificates.and_then(|observed| observed.as_ref().ok()),
+    });
     let (cluster, _) = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
     let input = &Input { cluster: &cluster, ..*input };
     let survey = Survey::from_inventory(input.inventory);
@@ -253,10 +266,17 @@ pub fn find(input: &Input<'_>) -> Drift {
     let mut judge = Judge::new(input.policy);
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
-    auth::check(input, &mut judge);
+    auth::check(input, &diff, &mut judge);
     for member in &survey.members {
-        host::check(input, &survey, member, &mut judge);
-        urls::check(input, member, &mut judge);
+        host::check(input, &survey, member, &diff, &mut judge);
+        urls::check(member, &diff, &mut judge);
+        if let Some(observed) = certificates {
+            let judged = match observed {
+                Ok(_) => diff.judged(Aspect::Certificates, Some(&member.view.name)),
+                Err(why) => Err(NotMade::unknown(why)),
+            };
+            judge.record(Check::CertificatesAsDeclared, Some(member.view), judged);
+        }
         blockers.report(&survey, member, &mut judge);
     }
     let (checks, mut findings) = judge.finish();

@@ -71,7 +71,8 @@ pub(super) fn v3_error(endpoint: &Endpoint, request: &str, denial: Denial, messa
     let fix = match (denial, &identity) {
         (Denial::WrongLogin, _) => {
             "check `user` and `password` in the `client` block: the user does not exist, or the password is wrong \
-             (etcd does not report which)"
+             (etcd does not report which). To change that password, keep the old one there, and declare the new one in the \
+             user's block in `auth`"
                 .to_owned()
         }
         (Denial::StaleToken, _) => {
@@ -168,7 +169,7 @@ mod tests {
             dial: dialer(1),
             tls: pem.map(|pem| TlsAccess { cert_pem: Some(pem), ..TlsAccess::default() }),
             http: Vec::new(),
-            login: user.map(|user| Login { user: user.to_owned(), password: "secret".to_owned() }),
+            login: user.map(|user| Login { user: user.to_owned(), password: "secret".to_owned(), new_password: None }),
             deadline: std::time::Duration::from_secs(1),
         }
     }

@@ -164,7 +164,7 @@ fn client(cue: Cue, texts: Vec<Vec<u8>>) -> Client {
         tls: None,
         // After a denial, the client requests a token and retries.
         http: Vec::new(),
-        login: Some(Login { user: "root".to_owned(), password: "secret".to_owned() }),
+        login: Some(Login { user: "root".to_owned(), password: "secret".to_owned(), new_password: None }),
         deadline: DEADLINE,
     })
 }

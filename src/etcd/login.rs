@@ -38,6 +38,8 @@ const AUTHENTICATE: &str = "Authenticate";
 pub struct Login {
     pub user: String,
     pub password: String,
+    /// The password that the user is to get, or has got since. It is tried first.
+    pub new_password: Option<String>,
 }
 
 impl std::fmt::Debug for Login {
@@ -148,7 +150,8 @@ impl Client {
         let mut state = self.inner.pass.state.lock().await;
         if state.number == denied {
             state.number += 1;
-            state.login_result = self.authenticate(login, deadline).await.unwrap_or_else(LoginResult::Refused);
+            state.login_result =
+                self.authenticate_with_either(login, deadline).await.unwrap_or_else(LoginResult::Refused);
         }
         match &state.login_result {
             LoginResult::Refused(error) => Err(error.clone()),
@@ -156,9 +159,20 @@ impl Client {
         }
     }
 
+    /// Which password is right depends on whether a run has changed it yet, and on the age of a restored backup.
+    async fn authenticate_with_either(&self, login: &Login, deadline: Duration) -> Result<LoginResult, EtcdError> {
+        if let Some(password) = &login.new_password {
+            match self.authenticate(&login.user, password, deadline).await {
+                Err(EtcdError::Denied { denial: Denial::WrongLogin, .. }) => {}
+                result => return result,
+            }
+        }
+        self.authenticate(&login.user, &login.password, deadline).await
+    }
+
     /// Requests a token. This appends a raft entry that every member with the v3 API knows.
-    async fn authenticate(&self, login: &Login, deadline: Duration) -> Result<LoginResult, EtcdError> {
-        let request = pb::AuthenticateRequest { name: login.user.clone(), password: login.password.clone() };
+    async fn authenticate(&self, user: &str, password: &str, deadline: Duration) -> Result<LoginResult, EtcdError> {
+        let request = pb::AuthenticateRequest { name: user.to_owned(), password: password.to_owned() };
         let connection = AtomicU64::new(0);
         let on_channel = |channel: Channel| {
             connection.store(channel.number, Ordering::Relaxed);
@@ -210,8 +224,7 @@ impl Client {
     /// first. If authentication is disabled, the call counts toward the alert `etcdHighNumberOfFailedGRPCRequests`, so
     /// it is the last resort.
     pub async fn auth_state_by_login(&self) -> Result<AuthState, EtcdError> {
-        let anonymous = Login { user: String::new(), password: String::new() };
-        match self.authenticate(&anonymous, self.inner.endpoint.deadline).await {
+        match self.authenticate("", "", self.inner.endpoint.deadline).await {
             Ok(LoginResult::Disabled) => Ok(AuthState::Off),
             Ok(_) | Err(EtcdError::Denied { denial: Denial::WrongLogin, .. }) => Ok(AuthState::On),
             Err(error) => Err(error),
@@ -231,14 +244,12 @@ impl Client {
 
     /// Whether this member authenticates the user without a password. Any failure counts as no.
     pub async fn authenticates_without_password(&self, user: &str) -> bool {
-        let login = Login { user: user.to_owned(), password: String::new() };
-        matches!(self.authenticate(&login, self.inner.endpoint.deadline).await, Ok(LoginResult::Token { .. }))
+        matches!(self.authenticate(user, "", self.inner.endpoint.deadline).await, Ok(LoginResult::Token { .. }))
     }
 
     /// Whether the user can log in with the password. Authentication must be enabled.
     pub(crate) async fn accepts_password(&self, user: &str, password: &str) -> Result<bool, EtcdError> {
-        let login = Login { user: user.to_owned(), password: password.to_owned() };
-        match self.authenticate(&login, self.inner.endpoint.deadline).await {
+        match self.authenticate(user, password, self.inner.endpoint.deadline).await {
             Ok(_) => Ok(true),
             Err(EtcdError::Denied { denial: Denial::WrongLogin, .. }) => Ok(false),
             Err(EtcdError::Refused { said, .. }) if said.contains(HAS_NO_PASSWORD) => Ok(false),

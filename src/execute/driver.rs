@@ -9,7 +9,9 @@ use crate::execute::availability::probe::FinalStats;
 use crate::execute::clock::{Clock, Stopwatch};
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
-use crate::execute::gates::judge;
+use crate::execute::gates::{Judgement, judge};
+use crate::execute::heartbeat::{Activity, AwaitedMember, Heartbeat};
+use crate::execute::log_watch::{LogWatch, READ_INTERVAL};
 use crate::execute::logs::Logs;
 use crate::execute::prelude::*;
 use crate::execute::rollback_point;
@@ -20,8 +22,15 @@ use crate::units::Span;
 /// If an observation takes longer than this, the driver reports what it is waiting for.
 const SLOW_OBSERVATION: Duration = Duration::from_secs(1);
 
+const LOG_READ_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// The interval between checks for a client stall while an effect runs.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// How long a wait for a member continues after SIGTERM. Most members are up by then, and whatever sent the signal usually kills
+/// the process after 30 seconds. Ctrl-C does not end a wait, because its user can press it again.
+const TERMINATION_GRACE: Duration = Duration::from_secs(15);
+const TERMINATE: &str = "SIGTERM";
 
 /// Holds the name of the signal once a stop has been requested.
 pub type StopSignal = watch::Receiver<Option<String>>;
@@ -44,17 +53,24 @@ pub(crate) async fn drive(
     mut stop: StopSignal,
 ) -> Result<Ending, ExecuteError> {
     let RunRecords { id, started, journal, watcher, events } = run;
+    let activity = Activity::default();
+    let counted = |event: Event| {
+        activity.record(&event);
+        events(event);
+    };
     let mut driver = Driver {
         engine: Engine::new(plan),
         world,
         journal,
         observer: Observer::new(world),
-        performer: Performer::new(plan, world, id, events),
+        performer: Performer::new(plan, world, id, &counted),
         clock: world.clock.stopwatch(),
         ready_at: None,
         watcher,
         stall_written: false,
         suspended_wait: None,
+        terminated_at: None,
+        activity: &activity,
         events,
     };
     driver.write(started)?;
@@ -92,6 +108,9 @@ struct Driver<'a> {
     stall_written: bool,
     /// A wait that was interrupted to journal a stop request or a stall.
     suspended_wait: Option<(StepId, GateStage, Wait)>,
+    /// When SIGTERM was journaled.
+    terminated_at: Option<Duration>,
+    activity: &'a Activity,
     events: &'a (dyn Fn(Event) + Send + Sync),
 }
 
@@ -143,11 +162,17 @@ impl<'a> Driver<'a> {
             if let Some(signal) = requested
                 && !stop_written
             {
+                self.terminated_at = (signal == TERMINATE).then(|| self.clock.elapsed());
                 self.write(Entry::StopRequested { signal })?;
                 stop_written = true;
             }
             match self.engine.directive() {
                 Directive::End(ending) => return Ok(ending),
+                Directive::Await { stage: GateStage::After, .. }
+                    if self.suspended_wait.is_some() && self.is_grace_over() =>
+                {
+                    return Ok(Ending::Interrupted { signal: TERMINATE.to_owned() });
+                }
                 Directive::Await { step, stage, gates } => {
                     if stage == GateStage::Before && step.action.disrupts().is_none() {
                         self.performer.begin_flush();
@@ -209,19 +234,44 @@ impl<'a> Driver<'a> {
         stop: &mut StopSignal,
         stop_written: &mut bool,
     ) -> EffectResult {
-        let Self { world, performer, observer, journal, engine, events, watcher, stall_written, .. } = self;
+        let logs = self.performer.watch_logs().await;
+        let heartbeat = Heartbeat { world: self.world, events: self.events, activity: self.activity, step: step.id };
+        let is_wait = AwaitedMember::of(effect, self.world).is_some() && self.engine.may_end_a_wait();
+        let Self {
+            world,
+            performer,
+            observer,
+            journal,
+            engine,
+            events,
+            watcher,
+            stall_written,
+            terminated_at,
+            clock,
+            ..
+        } = self;
         let mut performing = std::pin::pin!(performer.perform(step, effect, observer));
+        let mut hopeless = std::pin::pin!(heartbeat.run(effect, logs));
+        // The member is launched first, however long ago the signal came.
+        let started = clock.elapsed();
         loop {
+            let grace_end = terminated_at.filter(|_| is_wait).map(|at| at.max(started) + TERMINATION_GRACE);
+            let grace_left = grace_end.map(|end| end.saturating_sub(clock.elapsed()));
             let entry = tokio::select! {
                 biased;
                 result = &mut performing => return result,
                 signal = stop_requested(stop), if !*stop_written => Entry::StopRequested { signal },
                 entry = until_stalled(&**watcher, world.clock), if !*stall_written => entry,
+                failure = &mut hopeless => return failure,
+                () = sleep_if_some(world.clock, grace_left) => return EffectResult::LeftOff,
             };
             // If the journal cannot be written now, finish the effect first and report the error afterwards.
             let Ok(line) = journal.append(entry) else { return performing.await };
-            match line.entry {
-                Entry::StopRequested { .. } => *stop_written = true,
+            match &line.entry {
+                Entry::StopRequested { signal } => {
+                    *stop_written = true;
+                    *terminated_at = (signal == TERMINATE).then(|| clock.elapsed());
+                }
                 _ => *stall_written = true,
             }
             engine.record(&line.entry);
@@ -230,6 +280,12 @@ impl<'a> Driver<'a> {
                 return EffectResult::LeftOff;
             }
         }
+    }
+
+    /// Returns whether a wait must end because of SIGTERM.
+    fn is_grace_over(&self) -> bool {
+        let is_over = |at: Duration| self.clock.elapsed() >= at + TERMINATION_GRACE;
+        self.terminated_at.is_some_and(is_over) && self.engine.may_end_a_wait()
     }
 
     /// Journals a client stall that exceeded the spec's limit.
@@ -307,6 +363,8 @@ impl<'a> Driver<'a> {
         };
         let awaits_cluster_version = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { .. }));
         let mut logs: Option<Logs> = None;
+        let mut member_logs: Option<LogWatch> = None;
+        let mut next_read = self.clock.elapsed() + READ_INTERVAL;
         loop {
             let ask_health = wait.should_check_health(self.clock.elapsed());
             let observed_at = self.world.clock.stopwatch();
@@ -339,8 +397,16 @@ impl<'a> Driver<'a> {
                 })
                 .await;
             let now = self.clock.elapsed();
-            let judgement = judge(gates, &observation, wait.steady(now));
+            let mut judgement = judge(gates, &observation, wait.steady(now));
             let soaking = judgement.soaking;
+            if let Some(member_logs) = &member_logs {
+                explain(&mut judgement, member_logs, stage);
+            }
+            let has_culprit = !judgement.culprits.is_empty();
+            if stage == GateStage::Undo && has_culprit && self.is_grace_over() {
+                judgement.waiting.push(format!("{TERMINATE} has ended the wait"));
+                return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(now)));
+            }
             match wait.update(judgement, ask_health, now) {
                 Verdict::Holds => {
                     if stage == GateStage::Before {
@@ -378,9 +444,23 @@ impl<'a> Driver<'a> {
                     }
                 }
             }
-            if !self.stall_written && self.watcher.stalled().is_some() {
+            let is_terminated = stage == GateStage::After && self.is_grace_over();
+            if is_terminated || (!self.stall_written && self.watcher.stalled().is_some()) {
                 self.suspended_wait = Some((step.id, stage, wait));
                 return None;
+            }
+            if has_culprit && now >= next_read {
+                let mut watch = match member_logs.take() {
+                    Some(watch) => watch,
+                    None => self.performer.watch_logs().await,
+                };
+                // A host that does not respond must not hold up the gates.
+                tokio::select! {
+                    biased;
+                    () = watch.read(self.world) => {}
+                    () = self.world.clock.sleep(LOG_READ_TIMEOUT) => {}
+                }
+                (member_logs, next_read) = (Some(watch), self.clock.elapsed() + READ_INTERVAL);
             }
             let pause = wait.pause();
             if stop_known {
@@ -396,6 +476,24 @@ impl<'a> Driver<'a> {
                 }
             }
         }
+    }
+}
+
+/// Adds what the members at fault have logged, and gives up on a step whose members cannot become healthy.
+fn explain(judgement: &mut Judgement, logs: &LogWatch, stage: GateStage) {
+    match logs.why_hopeless().filter(|_| stage == GateStage::After && !judgement.unwell.is_empty()) {
+        Some(why) => {
+            judgement.waiting.push(why);
+            judgement.hopeless = true;
+        }
+        None => judgement.waiting.extend(judgement.culprits.iter().find_map(|member| logs.quote(member))),
+    }
+}
+
+async fn sleep_if_some(clock: &dyn Clock, duration: Option<Duration>) {
+    match duration {
+        Some(duration) => clock.sleep(duration).await,
+        None => std::future::pending().await,
     }
 }
 

@@ -213,6 +213,11 @@ impl<'p> Engine<'p> {
         self.stop_requested.clone().filter(|_| !self.is_forcing()).map(|signal| Ending::Interrupted { signal })
     }
 
+    /// Returns whether the run may end while it waits for a member, without leaving the whole cluster down.
+    pub(super) fn may_end_a_wait(&self) -> bool {
+        !self.cluster_is_down() && !self.is_forcing()
+    }
+
     /// Returns whether a recovery has stopped members, and its survivor does not serve yet.
     fn is_forcing(&self) -> bool {
         let has = |is_done: bool, is_wanted: fn(&MembershipChange) -> bool| {

@@ -15,7 +15,8 @@ use crate::journal::Line;
 pub enum Event {
     /// A journal entry was written.
     Journal(Line),
-    /// The run is waiting for gates that do not pass yet.
+    /// The run is waiting for gates that do not pass yet, or for a member. For any other slow operation, `for_what` is empty
+    /// and `bound_ms` is 0.
     Waiting {
         step: StepId,
         for_what: Vec<String>,

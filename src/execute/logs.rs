@@ -38,6 +38,13 @@ impl Logs {
             Some(each.map(|(name, cursor)| (name.clone(), cursor.map_err(|error| error.to_string()))).collect());
     }
 
+    /// Returns the positions that are known.
+    pub(super) fn cursors(&self) -> BTreeMap<MemberName, LogCursor> {
+        let known =
+            |(name, cursor): (&MemberName, &Result<LogCursor, String>)| Some((name.clone(), cursor.clone().ok()?));
+        self.cursors.iter().flatten().filter_map(known).collect()
+    }
+
     pub fn expect(&mut self, member: &MemberName) {
         self.started.insert(member.clone());
     }

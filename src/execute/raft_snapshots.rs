@@ -12,7 +12,7 @@ use crate::facts::inventory::V2Entries;
 use crate::observe::wal::WalTail;
 use crate::plan::checks::advice;
 use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
-use crate::plan::steps::raft_snapshots::{MAX_NO_OPS, until_next};
+use crate::plan::preparation::raft_snapshots::{MAX_NO_OPS, until_next};
 use crate::spec::model::Cluster;
 use crate::units::RaftIndex;
 

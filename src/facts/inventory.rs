@@ -6,6 +6,7 @@ mod failure;
 mod launch;
 mod vitals;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -85,7 +86,7 @@ pub struct Inventory {
     /// Directories on the controller. Empty if they were not checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places_here: Vec<PlaceHere>,
-    /// What is known of the members' addresses from earlier observations.
+    /// What is known of the members' addresses, from their hosts and from earlier observations.
     #[serde(skip)]
     pub(crate) addresses: std::collections::BTreeMap<MemberName, Addresses>,
     /// `None` unless the users and roles were looked up.
@@ -104,8 +105,19 @@ pub struct Inventory {
 pub(crate) struct Addresses {
     /// Each declared address that the member's peer URL has had.
     pub own: std::collections::BTreeSet<String>,
-    /// The host has the declared address, and no longer the one in the member's options.
-    pub has_host_moved: bool,
+    /// Only looked up if the member's peer URL has another address than the spec.
+    pub on_host: HostAddresses,
+}
+
+/// Which the host has: the declared address, and the one in the member's peer URL.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum HostAddresses {
+    /// It was not looked up, or the host does not have the declared address, as behind NAT.
+    #[default]
+    Unknown,
+    OnlyDeclared,
+    BothOnOneInterface,
+    OnSeparateInterfaces,
 }
 
 /// A directory on the controller, and its free space.
@@ -132,6 +144,15 @@ impl Inventory {
         let mut some = self.clone();
         some.members.retain(|view| is_wanted(&view.name));
         some
+    }
+
+    /// Returns the inventory of the members that the spec declares present.
+    pub(crate) fn without_absent(&self, cluster: &crate::spec::model::Cluster) -> Cow<'_, Self> {
+        let is_absent = |name: &MemberName| cluster.absent.iter().any(|absent| absent.name == *name);
+        match self.members.iter().any(|view| is_absent(&view.name)) {
+            true => Cow::Owned(self.only(|name| !is_absent(name))),
+            false => Cow::Borrowed(self),
+        }
     }
 
     pub fn member(&self, name: &MemberName) -> Option<&MemberView> {

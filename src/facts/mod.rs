@@ -3,6 +3,7 @@
 pub(crate) mod auth;
 mod compat;
 pub mod inventory;
+pub(crate) mod keys;
 pub(crate) mod kubeadm;
 pub(crate) mod log_damage;
 pub(crate) mod log_end;

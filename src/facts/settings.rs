@@ -82,6 +82,9 @@ pub struct Hunk {
     pub line: u32,
     pub old: Vec<String>,
     pub new: Vec<String>,
+    /// In a config file, the last top-level key before the range. Indented lines at its start belong to that section.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub section: Option<String>,
 }
 
 /// A change to one file: its digests before and after, and the differences.
@@ -123,10 +126,32 @@ pub struct KeptSettings {
     pub args: Vec<String>,
 }
 
+impl Hunk {
+    fn starts_indented(&self) -> bool {
+        let is_setting = |line: &&String| !line.trim().is_empty() && !line.trim_start().starts_with('#');
+        [&self.old, &self.new]
+            .iter()
+            .filter_map(|lines| lines.iter().find(is_setting))
+            .any(|line| line.starts_with(' '))
+    }
+}
+
+/// Returns the key that a line of a YAML file sets, unless it is indented.
+pub(crate) fn top_level_key(line: &str) -> Option<&str> {
+    let (key, _) = line.split_once(':')?;
+    (!key.starts_with([' ', '\t', '#'])).then(|| key.trim_matches(['"', '\'', ' ']))
+}
+
 impl FileEdit {
     /// Computes the edit that turns the file into `text`. The error explains why the edit is not allowed.
     pub fn between(file: &SettingsFile, text: &str) -> Result<Self, String> {
-        let hunks = hunks(&file.text, text);
+        let mut hunks = hunks(&file.text, text);
+        if file.kind == SettingsKind::ConfigFile {
+            for hunk in hunks.iter_mut().filter(|hunk| hunk.starts_indented()) {
+                let above = file.text.split('\n').take(hunk.line as usize - 1);
+                hunk.section = above.filter_map(top_level_key).last().map(str::to_owned);
+            }
+        }
         let lines = || hunks.iter().flat_map(|hunk| hunk.old.iter().chain(&hunk.new));
         if lines().any(|line| is_secret(line) || without_secrets(line) != *line) {
             return Err(format!(
@@ -168,7 +193,7 @@ impl FileEdit {
         let reverse = |hunk: &Hunk| {
             let line = u32::try_from(i64::from(hunk.line) + offset).unwrap_or(hunk.line);
             offset += hunk.new.len() as i64 - hunk.old.len() as i64;
-            Hunk { line, old: hunk.new.clone(), new: hunk.old.clone() }
+            Hunk { line, old: hunk.new.clone(), new: hunk.old.clone(), section: hunk.section.clone() }
         };
         Self {
             hunks: self.hunks.iter().map(reverse).collect(),
@@ -227,7 +252,7 @@ fn hunks(old: &str, new: &str) -> Vec<Hunk> {
         let (removed, added) = (&old[at.0..old_same.start], &new[at.1..new_same.start]);
         if !removed.is_empty() || !added.is_empty() {
             let line = u32::try_from(at.0).unwrap_or(u32::MAX).saturating_add(1);
-            hunks.push(Hunk { line, old: owned(removed), new: owned(added) });
+            hunks.push(Hunk { line, old: owned(removed), new: owned(added), section: None });
         }
         at = (old_same.end, new_same.end);
     }

@@ -17,3 +17,10 @@ pub(crate) fn host_of(url: &str) -> Option<&str> {
 pub(crate) fn address_of(url: &str) -> Option<(&str, u16)> {
     Some((host_of(url)?, url.trim_end_matches('/').rsplit_once(':')?.1.parse().ok()?))
 }
+
+/// Returns the scheme and the port of a URL.
+pub(crate) fn scheme_and_port(url: &str) -> Option<(&str, &str)> {
+    let (scheme, rest) = url.split_once("://")?;
+    let (_, port) = rest.rsplit_once(':')?;
+    Some((scheme, port.trim_end_matches('/')))
+}

@@ -7,6 +7,7 @@ use super::draft::connection_override;
 use super::listed::{MemberList, facts};
 use super::settings::{ImportedSettings, select_settings};
 use super::{BecomeSudo, ImportRequest, Obstacles, PASSWORD, Reach, RunBy, Target, version};
+use crate::diff::url_list;
 use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::urls::host_of;
 use crate::knowledge::Knowledge;
@@ -31,8 +32,8 @@ pub(crate) fn write_spec(
         },
         |each| {
             format!(
-                "An upgrade is in progress: {}.\n# `quorate plan` shows the remaining steps. To go back, declare the \
-                 older version instead.\n\n",
+                "An upgrade is in progress: {}.\n# `quorate plan` shows the remaining steps. `quorate status` shows \
+                 whether it can be undone.\n\n",
                 comment(&each)
             )
         },
@@ -173,6 +174,11 @@ fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, vi
     let own = list.entry(view);
     let (own, facts) = (own.as_ref(), facts(view));
     let peer_url = own.and_then(|listed| listed.peer_urls.first()).cloned().unwrap_or_default();
+    // A restore by hand leaves localhost in the member list. The member's options still have its real URL.
+    let is_elsewhere = |url: &String| host_of(url).is_some_and(|host| !url_list::is_loopback(host));
+    let configured = facts.and_then(|facts| url_list::urls(facts, url_list::ADVERTISE_PEER).into_iter().next());
+    let peer_url =
+        configured.filter(|url| host_of(&peer_url) == Some("localhost") && is_elsewhere(url)).unwrap_or(peer_url);
     // A client URL that several members advertise is a load balancer. Each member must be reached at its own address.
     let is_shared = |url: &String| list.members.iter().filter(|listed| listed.client_urls.contains(url)).count() > 1;
     let client_url = own.and_then(|listed| listed.client_urls.iter().find(|url| !is_shared(url)));

@@ -284,9 +284,19 @@ fn must_use_peer_certificate(facts: Option<&MemberFacts>) -> bool {
 pub fn login(client: &ClientAccess) -> Option<Login> {
     let login = client.login.as_ref()?;
     match &login.password {
-        Password::Inline(password) => Some(Login { user: login.user.clone(), password: password.clone() }),
+        Password::Inline(password) => {
+            Some(Login { user: login.user.clone(), password: password.clone(), new_password: None })
+        }
         Password::Sealed => None,
     }
+}
+
+/// Like [`login`], and also with the password that the `auth` block declares for that user, if it is another.
+pub(crate) fn declared_login(cluster: &Cluster) -> Option<Login> {
+    let login = login(&cluster.client)?;
+    let new_password =
+        cluster.password_of(&login.user).filter(|declared| *declared != login.password).map(str::to_owned);
+    Some(Login { new_password, ..login })
 }
 
 /// Returns the member's files, still without their real paths, content and handshakes.

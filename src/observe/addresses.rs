@@ -6,20 +6,73 @@ use std::time::Duration;
 
 use super::access::{self, Target};
 use crate::etcd::{Client, Dialer};
-use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{HostAddresses, MemberFacts};
 use crate::host::{Command, Host};
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, Member};
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Whether the host has the address `to` and not `from`. False if that is unknown.
-pub(crate) async fn has_moved(host: &Host, from: &str, to: &str) -> bool {
-    const SCRIPT: &str =
-        r#"PATH=$PATH:/usr/sbin:/sbin; [ -z "$(ip -o addr show to "$0")" ] && [ -n "$(ip -o addr show to "$1")" ]"#;
-    let are_addresses = [from, to].iter().all(|host| host.parse::<IpAddr>().is_ok());
-    let command = Command::new("sh", &["-c", SCRIPT, from, to]).deadline(DEADLINE);
-    are_addresses && host.run(&command).await.is_ok_and(|output| output.success())
+/// Finds which of the two addresses the host has. Names are not resolved.
+pub(crate) async fn on_host(host: &Host, live: &str, declared: &str) -> HostAddresses {
+    /// Prints the interface of each address, or an empty line.
+    const SCRIPT: &str = r#"PATH=$PATH:/usr/sbin:/sbin
+for address in "$0" "$1"; do ip -o addr show to "$address" | { read -r _ name _; printf '%s\n' "$name"; }; done"#;
+    if [live, declared].iter().any(|host| host.parse::<IpAddr>().is_err()) {
+        return HostAddresses::Unknown;
+    }
+    let command = Command::new("sh", &["-c", SCRIPT, live, declared]).deadline(DEADLINE);
+    let Ok(output) = host.run(&command).await else { return HostAddresses::Unknown };
+    match String::from_utf8_lossy(&output.stdout).lines().collect::<Vec<_>>()[..] {
+        [_, ""] => HostAddresses::Unknown,
+        ["", _] => HostAddresses::OnlyDeclared,
+        [of_live, of_declared] if of_live == of_declared => HostAddresses::BothOnOneInterface,
+        [_, _] => HostAddresses::OnSeparateInterfaces,
+        _ => HostAddresses::Unknown,
+    }
+}
+
+/// Returns the addresses from which the host connects to these others. etcd requires a peer's certificate to name the source of
+/// its connections, and a host with several addresses may use another than the one in its URL.
+pub(crate) async fn source_addresses(host: &Host, others: &[String]) -> Vec<String> {
+    const SCRIPT: &str = r#"PATH=$PATH:/usr/sbin:/sbin
+for other; do
+    address=$(getent ahosts -- "$other" | { read -r first _; printf '%s' "$first"; })
+    ip -o route get "${address:-$other}"
+done"#;
+    let mut args = vec!["-c", SCRIPT, "sh"];
+    args.extend(others.iter().map(String::as_str));
+    let Ok(output) = host.run(&Command::new("sh", &args).deadline(DEADLINE)).await else { return Vec::new() };
+    let routes = String::from_utf8_lossy(&output.stdout);
+    let source =
+        |route: &str| route.split_whitespace().skip_while(|word| *word != "src").nth(1)?.parse::<IpAddr>().ok();
+    routes
+        .lines()
+        .filter_map(source)
+        .filter(|address| !address.is_loopback())
+        .map(|address| address.to_string())
+        .collect()
+}
+
+/// Returns the addresses that the host no longer has, but from which it still has connections to these ports.
+pub(super) async fn stale_sources(host: &Host, ports: &str) -> Vec<String> {
+    const SCRIPT: &str = r#"PATH=$PATH:/usr/sbin:/sbin
+command -v ip >/dev/null || exit
+ss -tn state established | while read -r _ _ own other _; do
+    case " $0 " in *" ${other##*:} "*) ;; *) continue ;; esac
+    own=${own%:*}
+    own=${own#\[}
+    own=${own%\]}
+    printf '%s\n' "${own#::ffff:}"
+done | sort -u | while read -r own; do
+    found=$(ip -o addr show to "$own") && [ -z "$found" ] && printf '%s\n' "$own"
+done"#;
+    let Ok(output) = host.run(&Command::new("sh", &["-c", SCRIPT, ports]).deadline(DEADLINE)).await else {
+        return Vec::new();
+    };
+    let lines = String::from_utf8_lossy(&output.stdout);
+    let addresses = lines.lines().filter_map(|line| line.parse::<IpAddr>().ok());
+    addresses.filter(|address| !address.is_loopback()).map(|address| address.to_string()).collect()
 }
 
 /// Returns a client that finds the member at either address, for a run that moves it or may move it back.

@@ -68,7 +68,7 @@ async fn connect(
     let on_loopback = |port| Target { address: "127.0.0.1".to_owned(), port, ..target.clone() };
     let http: Vec<Target> = runtime.http_port.map(on_loopback).into_iter().collect();
     let endpoint = endpoint(&files, host, member, (&target, &http), &materials, options)?;
-    Ok(Client::new(Endpoint { login: access::login(&cluster.client), ..endpoint }))
+    Ok(Client::new(Endpoint { login: access::declared_login(cluster), ..endpoint }))
 }
 
 /// A member with `listen-client-http-urls`, as under k3s, serves only gRPC at its client URL.

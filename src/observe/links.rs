@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
+use crate::diff::{Locator, url_list};
 use crate::facts::inventory::{Dial, DialOutcome, Inventory, Unobserved};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::address_of;
@@ -15,7 +16,6 @@ use crate::health::member_list;
 use crate::observe::ObserveOptions;
 use crate::observe::prelude::*;
 use crate::observe::probe::{self, ProbeRequest};
-use crate::plan::urls::{Locator, list};
 use crate::spec::model::{Cluster, Member};
 
 /// A host dials no more URLs than this. etcd is not meant for more than seven members.
@@ -35,7 +35,7 @@ impl Peer {
             !host.starts_with('-')
                 && host.chars().all(|letter| letter.is_ascii_alphanumeric() || ".:-_".contains(letter))
         };
-        address_of(&self.url).filter(|(host, _)| !host.is_empty() && is_plain(host) && !list::is_loopback(host))
+        address_of(&self.url).filter(|(host, _)| !host.is_empty() && is_plain(host) && !url_list::is_loopback(host))
     }
 }
 
@@ -107,12 +107,36 @@ pub(crate) async fn complete(
         }
         (member, settled)
     });
-    let mut results: BTreeMap<MemberName, Vec<Dial>> = join_all(each).await.into_iter().collect();
+    let (dials, mut stale) = join(join_all(each), stale_sources(&survey, hosts, &peers)).await;
+    let mut results: BTreeMap<MemberName, Vec<Dial>> = dials.into_iter().collect();
     for view in &mut inventory.members {
         if let Observed::Known(host) = &mut view.host {
             host.vitals.dials = results.remove(&view.name).unwrap_or_default();
+            host.vitals.stale_sources = stale.remove(&view.name).unwrap_or_default();
         }
     }
+}
+
+/// New connections work after an address is removed, so no dial shows that etcd's own ones hang.
+async fn stale_sources(
+    survey: &Survey<'_>,
+    hosts: &BTreeMap<MemberName, Result<Host, Unobserved>>,
+    peers: &[Peer],
+) -> BTreeMap<MemberName, Vec<String>> {
+    let running = || survey.members.iter().filter(|member| member.has_process());
+    let is_cut_off = |member: &SurveyedMember<'_>| {
+        member.etcd().is_none_or(|etcd| etcd.leader.is_none() || etcd.unhealthy.is_some())
+    };
+    let ports: Vec<String> = peers.iter().filter_map(Peer::address).map(|(_, port)| port.to_string()).collect();
+    if ports.len() < 2 || !running().any(is_cut_off) {
+        return BTreeMap::new();
+    }
+    let ports = ports.join(" ");
+    let each = running().map(async |member| {
+        let host = hosts.get(&member.view.name)?.as_ref().ok()?;
+        Some((member.view.name.clone(), super::addresses::stale_sources(host, &ports).await))
+    });
+    join_all(each).await.into_iter().flatten().collect()
 }
 
 /// Returns the URLs of the members that run, or may. One whose entry in the member list is outdated has a finding of its
@@ -120,7 +144,7 @@ pub(crate) async fn complete(
 fn actual_peers(locator: Locator<'_>, survey: &Survey<'_>, expected: &[Peer]) -> Vec<Peer> {
     let urls = |member: &SurveyedMember<'_>| -> Vec<String> {
         let name = &member.view.name;
-        let has_moved = locator.inventory.addresses.get(name).is_some_and(|addresses| addresses.has_host_moved);
+        let has_moved = locator.has_host_moved(member);
         if has_moved || locator.correction(member).is_some() || (member.host().is_some() && !member.has_process()) {
             return Vec::new();
         }

@@ -308,7 +308,7 @@ async fn observe_host(
     let endpoint = wanted
         .map_err(not_asked)
         .and_then(|(target, http, materials)| endpoint(&output, host, member, (&target, &http), &materials, options))
-        .map(|endpoint| Endpoint { login: access::login(&cluster.client), ..endpoint })
+        .map(|endpoint| Endpoint { login: access::declared_login(cluster), ..endpoint })
         .map(|endpoint| match cluster.certificates.as_ref().map(|policy| &policy.ca_cert) {
             Some(Pem::Inline(ca)) => endpoint.with_tls(&|access| access.also_trust(ca)),
             _ => endpoint,

@@ -136,6 +136,22 @@ impl Authority {
         Ok(KeyAndCertificate { certificate: self.sign(params, &key, subject.as_slice())?, key: key.serialize_pem() })
     }
 
+    /// Issues a client certificate that has `name` as its organization. etcd's gateway rejects one with a common name while
+    /// authentication is enabled.
+    pub(crate) fn issue_without_common_name(
+        &self,
+        name: &str,
+        now: OffsetDateTime,
+    ) -> Result<KeyAndCertificate, PkiError> {
+        let key = KeyPair::generate()?;
+        let mut params = params(name, now, self.expiry(now))?;
+        params.distinguished_name = DistinguishedName::new();
+        params.distinguished_name.push(DnType::OrganizationName, name);
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        Ok(KeyAndCertificate { certificate: self.sign(params, &key, &[])?, key: key.serialize_pem() })
+    }
+
     /// Issues a certificate with the public key, subject, names and usages of `old`, and any missing `hosts`. Keeping
     /// the key means that only one file changes, so etcd can never read a pair that does not match.
     pub fn renew(&self, old: &Certificate, hosts: &[String], now: OffsetDateTime) -> Result<String, PkiError> {

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::NextStart;
+use crate::facts::inventory::{Inventory, MemberFacts};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::input::Input;
 use crate::plan::model::{Basis, MemberBasis};
-use crate::plan::path::releases::why_missing;
-use crate::plan::prelude::*;
-use crate::units::Hasher;
+use crate::plan::model::{Plan, ReleasePin};
+use crate::plan::releases::why_missing;
+use crate::units::{Hasher, Sha256, Version};
 
 /// Returns the basis for one observation.
 pub fn from_inventory(inventory: &Inventory) -> Basis {

@@ -1,7 +1,7 @@
 //! Exported items that only earlier releases need.
 
+use crate::plan::hold::Held;
 use crate::plan::model::{Plan, StepId};
-use crate::plan::summary::hold::Held;
 use crate::units::renamed_methods;
 
 renamed_methods! {

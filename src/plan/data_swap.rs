@@ -4,7 +4,6 @@
 use crate::facts::inventory::RollbackPointFacts;
 use crate::plan::model::{REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase};
 use crate::plan::prelude::*;
-use crate::plan::rollback::has_process;
 
 /// The combined state of the marker files on all hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +54,7 @@ fn marker_text(view: &MemberView) -> Option<&str> {
 /// Returns whether the member has been started since the marker was written, even if it is down again.
 pub fn has_run_since(survey: &Survey<'_>, name: &MemberName) -> bool {
     let ran = |member: &SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.ran_since);
-    has_process(survey, name) || survey.member(name).is_some_and(ran)
+    survey.member(name).is_some_and(|member| member.has_process() || ran(member))
 }
 
 /// Returns whether enough members have run since the marker was written to have formed a quorum and acknowledged

@@ -9,7 +9,6 @@ use crate::health::traces;
 use crate::plan::checks::{disk_space, health, restart};
 use crate::plan::model::{BackupAction, MembershipAction, MembershipChange, Note, Retirement, Rung};
 use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
-use crate::plan::path::releases;
 use crate::plan::prelude::*;
 use crate::plan::steps::backup;
 use crate::plan::{create, data_swap};

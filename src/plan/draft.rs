@@ -2,9 +2,14 @@
 
 use std::path::Path;
 
+use crate::facts::survey::Survey;
 use crate::plan::basis;
+use crate::plan::estimate;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
 use crate::plan::model::{CheckOutcome, Foreseen, PLAN_FORMAT, Rung, StepId, Summary};
-use crate::plan::prelude::*;
+use crate::plan::model::{Kind, Plan, ReleasePin, Step};
+use crate::units::Version;
 
 /// The parts of a plan that depend on its kind.
 #[must_use]
@@ -83,6 +88,10 @@ impl Draft {
             spec_dir: None,
             rehearsal: None,
             later,
+            stages: Vec::new(),
+            replaces_later: Vec::new(),
+            differences_left: 0,
+            precedes_refusal: false,
             checks,
             warnings,
         }

@@ -69,7 +69,8 @@ impl Plan {
     pub(crate) fn leaves_changes(&self) -> bool {
         use crate::plan::rules::PlanRule::{ClusterAnswers, MembersAbove, MembersOfTwoMinors, SettingsAsDeclared};
         let rules = [ClusterAnswers, MembersAbove, MembersOfTwoMinors, SettingsAsDeclared].map(|rule| rule.name());
-        self.later.is_empty() && self.warnings.iter().any(|note| rules.contains(&note.rule.as_str()))
+        let warns = self.later.is_empty() && self.warnings.iter().any(|note| rules.contains(&note.rule.as_str()));
+        warns && !self.precedes_refusal
     }
 }
 

@@ -4,15 +4,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::plan::checks::external::{self, HostCommand};
 use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
-use crate::plan::external::{self, HostCommand};
+use crate::plan::create::start;
+use crate::plan::data_swap;
 use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
-use crate::plan::path::releases;
+use crate::plan::pass::{assemble, check_binaries_on_disk, nonempty_refusals, run_preflight_checks};
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings;
 use crate::plan::steps::upgrade::{self, StepInputs};
-use crate::plan::steps::{backup, bring_up, defrag, settings, start};
+use crate::plan::steps::{backup, defrag};
 use crate::plan::summary::rung;
-use crate::plan::{assemble, check_binaries_on_disk, data_swap, nonempty_refusals, run_preflight_checks};
 use crate::spec::model::V2Content;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,13 +39,19 @@ pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcom
         }
         return gathered.pin_test_restore_releases(input, plan(input, job)?);
     }
-    gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, job))
+    let mut plan = gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, job))?;
+    if job == Job::Restart {
+        let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+        settings::warn_not_restarted(input.cluster, &survey.members, |_| true, input.knowledge, &mut findings);
+        plan.warnings.extend(findings.warnings);
+    }
+    Ok(plan)
 }
 
 /// Returns the running release for each host's architecture. The backup and the check of the options need it.
 pub(crate) fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, String)> {
     let release =
-        |member: &SurveyedMember<'_>| Some((bring_up::version_of(member)?.clone(), member.host()?.arch.clone()));
+        |member: &SurveyedMember<'_>| Some((transition::version_of(member)?.clone(), member.host()?.arch.clone()));
     Survey::from_inventory(inventory).members.iter().filter_map(release).collect()
 }
 
@@ -53,16 +61,13 @@ pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     safe_start::check(&survey, &mut findings);
-    let is_down = survey.members.iter().all(|member| bring_up::stopped(member).is_some());
+    let is_down = survey.members.iter().all(|member| transition::stopped(member).is_some());
     health::check(input.cluster, &survey, input.knowledge, &mut findings);
     quota::tolerate(&survey, &mut findings);
     let version = common_release(&survey, &mut findings);
     let Some(version) = version.filter(|_| survey.any_serving() || (is_down && job == Job::Restart)) else {
         return Err(nonempty_refusals(findings, &survey));
     };
-    if job == Job::Restart {
-        settings::warn_not_restarted(input.cluster, &survey.members, |_| true, input.knowledge, &mut findings);
-    }
     let cluster = as_it_runs(input.cluster, version);
     let unchanged = Input { cluster: &cluster, ..*input };
     let plan = match is_down {
@@ -83,7 +88,7 @@ fn as_it_runs(declared: &Cluster, version: &Version) -> Cluster {
 
 /// Returns the release that all members run, and refuses while a version change is unfinished.
 fn common_release<'a>(survey: &Survey<'a>, findings: &mut Findings) -> Option<&'a Version> {
-    let versions: BTreeSet<&Version> = survey.members.iter().filter_map(bring_up::version_of).collect();
+    let versions: BTreeSet<&Version> = survey.members.iter().filter_map(transition::version_of).collect();
     let version = *versions.first()?;
     let mut cluster_versions = survey.serving().filter_map(|(_, etcd)| etcd.cluster_version.as_ref());
     let seen = if versions.len() > 1 {
@@ -109,7 +114,7 @@ fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings
         Transition::restart(&cluster.version, survey.members.iter().map(|member| member.view.name.clone()).collect());
     let pins = releases::pins(input, survey, &mut findings);
     if job == Job::Restart || survey.stopped().next().is_some() {
-        let release_size = pins.values().map(|pin| upgrade::release_size(pin)).max().unwrap_or_default();
+        let release_size = pins.values().map(|pin| releases::release_size(pin)).max().unwrap_or_default();
         hosts::check_declared(cluster, survey, knowledge, &mut findings);
         check_binaries_on_disk(survey, &BTreeMap::new(), None, &mut findings);
         run_preflight_checks(input, survey, &path, release_size, &mut findings);

@@ -12,6 +12,7 @@ mod member;
 mod membership;
 mod rehearsal;
 mod restore;
+mod stage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -23,12 +24,15 @@ use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, HoldPoint};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, Revision, Sha256, Span, Version};
 
+pub use crate::diff::address::PeerUrlChange;
+pub use crate::diff::auth::AuthChange;
+pub use crate::diff::certificates::CertificateFile;
 pub use action::{
     Action, BackupAction, BinaryRepair, CreateAction, DowngradeOrder, FIRST_KEY, FirstWrite, Moment, RaftSnapshots,
     V2Backup, V2KeysInSnapshot, V3Backup,
 };
-pub use auth::{AuthAction, AuthChange};
-pub use certificates::{CertificateAction, CertificateChange, CertificateFile, Certification};
+pub use auth::AuthAction;
+pub use certificates::{CertificateAction, CertificateChange, Certification};
 pub use data_swap::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
 };
@@ -37,11 +41,10 @@ pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_n
 pub use kind::Kind;
 pub use maintenance::DefragAction;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
-pub use membership::{
-    Joining, MembershipAction, MembershipChange, MembershipOperation, PeerUrlChange, Retirement, Suspension,
-};
+pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
 pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+pub(crate) use stage::StageSubject;
 
 /// The format version of a saved plan. A plan with another version is refused.
 pub const PLAN_FORMAT: u32 = 1;
@@ -69,10 +72,21 @@ pub struct Plan {
     pub releases: Vec<ReleasePin>,
     /// The rungs to execute; empty if there is nothing to do. A creation is one rung without a `from`.
     pub rungs: Vec<Rung>,
-    /// A forecast of the remaining rungs up to the declared version. Each is planned again from a fresh observation
-    /// before it runs. A refusal of any of them refuses the whole plan.
+    /// A forecast of the remaining stages. Each is planned again from a fresh observation before it runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub later: Vec<Foreseen>,
+    /// What each stage changes: first that of `rungs`, then each of `later`. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) stages: Vec<StageSubject>,
+    /// The members that a later stage replaces.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) replaces_later: Vec<MemberName>,
+    /// The number of differences from the spec that no stage removes. The warnings describe them.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) differences_left: usize,
+    /// The plan only starts members, because the rest was refused. That is planned again afterwards, and may still be refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) precedes_refusal: bool,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
@@ -91,7 +105,11 @@ pub struct Plan {
     pub(crate) rehearsal: Option<Box<RehearsalVerdict>>,
 }
 
-/// A forecast of a later rung, based on the cluster's current state.
+fn is_zero(number: &usize) -> bool {
+    *number == 0
+}
+
+/// A forecast of a later stage, from the facts that the stages before it are expected to leave.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Foreseen {
@@ -111,6 +129,12 @@ impl Plan {
     /// Drops the rungs after `minor`, or all rungs if the cluster is already at `minor`. Returns `false` if no rung
     /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
+        let is_reached = self.drop_rungs_after(minor);
+        self.stages.truncate(usize::from(!self.is_empty()) + self.later.len());
+        is_reached
+    }
+
+    fn drop_rungs_after(&mut self, minor: Minor) -> bool {
         let reached = self.summary.from.clone().filter(|from| {
             from.minor() == minor && (!self.kind.is_phase_of_apply() || self.kind.moves_to_declared_version())
         });
@@ -146,17 +170,9 @@ impl Plan {
         self.rungs.iter().all(|rung| rung.steps.is_empty())
     }
 
-    /// Returns all rungs as the forecast of another plan, and adds the warnings that this plan does not have yet.
-    pub(crate) fn into_forecast(self, warnings: &mut Vec<Note>) -> Vec<Foreseen> {
-        for warning in self.warnings {
-            if !warnings.contains(&warning) {
-                warnings.push(warning);
-            }
-        }
-        let Summary { from, to, estimate, .. } = self.summary;
-        let from = from.unwrap_or_else(|| to.clone());
-        let rungs = self.rungs.into_iter().filter(|rung| !rung.steps.is_empty());
-        rungs.map(|rung| Foreseen { from: from.clone(), to: to.clone(), rung, estimate }).chain(self.later).collect()
+    /// Whether the cluster differs from the spec, even if no step can change that.
+    pub(crate) fn finds_differences(&self) -> bool {
+        !self.is_empty() || self.differences_left > 0
     }
 
     pub(crate) fn creates_members(&self) -> bool {

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::membership::recover::{Proof, Verdict};
-use crate::plan::path::releases::{self, MissingRelease};
+use crate::facts::inventory::Damage;
+use crate::plan::past_changes::PastChanges;
 use crate::plan::prelude::*;
-use crate::plan::rollback::PastChanges;
+use crate::plan::releases::MissingRelease;
+use crate::site::Trial;
+use crate::units::MemberId;
 
 /// Releases, by version and architecture.
 pub(crate) type Releases = BTreeSet<(Version, String)>;
@@ -33,6 +35,33 @@ pub(crate) enum Need {
     PastChanges(Option<Version>),
     /// A proof that this member can be the survivor of a recovery.
     Proof(MemberName, Proof),
+}
+
+/// What the planner needs to have done on a candidate's host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Proof {
+    Trial(Trial),
+    /// Check the data of this member in place.
+    ReadOnly(MemberId),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// A copy of its data served as a cluster of one.
+    Served,
+    /// The read-only check found nothing.
+    Intact,
+    /// The host lacks the disk space or the network namespace for a trial.
+    NotTried,
+    TimedOut,
+    Exited {
+        fatal: Option<String>,
+    },
+    /// The host refused to prepare the trial.
+    Unusable {
+        seen: String,
+    },
+    Damaged(Damage),
 }
 
 /// Facts that are too slow to collect in every observation. A lookup adds them to the inventory.

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::execute::StopSignal;
 use crate::journal::{Detail, EffectResult};
-use crate::plan::steps::backup;
+use crate::plan::backup;
 use crate::session::change_log;
 use crate::session::prelude::*;
 use crate::units::{Bytes, Revision};

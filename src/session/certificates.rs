@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use time::OffsetDateTime;
 
+use crate::diff::certificates::{KubeadmFiles, Observed};
 use crate::etcd::{TlsAccess, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::world::{World, facts_of};
@@ -12,7 +13,8 @@ use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::{Side, TlsFile};
 use crate::observe::tls_files;
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, to_pem};
-use crate::plan::certificates::{self, KubeadmFiles, Observed, in_block};
+use crate::plan::certificates;
+use crate::plan::certificates::in_block;
 use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::connect::Hosts;
 use crate::session::prelude::*;
@@ -20,17 +22,18 @@ use crate::spec::model::{Certificates, DeclaredCa, Pem};
 use crate::units::Age;
 
 impl Session {
-    pub(super) async fn observe_certificates<'a>(
+    /// Returns `None` if the spec has no `certificates` block. The members in `replace` are left out.
+    pub(super) async fn observe_certificates(
         &self,
-        policy: &'a Certificates,
-        authorities: &'a Authorities,
         live: &Live,
         replace: &[MemberName],
-    ) -> Result<Observed<'a>, SessionError> {
+    ) -> Result<Option<Observed>, SessionError> {
+        let Some(policy) = &self.cluster.certificates else { return Ok(None) };
+        let authorities = self.authorities(policy, &live.hosts).await?;
         let kept = self.cluster.members.iter().filter(|member| !replace.contains(&member.name));
         let mut files = BTreeMap::new();
         for (name, observed) in
-            join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name, authorities).await))).await
+            join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name, &authorities).await))).await
         {
             files.extend(observed?.map(|observed| (name.clone(), observed)));
         }
@@ -43,7 +46,14 @@ impl Session {
         let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
         let declared = identities.next().filter(|_| self.cluster.client.cert.is_some());
         let client = declared.map(Certificate::all_in).unwrap_or_default();
-        Ok(Observed { policy, authorities, files, kubeadm, client, now: OffsetDateTime::now_utc() })
+        Ok(Some(Observed {
+            policy: policy.clone(),
+            authorities,
+            files,
+            kubeadm,
+            client,
+            now: OffsetDateTime::now_utc(),
+        }))
     }
 
     pub(super) async fn authorities(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authorities, SessionError> {
@@ -102,8 +112,10 @@ impl Session {
         }
         let authorities = self.authorities(policy, &live.hosts).await?;
         // These are planned without the block, but the members that they create get its CAs.
-        if (plan.kind.recovers() || plan.kind.restores()) && plan.creates_members() {
-            let observed = self.observe_certificates(policy, &authorities, live, &[]).await?;
+        if (plan.kind.recovers() || plan.kind.restores())
+            && plan.creates_members()
+            && let Some(observed) = self.observe_certificates(live, &[]).await?
+        {
             certificates::check_block(&self.cluster, &observed).map_err(SessionError::Refused)?;
         }
         let (authority, now) = (&authorities.client, OffsetDateTime::now_utc());
@@ -143,7 +155,7 @@ impl Session {
     /// Issues a client certificate. Hosts are contacted only if the CA is on them.
     pub(crate) async fn issue_client(
         &self,
-        name: &str,
+        subject: ClientSubject<'_>,
         validity: Option<Age>,
     ) -> Result<KeyAndCertificate, SessionError> {
         let declared = self.cluster.certificates.as_ref();
@@ -158,8 +170,21 @@ impl Session {
         } else {
             self.authority((Side::Client, &ca), validity, &Hosts::default()).await?
         };
-        authority.issue((name, None), Usage::Client, &[], OffsetDateTime::now_utc()).map_err(unusable_ca)
+        let now = OffsetDateTime::now_utc();
+        let issued = match subject {
+            ClientSubject::CommonName(name) => authority.issue((name, None), Usage::Client, &[], now),
+            ClientSubject::Organization(name) => authority.issue_without_common_name(name, now),
+        };
+        issued.map_err(unusable_ca)
     }
+}
+
+/// Where a client certificate has its name.
+#[derive(Clone, Copy)]
+pub(crate) enum ClientSubject<'a> {
+    /// etcd takes it as the user name.
+    CommonName(&'a str),
+    Organization(&'a str),
 }
 
 #[derive(Clone, Copy)]

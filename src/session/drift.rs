@@ -31,6 +31,29 @@ const RECHECK_DELAY: Duration = Duration::from_secs(2);
 /// How long `status` waits for etcd to respond.
 const STATUS_TIMEOUT: Span = Span::from_secs(2);
 
+/// How much an observation reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Health,
+    /// Also the users and certificates, if the spec declares them.
+    Spec,
+}
+
+struct Found {
+    inventory: Inventory,
+    certificates: Option<Result<crate::diff::certificates::Observed, String>>,
+}
+
+/// Says why the certificates cannot be compared.
+fn reason(error: SessionError) -> String {
+    match error {
+        SessionError::Refused(refusals) => {
+            refusals.into_iter().map(|refusal| refusal.seen).collect::<Vec<_>>().join("; ")
+        }
+        error => error.advised().seen,
+    }
+}
+
 impl Session {
     /// Shortens the timeout for unresponsive members, for commands that should return quickly.
     #[must_use]
@@ -54,11 +77,12 @@ impl Session {
 
     /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
-        let mut inventory = self.observe_health(Toggle::Off).await?;
-        let is_transient = self.diagnose(&inventory).iter().any(Cause::may_be_transient);
-        if is_transient || !crash_loop::unsettled(&inventory).is_empty() {
-            inventory = self.observe_until_settled(inventory, Toggle::Off).await?;
+        let mut found = self.observe_health(Depth::Health).await?;
+        let is_transient = self.diagnose(&found.inventory).iter().any(Cause::may_be_transient);
+        if is_transient || !crash_loop::unsettled(&found.inventory).is_empty() {
+            found = self.observe_until_settled(found, Depth::Health).await?;
         }
+        let inventory = found.inventory;
         let status = self.status_of(&inventory);
         if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
     }
@@ -73,11 +97,11 @@ impl Session {
     }
 
     /// Observes again, and a few more times while a member may be between two crashes.
-    async fn observe_until_settled(&self, mut earlier: Inventory, users: Toggle) -> Result<Inventory, SessionError> {
+    async fn observe_until_settled(&self, mut earlier: Found, depth: Depth) -> Result<Found, SessionError> {
         for delay in [RECHECK_DELAY, crash_loop::DELAY, crash_loop::DELAY] {
             tokio::time::sleep(delay).await;
-            let mut later = self.observe_health(users).await?;
-            let is_settled = crash_loop::settle(&earlier, &mut later);
+            let mut later = self.observe_health(depth).await?;
+            let is_settled = crash_loop::settle(&earlier.inventory, &mut later.inventory);
             earlier = later;
             if is_settled {
                 break;
@@ -86,20 +110,24 @@ impl Session {
         Ok(earlier)
     }
 
-    async fn observe_health(&self, users: Toggle) -> Result<Inventory, SessionError> {
+    async fn observe_health(&self, depth: Depth) -> Result<Found, SessionError> {
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
         if drift::compares_hashes(&self.drift, &live.observation.inventory) {
             live.observation.compare_hashes(&self.modules.knowledge).await;
         }
-        if users == Toggle::On && self.cluster.auth.is_some() {
+        if depth == Depth::Spec && self.cluster.auth.is_some() {
             auth::look_up(&self.cluster, &mut live.observation).await;
         }
+        let certificates = match depth {
+            Depth::Spec => self.observe_certificates(&live, &[]).await.map_err(reason).transpose(),
+            Depth::Health => None,
+        };
         let mut inventory = live.observation.inventory.clone();
         live.close().await;
         if !self.cluster.absent.is_empty() && is_without_data(&Survey::from_inventory(&inventory)) {
             inventory.running_absent = self.running_absent_members().await?;
         }
-        Ok(inventory)
+        Ok(Found { inventory, certificates })
     }
 
     async fn running_absent_members(&self) -> Result<Vec<MemberName>, SessionError> {
@@ -114,20 +142,20 @@ impl Session {
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
     /// finding that may be transient, or a hash that a compaction has spoiled, is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
-        let inventory = self.observe_health(Toggle::On).await?;
-        let drift = self.drift_of(&inventory).await?;
+        let found = self.observe_health(Depth::Spec).await?;
+        let drift = self.drift_of(&found).await?;
         let lacks_hash =
             drift.is_none() && drift.unknown().all(|result| result.check == Check::DataEqual) && !drift.is_clear();
         if !lacks_hash && !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
             return Ok(drift);
         }
-        self.drift_of(&self.observe_until_settled(inventory, Toggle::On).await?).await
+        self.drift_of(&self.observe_until_settled(found, Depth::Spec).await?).await
     }
 
-    async fn drift_of(&self, inventory: &Inventory) -> Result<Drift, SessionError> {
+    async fn drift_of(&self, Found { inventory, certificates }: &Found) -> Result<Drift, SessionError> {
         let releases = self.releases_in_cache(inventory).await?;
         let memory = self.load_memory();
-        let mut drift = drift::find(&drift::Input {
+        let input = drift::Input {
             cluster: &self.cluster,
             policy: &self.drift,
             inventory,
@@ -135,7 +163,8 @@ impl Session {
             releases: &releases,
             memory: &memory,
             now: OffsetDateTime::now_utc(),
-        });
+        };
+        let mut drift = drift::find_with_certificates(&input, certificates.as_ref());
         drift.under_way = drift.under_way.or_else(|| run_on_hosts(inventory));
         self.advise_waiting(inventory, &mut drift.causes, &mut drift.findings);
         if drift.no_host_reached() {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::execute::StopSignal;
-use crate::plan::model::Plan;
+use crate::plan::model::{Note, Plan, StageSubject};
 use crate::session::{Events, Ran, SessionError};
 use crate::units::{MemberName, Minor, Span, Version};
 
@@ -55,14 +55,20 @@ pub(crate) enum Progress<'a> {
         next: &'a Version,
         duration: Span,
     },
-    NextRung(&'a Plan),
+    NextStage {
+        plan: &'a Plan,
+        completed: Completed,
+        /// The warnings of the earlier stages.
+        shown: &'a [Note],
+    },
+    /// Every stage has succeeded.
     Finished {
-        goal: &'a Version,
+        approved: &'a Plan,
         completed: Completed,
     },
 }
 
-/// The progress of a multi-version upgrade.
+/// The stages that have run under one approval.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Completed {
     pub rungs: usize,
@@ -75,6 +81,6 @@ pub(crate) enum ApplyError {
     NoRung { until: Minor, rungs: Vec<Minor> },
     /// These facts changed while the user was asked.
     Changed(Vec<String>),
-    /// The next rung no longer leads to the approved version.
-    UnapprovedRung { approved: Version, planned: Version },
+    /// The next stage is not one that the approved plan listed.
+    UnapprovedStage { subject: StageSubject, version: Version },
 }

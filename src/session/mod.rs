@@ -55,7 +55,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::knowledge::{Knowledge, KnowledgeError};
-use crate::plan::external::{HostCommand, check_command};
+use crate::plan::checks::external::{HostCommand, check_command};
 use crate::plan::model::Plan;
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, DriftPolicy};
@@ -344,3 +344,4 @@ mod tests {
         assert_eq!(Records::of_runs(dir.path(), &some, None).unwrap().sensitive, ["pw"]);
     }
 }
+pub(crate) use certificates::ClientSubject;

@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, Release};
+use crate::diff::Locator;
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, PlaceHere};
 use crate::facts::survey::Survey;
@@ -14,7 +15,6 @@ use crate::observe::{FileCache, Observation, ObserveOptions, Purpose, combine_ob
 use crate::observe::{addresses, links, silent};
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
-use crate::plan::urls::Locator;
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
 use crate::session::prelude::*;
@@ -121,7 +121,7 @@ impl Session {
             self.check_records_are_its_own(&baseline)?;
         }
         observation.inventory.addresses = baseline.addresses();
-        self.find_moved_hosts(&mut observation.inventory, &hosts).await;
+        self.look_up_addresses(&mut observation.inventory, &hosts).await;
         Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
         Box::pin(silent::look_up_progress(&mut observation)).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
@@ -138,13 +138,15 @@ impl Session {
         })
     }
 
-    async fn find_moved_hosts(&self, inventory: &mut Inventory, hosts: &Hosts) {
+    async fn look_up_addresses(&self, inventory: &mut Inventory, hosts: &Hosts) {
         let (locator, survey) = (Locator { cluster: &self.cluster, inventory }, Survey::from_inventory(inventory));
-        let moves = survey.members.iter().filter_map(|it| Some((it.view.name.clone(), locator.moved(it)?)));
-        for (name, moved) in moves.collect::<Vec<_>>() {
-            let Some(Ok(host)) = hosts.get(&name) else { continue };
-            inventory.addresses.entry(name).or_default().has_host_moved =
-                addresses::has_moved(host, &moved.from, &moved.to).await;
+        let each = survey.members.iter().filter_map(|member| {
+            let (name, mismatch) = (member.view.name.clone(), locator.mismatch(member)?);
+            let host = hosts.get(&name)?.as_ref().ok()?;
+            Some(async move { (name, addresses::on_host(host, &mismatch.live, &mismatch.declared).await) })
+        });
+        for (name, on_host) in join_all(each).await {
+            inventory.addresses.entry(name).or_default().on_host = on_host;
         }
     }
 
@@ -164,7 +166,11 @@ impl Session {
     pub(super) async fn observe_new_members(&self, observation: &mut Observation, hosts: &Hosts) {
         let seen_files = FileCache::default();
         let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
-        let each = self.cluster.members.iter().map(async |new| {
+        let is_new = |member: &&crate::spec::model::Member| {
+            let host = observation.inventory.member(&member.name).and_then(|view| view.host.known());
+            host.is_some_and(|host| host.member.is_none())
+        };
+        let each = self.cluster.members.iter().filter(is_new).map(async |new| {
             let cluster = membership::derived_cluster(&self.cluster, &observation.inventory, new, options.knowledge)?;
             Some(
                 observe_member_for(

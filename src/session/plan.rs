@@ -41,15 +41,8 @@ impl Session {
         );
         let mut live = live?;
         let history = self.membership_history();
-        let authorities = match &self.cluster.certificates {
-            Some(policy) => Some((policy, self.authorities(policy, &live.hosts).await?)),
-            None => None,
-        };
-        let mut certificates = None;
-        if let Some((policy, authorities)) = &authorities {
-            let (_, leaving) = history.split_done(replace, &live.observation.inventory);
-            certificates = Some(self.observe_certificates(policy, authorities, &live, &leaving).await?);
-        }
+        let (_, leaving) = history.split_done(replace, &live.observation.inventory);
+        let certificates = self.observe_certificates(&live, &leaving).await?;
         let is_partly_destroyed = self.begun_destruction().is_some();
         let former_name = self.former_name(&live.observation.inventory);
         let past = &Past { former_name, destroyed: self.last_destruction() };

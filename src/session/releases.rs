@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 
 use crate::artifact::{Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
-use crate::plan::path::releases::MissingRelease;
+use crate::plan::releases::MissingRelease;
 use crate::session::prelude::*;
 
 /// Returns the releases that were fetched, and why the others could not be.

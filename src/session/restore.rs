@@ -8,7 +8,7 @@ use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
 use crate::execute::world::RestoreWorld;
 use crate::knowledge::Feature;
-use crate::observe::login;
+use crate::observe::declared_login;
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::session::Source;
@@ -158,7 +158,7 @@ impl Session {
             } else {
                 TrialListens::Loopback
             },
-            login: login(&self.cluster.client),
+            login: declared_login(&self.cluster),
         };
         let examined = backup::examine(opened, &tools, &self.state.scratch_dir()?).await;
         examined.map_err(SessionError::NotRestorable)

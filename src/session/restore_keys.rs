@@ -11,18 +11,16 @@ use crate::backup::saved_keys::SavedKeys;
 use crate::etcd::{Client, ConditionalPut, EtcdError, Record, SnapshotDb};
 use crate::execute::restore_keys::KeyWrites;
 use crate::execute::{ExecuteError, StopSignal};
-use crate::formats::kubernetes::{self, Lifecycle};
-use crate::plan::model::{KeyDiff, KeyFilter, KeyRestore, KeySource};
-use crate::plan::restore::keys::KeyEffects;
+use crate::formats::kubernetes;
+use crate::plan::model::{KeyFilter, KeyRestore, KeySource};
+use crate::plan::restore::key_choice::{self, KeyEffects, Keys, Namespaces};
 use crate::plan::restore::{DATABASE_WARNING, keys};
 use crate::plan::rules::PlanRule;
 use crate::session::prelude::*;
 use crate::session::{Planned, Ran, Source, run};
-use crate::units::{Bytes, Revision};
+use crate::units::Revision;
 
 const PARALLEL_LEASE_READS: usize = 32;
-
-type Keys = BTreeMap<Vec<u8>, Record>;
 
 pub(crate) struct KeyRequest {
     pub source: Source,
@@ -84,8 +82,8 @@ impl Session {
         let now = client.linearizable_read().await.map_err(etcd_error)?;
         let current = read_live(&client, filter, now).await.map_err(etcd_error)?;
         let leases = live_leases(&client, wanted.keys.values()).await.map_err(etcd_error)?;
-        let (diff, puts) = compare(&wanted.keys, &current, &leases, *overwrites);
-        let effects = effects(&client, &puts).await.map_err(etcd_error)?;
+        let (diff, puts) = key_choice::choose(&wanted.keys, &current, &leases, *overwrites);
+        let effects = KeyEffects::of(&puts, &read_namespaces(&client, &puts).await.map_err(etcd_error)?);
         let from_history =
             wanted.keep_in.map(|file| FromHistory { file, records: wanted.keys.into_values().collect() });
         let restore =
@@ -213,67 +211,12 @@ pub(super) async fn live_leases(
     Ok(ttls.into_iter().flatten().collect())
 }
 
-/// Returns the puts in the order in which the keys were created. Kubernetes deletes an object whose owner does not exist,
-/// and an owner is older than what it owns.
-fn compare(
-    wanted: &Keys,
-    current: &Keys,
-    leases: &BTreeMap<i64, i64>,
-    overwrites: bool,
-) -> (KeyDiff, Vec<ConditionalPut>) {
-    let mut diff =
-        KeyDiff { newer: current.keys().filter(|key| !wanted.contains_key(*key)).count(), ..KeyDiff::default() };
-    let mut written = Vec::new();
-    for record @ Record { key, value, lease, .. } in wanted.values() {
-        match current.get(key) {
-            Some(now) if now.value == *value && now.lease == *lease => diff.equal += 1,
-            _ if *lease != 0 && !leases.contains_key(lease) => diff.lease_gone.add(key),
-            Some(_) if !overwrites => diff.differ.add(key),
-            Some(now) => {
-                diff.overwrite.add(key);
-                written.push((record, now.mod_revision));
-            }
-            None => {
-                diff.create.add(key);
-                written.push((record, 0));
-            }
-        }
+/// Reads the namespaces whose state decides whether the written objects stay.
+async fn read_namespaces(client: &Client, puts: &[ConditionalPut]) -> Result<Namespaces, EtcdError> {
+    let mut namespaces = Namespaces::new();
+    for name in key_choice::namespaces_to_check(puts) {
+        let record = client.get(&kubernetes::namespace_key(name)).await?;
+        namespaces.insert(name.to_owned(), record.map(|record| record.value));
     }
-    written.sort_by_key(|(record, _)| record.create_revision);
-    let put = |(record, expected): (&Record, i64)| ConditionalPut {
-        key: record.key.clone(),
-        value: record.value.clone(),
-        lease: record.lease,
-        expected,
-    };
-    (diff, written.into_iter().map(put).collect())
-}
-
-async fn effects(client: &Client, puts: &[ConditionalPut]) -> Result<KeyEffects, EtcdError> {
-    let mut effects =
-        KeyEffects { size: Bytes(puts.iter().map(|put| put.stored_size().0).sum()), ..Default::default() };
-    let objects = || puts.iter().filter(|put| kubernetes::is_object(&put.key));
-    for put in objects().filter(|put| Lifecycle::of(&put.value).is_terminating()) {
-        effects.written_terminating.add(&put.key);
-    }
-    // Other programs also have keys under /registry/.
-    let is_kubernetes =
-        |put: &&ConditionalPut| put.value.starts_with(b"k8s") || Lifecycle::of(&put.value) != Lifecycle::Unreadable;
-    let namespaces: BTreeSet<&str> =
-        objects().filter(is_kubernetes).filter_map(|put| kubernetes::namespace_of(&put.key)).collect();
-    let written: BTreeSet<&[u8]> = objects().map(|put| put.key.as_slice()).collect();
-    for name in namespaces {
-        let key = kubernetes::namespace_key(name);
-        if written.contains(key.as_slice()) {
-            continue;
-        }
-        match client.get(&key).await? {
-            None => effects.missing_namespaces.push(name.to_owned()),
-            Some(now) if Lifecycle::of(&now.value).is_terminating() => {
-                effects.terminating_namespaces.push(name.to_owned())
-            }
-            Some(_) => {}
-        }
-    }
-    Ok(effects)
+    Ok(namespaces)
 }

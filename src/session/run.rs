@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use tokio::sync::Notify;
 
 use crate::artifact::Release;
+use crate::diff::Locator;
 use crate::etcd::Client;
 use crate::execute::availability::Quiet;
 use crate::execute::world::{MemberWorld, World, facts_of, site};
@@ -14,8 +15,7 @@ use crate::facts::survey::Survey;
 use crate::journal::Line;
 use crate::observe::Purpose;
 use crate::observe::addresses::following;
-use crate::plan::model::{Action, StepId};
-use crate::plan::urls::Locator;
+use crate::plan::model::{Action, StageSubject, StepId};
 use crate::session::prelude::*;
 use crate::session::records;
 use crate::state::Run;
@@ -126,7 +126,7 @@ impl Session {
         for declared in &self.cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
-            if (plan.kind.recovers() && host.is_none())
+            if ((plan.kind.recovers() || plan.subject() == StageSubject::Start) && host.is_none())
                 || ((plan.kind.is_only_a_client() || self.cluster.runtime.is_external()) && etcd.is_none())
             {
                 continue;

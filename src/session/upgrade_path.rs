@@ -1,4 +1,4 @@
-//! Applies a plan and then its forecast rungs, under one approval. Each rung is planned again just before it runs.
+//! Applies a plan and then its later stages, under one approval. Each stage is planned again just before it runs.
 
 use std::time::Instant;
 
@@ -8,45 +8,56 @@ use crate::session::prelude::*;
 use crate::units::Minor;
 
 impl Session {
-    /// Executes an approved plan, and then its later rungs.
+    /// Executes an approved plan, and then its later stages.
     pub(crate) async fn apply_approved<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
         let Planned { mut plan, mut live } = planned;
+        let (approved, started) = (plan.clone(), Instant::now());
         let mut stop = frontend.stop_signal()?;
-        let (goal, started) = (plan.goal().clone(), Instant::now());
-        // A forecast may lack a rung, but a change that something keeps reverting must not be repeated forever.
-        let max_rungs = 2 * plan.later.len() + 2;
-        let mut completed = Completed::default();
+        // A forecast may lack a stage, but a change that something keeps reverting must not be repeated forever.
+        let max_stages = 2 * plan.later.len() + 2;
+        let (mut completed, mut shown) = (Completed::default(), Vec::new());
         while !plan.is_empty() {
             let ending = self.run_plan(&plan, live, completed, stop.clone(), frontend).await?;
             completed = Completed { rungs: completed.rungs + 1, took: started.elapsed() };
-            let (Ending::Succeeded, Some(next)) = (&ending, plan.later.first()) else {
-                if ending == Ending::Succeeded && completed.rungs > 1 {
-                    frontend.report(Progress::Finished { goal: &goal, completed });
-                }
+            if ending != Ending::Succeeded {
                 return Ok(ending);
-            };
-            let (approved, soak) = (next.to.clone(), plan.declared.rollout.rung_soak);
-            if !soak.is_zero() {
-                frontend.report(Progress::Soaking { next: &approved, duration: soak });
+            }
+            shown.append(&mut plan.warnings);
+            // After a start that took the place of a refused stage, planning again shows whether the refusal still holds.
+            if plan.later.is_empty() && !plan.precedes_refusal {
+                break;
+            }
+            let soak = plan.declared.rollout.rung_soak;
+            if let Some(next) = plan.later.first().filter(|_| !soak.is_zero()) {
+                frontend.report(Progress::Soaking { next: &next.to, duration: soak });
                 let _ = tokio::time::timeout(soak.duration(), stop.wait_for(Option::is_some)).await;
                 if let Some(signal) = stop.borrow().clone() {
                     return Ok(Ending::Interrupted { signal });
                 }
             }
-            Planned { plan, live } = self.plan_declared(&[], frontend).await?;
+            let replace = std::mem::take(&mut plan.replaces_later);
+            Planned { plan, live } = self.plan_declared(&replace, frontend).await?;
             if self.until.is_some() {
-                plan.stop_at(goal.minor());
+                plan.stop_at(approved.goal().minor());
             }
-            if plan.summary.to != approved || completed.rungs > max_rungs {
+            if plan.is_empty() {
+                frontend.report(Progress::Planned(&plan));
                 live.close().await;
-                return Err(ApplyError::UnapprovedRung { approved, planned: plan.summary.to }.into());
+                break;
+            }
+            if !approved.covers(&plan) || completed.rungs > max_stages {
+                live.close().await;
+                return Err(ApplyError::UnapprovedStage { subject: plan.subject(), version: plan.summary.to }.into());
             }
             let requested = stop.borrow().clone();
             if let Some(signal) = requested {
                 live.close().await;
                 return Ok(Ending::Interrupted { signal });
             }
-            frontend.report(Progress::NextRung(&plan));
+            frontend.report(Progress::NextStage { plan: &plan, completed, shown: &shown });
+        }
+        if completed.rungs > 0 {
+            frontend.report(Progress::Finished { approved: &approved, completed });
         }
         Ok(Ending::Succeeded)
     }

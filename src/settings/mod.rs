@@ -18,6 +18,7 @@ mod drop_in;
 mod environment;
 mod from_variables;
 mod member;
+mod preview;
 mod probes;
 mod shell;
 #[cfg(test)]
@@ -30,4 +31,5 @@ pub use config_value::{line_to_write, type_wanted};
 pub(crate) use decide::substitute_value;
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
 pub use member::{RequiredOptions, Rewrite, UnrewritableOption, rewrite};
+pub(crate) use preview::after_change;
 pub(crate) use probes::adapted as adapted_probes;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::facts::inventory::Inventory;
-use crate::plan::membership::recover;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome, needs};
+use crate::plan::recover;
 use crate::plan::restore::{Begin, RestoreInput};
 use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
 use crate::plan::{Creation, Input, apply, restore, rollback};

@@ -201,15 +201,15 @@ impl Sim {
     fn run_rungs(&mut self, command: Command) -> Result<Applied, Halt> {
         let mut replace = self.scenario.replace.clone();
         loop {
-            let (applied, more) = self.run_rung(command, &std::mem::take(&mut replace))?;
+            let (applied, more) = self.run_rung(command, &mut replace)?;
             if !more || !matches!(applied, Applied::Ended(Ending::Succeeded)) {
                 return Ok(applied);
             }
         }
     }
 
-    /// Also returns whether another rung was forecast after this one.
-    fn run_rung(&mut self, command: Command, replace: &[MemberName]) -> Result<(Applied, bool), Halt> {
+    /// Also returns whether another stage was forecast after this one, and leaves in `replace` what that has to replace.
+    fn run_rung(&mut self, command: Command, replace: &mut Vec<MemberName>) -> Result<(Applied, bool), Halt> {
         self.instruction()?;
         let span = self.world.rng.between(200, 1500);
         self.world.advance(span);
@@ -281,7 +281,8 @@ impl Sim {
         hand.instruction = hand.instruction.min(self.world.instructions);
         let ending = self.execute(&plan, &inventory, hand)?;
         self.counts.rungs += u32::from(ending == Ending::Succeeded);
-        Ok((Applied::Ended(ending), !plan.later.is_empty()))
+        *replace = plan.replaces_later;
+        Ok((Applied::Ended(ending), !plan.later.is_empty() || plan.precedes_refusal))
     }
 
     /// Only a membership change involves the members that are declared absent.

@@ -3,8 +3,9 @@
 
 use crate::facts::inventory::{Inventory, Observed};
 use crate::journal::{Effect, Ending, Entry, FailureCause};
-use crate::plan::membership::recover::{Proof, Request, Verdict};
 use crate::plan::model::{Kind, MembershipOperation, Plan};
+use crate::plan::needs::{Proof, Verdict};
+use crate::plan::recover::Request;
 use crate::runtime::TrialOutcome;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::member::Declared;

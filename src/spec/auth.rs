@@ -41,10 +41,10 @@ impl Auth {
 }
 
 impl super::model::Cluster {
-    /// The password that the spec gives a user, in the `client` block or in the `auth` block.
+    /// The password that the spec gives a user, in the `auth` block or else in the `client` block.
     pub(crate) fn password_of(&self, user: &str) -> Option<&str> {
         let own = self.client.login.as_ref().filter(|login| login.user == user).map(|login| &login.password);
-        match own.or_else(|| self.auth.as_ref()?.users.get(user)?.password.as_ref())? {
+        match self.auth.as_ref().and_then(|auth| auth.users.get(user)?.password.as_ref()).or(own)? {
             Password::Inline(password) => Some(password),
             Password::Sealed => None,
         }

@@ -55,12 +55,14 @@ pub use notes::{
     report_text, saved_text, variable_text, version_json, version_text,
 };
 pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
+pub(crate) use plans::diff::stage_text;
 pub use plans::diff::{plan_text, rung_text};
 pub use plans::graph::{GraphKind, plan_graph};
 pub use plans::markdown::plan_markdown;
 pub use plans::plan::last_line;
 pub(crate) use plans::plan::verbose_plan_text;
 pub use plans::refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
+pub(crate) use plans::stages::subject_name;
 pub use progress::abort_report::AbortReport;
 pub use progress::availability::CompletedRungs;
 pub use progress::logs::unexpected_text;

@@ -22,9 +22,10 @@ use crate::session::BackupSummary;
 use crate::units::escape::{escape_json, escape_lines};
 use crate::view::plans::phrases::verb;
 use crate::view::plans::plan::{
-    FORECAST_NOTE, checks_total, head_facts, last_line, later_title, no_return_rows, no_return_title, note_sentences,
-    outcome, rung_title, step_after_no_return, title, what_completes,
+    checks_total, head_facts, last_line, no_return_rows, note_sentences, outcome, rung_title, step_after_no_return,
+    title, what_completes,
 };
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::{headline, rows};
 use crate::view::prelude::*;
 use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
@@ -330,7 +331,7 @@ fn plan_part(plan: &Plan) -> Value {
 
 fn rung(plan: &Plan, rung: &Rung) -> Value {
     let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
-    let line = |no_return: &NoReturn| json!({ "title": sentence(no_return_title(rung)), "which": what_completes(rung, no_return), "rows": no_return_rows(no_return).map(|(label, text)| [label.to_owned(), text]) });
+    let line = |no_return: &NoReturn| json!({ "title": sentence(no_return_title(plan, rung)), "which": what_completes(rung, no_return), "rows": no_return_rows(no_return).map(|(label, text)| [label.to_owned(), text]) });
     let steps = rung.steps.iter().map(|step| {
         json!({
             "line": rung.no_return.as_ref().filter(|_| line_before == Some(step.id)).map(line),

@@ -269,7 +269,7 @@ fn a_run_prints_one_line_for_each_step_and_its_outcome_last() {
 }
 
 #[test]
-fn a_long_wait_in_a_pipe_is_reported_every_30_seconds() {
+fn a_long_wait_in_a_pipe_is_reported_at_least_every_30_seconds() {
     let (mut events, ending) = runs::good();
     let step = crate::plan::model::StepId(1);
     let waiting = Event::Waiting {
@@ -280,7 +280,7 @@ fn a_long_wait_in_a_pipe_is_reported_every_30_seconds() {
         soaking: false,
     };
     events.splice(1..1, std::iter::repeat_n(waiting, 70));
-    assert_eq!(reported((events, ending), ProgressFormat::Lines, Color::Off).matches("for: a slow member").count(), 2);
+    assert_eq!(reported((events, ending), ProgressFormat::Lines, Color::Off).matches("for: a slow member").count(), 3);
 }
 
 #[test]

@@ -30,8 +30,7 @@ newest_journal_has() { grep -E "$1" "$(journal)" || ! kill -0 "$RUN"; }
 
 # Issues writer.pem. With authentication, etcd's gateway rejects a certificate that has a common name.
 issue_for_writer() {
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=writer -CA "$SPEC/ca.pem" -CAkey "$SPEC/ca-key.pem" \
-    -addext basicConstraints=CA:FALSE -addext extendedKeyUsage=clientAuth -keyout "$SPEC/writer-key.pem" -out "$SPEC/writer.pem" 2>/dev/null
+  run_expect 0 quorate cert client writer -no-common-name
   TLS_CLIENT=(--cacert "$SPEC/ca.pem" --cert "$SPEC/writer.pem" --key "$SPEC/writer-key.pem")
   # shellcheck disable=SC2034 # for the caller
   TLS_WRITER=(--ca "${TLS_CLIENT[@]:1}")

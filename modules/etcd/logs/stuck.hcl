@@ -37,6 +37,16 @@ log "stuck-peer-scheme" {
   sources = ["code v3.6.14:server/etcdserver/api/rafthttp/probing_status.go"]
 }
 
+# Only a certificate from a trusted CA gets as far as this check, so the line is not from just anything on the network.
+log "stuck-peer-source-address" {
+  in      = "3.2+"
+  class   = "stuck"
+  stall   = "certificate-rejected"
+  regex   = "rejected connection.*does not match any of DNSNames"
+  what    = "A peer connects from an address that its certificate does not name."
+  sources = ["code v3.6.14:client/pkg/transport/listener_tls.go"]
+}
+
 log "stuck-peer-certificate" {
   in      = "all"
   class   = "stuck"

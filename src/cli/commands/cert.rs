@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 
 use crate::cli::prelude::*;
 use crate::pki::{KeyAndCertificate, new_ca};
-use crate::session::CommandRule;
+use crate::session::{ClientSubject, CommandRule};
 use crate::units::Age;
 use crate::view::escape_lines;
 
@@ -78,6 +78,9 @@ struct ClientArgs {
     /// How long the certificate is valid. Defaults to the spec's validity.
     #[arg(long, value_name = "DURATION")]
     validity: Option<Age>,
+    /// Leave out the common name, for a client that logs in with a password through the HTTP gateway, such as Patroni.
+    #[arg(long)]
+    no_common_name: bool,
     #[command(flatten)]
     declared: SpecOptions,
 }
@@ -86,6 +89,7 @@ impl Command for ClientArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate cert client app", "Write app.pem and app-key.pem."),
         example("quorate cert client root -validity=8h -out=admin", "Issue a short-lived certificate for root."),
+        example("quorate cert client patroni -no-common-name", "Issue a certificate for a client of the HTTP gateway."),
     ];
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
@@ -115,7 +119,11 @@ fn init(args: &InitArgs, screen: &Screen) -> Result<Exit, Failure> {
 
 fn client(args: &ClientArgs, context: &Context) -> Result<Exit, Failure> {
     let session = session::open(context)?;
-    let issued = runtime()?.block_on(session.issue_client(&args.name, args.validity));
+    let subject = match args.no_common_name {
+        true => ClientSubject::Organization(&args.name),
+        false => ClientSubject::CommonName(&args.name),
+    };
+    let issued = runtime()?.block_on(session.issue_client(subject, args.validity));
     let issued = issued.map_err(|error| session_failure(error, &session))?;
     let (certificate, key) = save(&args.out.clone().unwrap_or_else(|| args.name.replace('/', "_")), &issued)?;
     context.screen.out.write(&escape_lines(&format!("Wrote {certificate} and {key} for {}.\n", args.name)));

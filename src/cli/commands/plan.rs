@@ -23,7 +23,7 @@ pub(in crate::cli) struct PlanArgs {
     /// Save the plan to a file, for use with `quorate apply FILE`.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Return a detailed exit code: 0 for no changes, 2 for changes.
+    /// Return a detailed exit code: 0 if the cluster matches the spec, 2 if it differs.
     #[arg(long)]
     detailed_exitcode: bool,
     /// Stop at this minor version, such as 3.4, instead of the declared version.
@@ -119,7 +119,7 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     }
     screen.out.write(&screen.render_plan(&plan, rehearsal.as_ref()));
     screen.print_text(|style| saved_text(&plan, args.out.as_deref(), &again(&plan), style));
-    Ok(if args.detailed_exitcode && !plan.is_empty() { Exit::Changes } else { Exit::Success })
+    Ok(if args.detailed_exitcode && plan.finds_differences() { Exit::Changes } else { Exit::Success })
 }
 
 fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {

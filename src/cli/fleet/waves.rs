@@ -54,7 +54,9 @@ pub(in crate::cli) fn apply(
     reports.sort_by_cached_key(|report| (Wave(report.row.wave), report.row.cluster.clone()));
     blank_line();
     let rows = report::show(screen, FleetCommand::Apply, reports, None);
-    let is_done = rows.iter().all(|row| matches!(row.outcome, Outcome::Applied | Outcome::NoChanges));
+    // A cluster that still has `Changes` differs in a way that no apply removes.
+    let is_done =
+        rows.iter().all(|row| matches!(row.outcome, Outcome::Applied | Outcome::NoChanges | Outcome::Changes));
     if !is_done && screen.format == Format::Human {
         let mut again = again::program(driver.context.chdir.as_deref());
         again.words.extend(["apply".to_owned()].into_iter().chain(plan.given.iter().cloned()));

@@ -58,7 +58,11 @@ impl MockMember {
             }
         })
         .await;
-        let login = password.map(|password| Login { user: "root".to_owned(), password: password.to_owned() });
+        let login = password.map(|password| Login {
+            user: "root".to_owned(),
+            password: password.to_owned(),
+            new_password: None,
+        });
         Self { state, client: client(port, login) }
     }
 
@@ -276,7 +280,9 @@ async fn v2_member(state: Arc<Mutex<Vec<Option<String>>>>) -> u16 {
 async fn v2_password_is_sent_only_after_a_401() {
     let state = Arc::new(Mutex::new(Vec::new()));
     let port = v2_member(state.clone()).await;
-    let with = |password: &str| client(port, Some(Login { user: "root".to_owned(), password: password.to_owned() }));
+    let with = |password: &str| {
+        client(port, Some(Login { user: "root".to_owned(), password: password.to_owned(), new_password: None }))
+    };
     let good = with(PASSWORD);
     assert_eq!(good.v2_count().await.unwrap(), 1);
     good.v2_barrier().await.unwrap();

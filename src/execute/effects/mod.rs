@@ -11,6 +11,7 @@ use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
 use crate::execute::clock::TaskHandle;
+use crate::execute::log_watch::LogWatch;
 use crate::execute::logs::Logs;
 use crate::execute::membership::peer_urls;
 use crate::execute::membership::readd::Readd;
@@ -85,6 +86,12 @@ impl<'a> Performer<'a> {
     /// Reports the lines logged during the run that are neither expected nor harmless.
     pub async fn report_unexpected_log_lines(&self) {
         self.logs.report_unexpected(self.world, self.plan, self.events).await;
+    }
+
+    /// Returns a watch of what the members have logged since the run's first effect.
+    pub(super) async fn watch_logs(&mut self) -> LogWatch {
+        self.logs.mark(self.world).await;
+        LogWatch::new(self.logs.cursors())
     }
 
     /// Starts flushing the rollback points to disk in the background. Call it once the last member is done.

@@ -16,7 +16,7 @@ use crate::execute::environment::{Backups, OpenBackup, StoredBackup};
 use crate::execute::prelude::*;
 use crate::execute::world::{RestoreWorld, World};
 use crate::knowledge::Feature;
-use crate::observe::login;
+use crate::observe::declared_login;
 use crate::plan::layout;
 use crate::plan::model::{BackupAction, RestoreAction};
 use crate::spec::model::Verify;
@@ -64,7 +64,7 @@ impl Backups for World {
                 host_etcdctl: action.v2.is_some().then_some(host_etcdctl.as_str()),
                 local_release_dir: release,
                 listens_on: listens_on(self, &action.tools),
-                login: login(&self.cluster.client),
+                login: declared_login(&self.cluster),
             },
             now: OffsetDateTime::now_utc(),
             progress,
@@ -104,7 +104,7 @@ impl Backups for World {
             host_etcdctl: None,
             local_release_dir: local_release(self, &action.version, &crate::artifact::Platform::of_controller().arch)?,
             listens_on: listens_on(self, &action.version),
-            login: login(&self.cluster.client),
+            login: declared_login(&self.cluster),
         };
         let members: Vec<(MemberName, Vec<String>)> =
             action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();

@@ -5,14 +5,16 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use tonic::async_trait;
 
+use crate::diff::certificates::tls_hosts;
 use crate::etcd::{Handshake, TlsAccess, handshake};
 use crate::execute::ExecuteError;
 use crate::execute::environment::Certificates;
 use crate::execute::world::{MemberWorld, World};
 use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
+use crate::facts::urls::host_of;
+use crate::observe::addresses::source_addresses;
 use crate::observe::tls_files;
 use crate::pki::{Authority, Certificate, PkiError, Usage, to_pem};
-use crate::plan::certificates::tls_hosts;
 use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Certification, CreateAction};
 use crate::runtime::{PemTarget, layout, read_certificates, write_certificates, write_key};
 use crate::units::{MemberName, absolute};
@@ -116,6 +118,9 @@ impl World {
                     self.cluster.certificates.iter().filter(|_| side == Side::Client).flat_map(|it| it.names.clone()),
                 );
             }
+            if side == Side::Peer {
+                hosts.extend(source_addresses(host, &self.peer_hosts_of_others(name)).await);
+            }
             let failed = |error: PkiError| failure(name, path, error);
             let certificate = match (self.read_certificate(name, path).await?, wanted.files.get(key)) {
                 (Some(old), _) if wanted.extends && !old.is_signed_by(&authority.certificate) => {
@@ -141,6 +146,11 @@ impl World {
             write_certificates(host, target, &certificate).await?;
         }
         Ok(())
+    }
+
+    fn peer_hosts_of_others(&self, name: &MemberName) -> Vec<String> {
+        let others = self.cluster.members.iter().filter(|member| member.name != *name);
+        others.filter_map(|member| host_of(&self.cluster.peer_url(member)).map(str::to_owned)).collect()
     }
 
     /// Returns the port that uses a file. The planner refuses a file that both use with different CAs.

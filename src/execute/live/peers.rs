@@ -6,7 +6,7 @@ use crate::etcd::{Client, Dialer, Endpoint, TlsAccess};
 use crate::execute::prelude::*;
 use crate::execute::world::{MemberWorld, World};
 use crate::facts::urls::host_of;
-use crate::plan::create::scheme_and_port;
+use crate::facts::urls::scheme_and_port;
 use crate::runtime::{layout, read_certificates, read_key};
 use crate::units::absolute;
 

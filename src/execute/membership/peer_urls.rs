@@ -1,11 +1,11 @@
 //! Changes a member's peer URLs in the member list, and checks that the others reach it there.
 
 use super::{POLL_INTERVAL, Task};
+use crate::diff::url_list::are_same;
 use crate::etcd::MemberRequest;
 use crate::execute::prelude::*;
 use crate::facts::inventory::ListedMember;
 use crate::plan::model::{Operation, PeerUrlChange};
-use crate::plan::urls::list::are_same;
 use crate::runtime::{Digest, MemberNow};
 
 fn task<'t, 'w>(

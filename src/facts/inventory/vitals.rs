@@ -10,6 +10,9 @@ use crate::units::{Bytes, MemberName};
 pub(crate) struct Vitals {
     /// The attempts of this host to connect to the members on other hosts.
     pub dials: Vec<Dial>,
+    /// The addresses that the host no longer has, but from which it still has peer connections. Only looked up while a member
+    /// that runs has no leader.
+    pub stale_sources: Vec<String>,
     /// The account that the member's unit runs it as, if not root.
     pub account: Option<String>,
     /// The probing account cannot look into the data directory, which is then assumed to have its data.

@@ -1,68 +1,82 @@
 //! Plans the changes to users and roles. Each follows from what etcd reports, so an interrupted run needs no record.
 
-pub(crate) mod diff;
 #[cfg(test)]
 mod tests;
 
+use crate::diff::{auth as diff, tls};
 use crate::facts::auth::AuthFacts;
-use crate::facts::inventory::Observed;
-use crate::plan::checks::{disk_space, health};
+use crate::health::NotMade;
+use crate::plan::checks::{disk_space, gateway, health};
 use crate::plan::maintenance::wanted_releases;
-use crate::plan::model::{AuthAction, AuthChange, Foreseen, Note, Rung};
-use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome, needs};
+use crate::plan::model::{AuthAction, AuthChange};
+use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome, needs};
 use crate::plan::prelude::*;
 use crate::plan::steps::backup;
 use crate::spec::auth::{Auth, ROOT};
-use crate::spec::model::Password;
 
 /// Whether users can be without a password, which the user root may need.
 pub(crate) fn is_supported(version: &Version) -> bool {
     version.minor() >= Minor::new(3, 4)
 }
 
-/// Adds the changes of users to a plan of `apply`: as the whole plan if that has nothing else to do, and otherwise as its forecast.
-pub(crate) fn after(mut plan: Plan, input: &Input<'_>, gathered: &Gathered) -> Outcome {
-    let Some(auth) = &input.cluster.auth else { return Ok(plan) };
-    gathered.require([Need::Lookup(Lookup::Auth)])?;
+/// Returns the plan and the users that it leaves, or `None` if they are as declared.
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<(Plan, AuthFacts)>> {
+    let Some(auth) = &input.cluster.auth else { return Ok(None) };
     let mut findings = Findings::default();
-    let new = AuthFacts::default();
-    let live = match &input.inventory.auth {
-        _ if plan.kind.creates_cluster() => Some(&new),
-        Some(Observed::Known(live)) => Some(live),
-        unknown => {
-            let why = unknown.as_ref().and_then(Observed::why).unwrap_or_default();
-            refuse(
-                PlanRule::AuthAsDeclared,
-                format!("the users cannot be read: {why}"),
-                "check the `client` block",
-                &mut findings,
-            );
-            None
+    let live = match diff::live(input.inventory) {
+        Ok(live) => live,
+        Err(NotMade::Unknown(why) | NotMade::NotApplicable(why)) => {
+            let observed = format!("the users cannot be read: {why}");
+            refuse(PlanRule::AuthAsDeclared, observed, "check the `client` block", &mut findings);
+            return Err(findings.refusals.into());
         }
     };
-    let steps = live.map(|live| steps(input, auth, live, &mut findings)).unwrap_or_default();
-    // A repair or an upgrade must not wait for the users.
-    if !findings.refusals.is_empty() && !plan.is_empty() && !plan.kind.creates_cluster() {
-        let note = |it: &Refusal| {
-            Note::new(PlanRule::AuthAsDeclared, format!("no user changes in this run, because {}", it.seen))
-        };
-        plan.warnings.extend(findings.refusals.iter().map(note));
-        return Ok(plan);
-    }
+    let steps = steps(input, auth, live, &mut findings);
     findings.stop_if_refused()?;
-    if plan.is_empty() && !steps.is_empty() {
-        findings.warnings.extend(plan.warnings);
-        return with_backup(input, steps, findings, gathered);
+    if steps.is_empty() {
+        return Ok(None);
     }
-    if !steps.is_empty() && plan.goal() == &input.cluster.version {
-        let (version, estimate) = (plan.goal().clone(), estimate::total(steps.iter()));
-        let mut rung = [Rung::new(Some(version.minor()), version.minor(), steps)];
-        crate::plan::draft::number_steps(&mut rung);
-        let [rung] = rung;
-        plan.later.push(Foreseen { from: version.clone(), to: version, rung, estimate });
-        plan.warnings.extend(findings.warnings);
+    let mut after = live.clone();
+    diff::changes(input.cluster, auth, live).into_iter().for_each(|change| project(change, &mut after));
+    Ok(Some((with_backup(input, steps, findings, gathered)?, after)))
+}
+
+fn project(change: AuthChange, users: &mut AuthFacts) {
+    let accounts = &mut users.accounts;
+    match change {
+        AuthChange::AddRole { role } => {
+            accounts.roles.entry(role).or_default();
+        }
+        AuthChange::GrantPermission { role, permission } => {
+            let permissions = accounts.roles.entry(role).or_default();
+            permissions.retain(|old| old.keys != permission.keys);
+            permissions.insert(permission);
+        }
+        AuthChange::RevokePermission { role, permission } => {
+            accounts.roles.entry(role).or_default().retain(|old| old.keys != permission.keys);
+        }
+        AuthChange::AddUser { user, .. } => {
+            accounts.users.entry(user).or_default();
+        }
+        AuthChange::SetPassword { user, .. } => {
+            users.wrong_passwords.remove(&user);
+        }
+        AuthChange::GrantRole { user, role } => {
+            accounts.users.entry(user).or_default().insert(role);
+        }
+        AuthChange::RevokeRole { user, role } => {
+            accounts.users.entry(user).or_default().remove(&role);
+        }
+        AuthChange::DeleteUser { user } => {
+            accounts.users.remove(&user);
+        }
+        AuthChange::DeleteRole { role } => {
+            accounts.roles.remove(&role);
+            accounts.users.values_mut().for_each(|roles| roles.retain(|own| *own != role));
+        }
+        AuthChange::Enable => accounts.is_enabled = true,
+        AuthChange::Disable => accounts.is_enabled = false,
     }
-    Ok(plan)
 }
 
 fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gathered: &Gathered) -> Outcome {
@@ -97,12 +111,19 @@ fn steps(input: &Input<'_>, auth: &Auth, live: &AuthFacts, findings: &mut Findin
     let (cluster, survey) = (input.cluster, Survey::from_inventory(input.inventory));
     check(cluster, auth, live, findings);
     let mut changes = diff::changes(cluster, auth, live);
+    if changes_own_password(cluster, &changes) {
+        let text = "quorate's own password changes. It works with both until you put the new one in the `client` block";
+        findings.rule(PlanRule::AuthAsDeclared).warn(text);
+    }
     let switch = changes.pop_if(|change| matches!(change, AuthChange::Enable | AuthChange::Disable));
     match switch {
         Some(AuthChange::Enable) => {
             let text = "once authentication is enabled, clients without a user are cut off. To prepare them first, set enabled = false \
                         in the `auth` block";
             findings.rule(PlanRule::AuthAsDeclared).warn(text);
+            if checks_certificates(cluster, &survey) {
+                findings.warnings.push(gateway::warning());
+            }
         }
         Some(_) => findings
             .rule(PlanRule::AuthAsDeclared)
@@ -126,6 +147,25 @@ fn steps(input: &Input<'_>, auth: &Auth, live: &AuthFacts, findings: &mut Findin
         Step::new(action, why).before(gates.clone()).after(gates.clone()).undo(Undo::RestoreBackup)
     };
     parts.into_iter().filter(|(changes, _)| !changes.is_empty()).map(step).collect()
+}
+
+fn changes_own_password(cluster: &Cluster, changes: &[AuthChange]) -> bool {
+    let Some((login, auth)) = cluster.client.login.as_ref().zip(cluster.auth.as_ref()) else { return false };
+    let declared = auth.users.get(&login.user).and_then(|user| user.password.as_ref());
+    let is_set = |change: &AuthChange| matches!(change, AuthChange::SetPassword { user, .. } if *user == login.user);
+    declared.is_some_and(|declared| *declared != login.password) && changes.iter().any(is_set)
+}
+
+/// Whether the members have `client-cert-auth`. Without their options, an HTTPS URL shows that they may.
+fn checks_certificates(cluster: &Cluster, survey: &Survey<'_>) -> bool {
+    let checks = |member: &SurveyedMember<'_>| match (member.facts(), member.etcd()) {
+        (Some(facts), _) => tls::is_on(facts, "client-cert-auth"),
+        (None, Some(etcd)) => {
+            etcd.members.iter().flat_map(|entry| &entry.client_urls).any(|url| url.starts_with("https:"))
+        }
+        (None, None) => cluster.settings.get("client-cert-auth").is_some_and(|value| value != "false"),
+    };
+    survey.members.iter().any(checks)
 }
 
 fn check(cluster: &Cluster, auth: &Auth, live: &AuthFacts, findings: &mut Findings) {
@@ -154,13 +194,7 @@ fn check(cluster: &Cluster, auth: &Auth, live: &AuthFacts, findings: &mut Findin
                 "connect as another user first",
             );
         }
-        Some(login) => {
-            let declared: Option<&Password> = auth.users.get(&login.user).and_then(|user| user.password.as_ref());
-            if declared.is_some_and(|password| *password != login.password) {
-                let seen = format!("the `auth` and `client` blocks give {:?} different passwords", login.user);
-                lockout(seen, "to change that password, connect as another user with the root role");
-            }
-        }
+        Some(_) => {}
         None if auth.enabled && !live.accounts.is_enabled => {
             lockout(
                 "authentication would be enabled, but quorate has no user".to_owned(),

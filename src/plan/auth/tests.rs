@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use super::{check, diff};
 use crate::facts::auth::{Accounts, AuthFacts};
-use crate::plan::checks::findings::Findings;
+use crate::plan::findings::Findings;
 use crate::spec::model::Cluster;
 use crate::units::{Access, KeyRange, Permission};
 
@@ -67,7 +67,6 @@ fn a_lockout_is_refused() {
     let absent = "auth {\nuser \"ops\" { state = \"absent\" }\n}";
     let cases = [
         (format!("{CLIENT}{absent}"), live(Access::Read)),
-        (format!("{CLIENT}auth {{\nuser \"ops\" {{ password = \"other\" }}\n}}"), live(Access::Read)),
         (format!("{CLIENT}auth {{\nrole \"root\" {{ state = \"absent\" }}\n}}"), live(Access::Read)),
         ("auth {}".to_owned(), AuthFacts::default()),
         (absent.to_owned(), live(Access::Read)),

@@ -1,13 +1,13 @@
 //! Refuses certificate changes that would cut off a member or quorate itself, and warns of those that affect clients.
 
 use super::Observed;
-use super::needs::Needs;
+use crate::diff::certificates::Needs;
 use crate::facts::tls_files::{Side, TlsFile};
 use crate::pki::Certificate;
 use crate::plan::prelude::*;
 
 /// Checks that a member has files that can be renewed.
-pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings) {
+pub fn files(needs: &Needs<'_>, observed: &Observed, findings: &mut Findings) {
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: &str| {
         let text = Finding { observed: seen, expected: must, hint: fix };
         findings.rule(rule).member(needs.member.view).refuse(text);
@@ -54,7 +54,7 @@ pub fn files(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings
 }
 
 /// Checks the CAs that would be removed from the members' files.
-pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings) {
+pub fn removals(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings) {
     let mut removed: Vec<(&Certificate, &TlsFile)> = Vec::new();
     for file in all.iter().flat_map(Needs::ca_files) {
         let bundle = observed.bundle(file);
@@ -101,7 +101,7 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findi
 
 /// Refuses to exchange a CA for one with the same subject in a single pass. A handshake lists only subjects, so after
 /// an interruption it could not show which members still need their restart.
-pub fn distinguishable(needs: &Needs<'_>, observed: &Observed<'_>, findings: &mut Findings) {
+pub fn distinguishable(needs: &Needs<'_>, observed: &Observed, findings: &mut Findings) {
     for file in needs.ca_files() {
         let bundle = &observed.bundle(file);
         let looks_loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(bundle)) == Some(true);

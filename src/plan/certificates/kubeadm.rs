@@ -1,71 +1,23 @@
 //! Keeps kubeadm's CA key and etcd client certificates in step with the declared CA, or warns that they are not.
 
-use super::needs::{Needs, renewal_reason};
 use super::{Observed, step};
+use crate::diff::certificates::KubeadmFiles;
+use crate::diff::certificates::Needs;
 use crate::facts::inventory::CaKeyState;
-use crate::facts::kubeadm::KubeadmPaths;
-use crate::facts::tls_files::Side;
-use crate::pki::Certificate;
-use crate::plan::model::{CertificateChange, CertificateFile};
+use crate::plan::model::CertificateChange;
 use crate::plan::prelude::*;
 
-/// kubeadm's files on one member's host.
-pub(crate) struct KubeadmFiles {
-    pub paths: KubeadmPaths,
-    /// `ca.key` has another key than the declared one. It is only read if the spec sets `update_kubeadm`. A missing
-    /// key stays missing, because that is how kubeadm is set up for an external CA.
-    pub has_other_key: bool,
-    /// The client certificates that exist, with their chains.
-    pub clients: Vec<(String, Vec<Certificate>)>,
-}
-
-/// The files of kubeadm to write for one member.
-#[derive(Default)]
-pub struct KubeadmNeeds {
-    pub key: Option<CertificateFile>,
-    pub clients: Vec<CertificateFile>,
-}
-
-/// Returns the member's files if the spec asks to update them.
-pub fn managed<'a>(observed: &'a Observed<'_>, member: &MemberName) -> Option<&'a KubeadmFiles> {
-    observed.kubeadm.get(member).filter(|_| observed.policy.update_kubeadm)
-}
-
-impl KubeadmNeeds {
-    pub fn find(observed: &Observed<'_>, member: &MemberName) -> Self {
-        let Some(files) = managed(observed, member) else { return Self::default() };
-        let file = |path: &str, why: String| CertificateFile {
-            member: member.clone(),
-            path: path.to_owned(),
-            why,
-            names: Vec::new(),
-            listeners: Vec::new(),
-        };
-        let renewal = |(path, chain): &(String, Vec<Certificate>)| {
-            Some(file(path, renewal_reason(observed, (Side::Client, chain.first()?), &[])?))
-        };
-        Self {
-            key: files.has_other_key.then(|| file(&files.paths.ca_key, "is replaced with ca_key".to_owned())),
-            clients: files.clients.iter().filter_map(renewal).collect(),
-        }
-    }
-
-    pub fn any(&self) -> bool {
-        self.key.is_some() || !self.clients.is_empty()
-    }
-}
-
-pub fn install_key<'a>(observed: &Observed<'_>, members: impl Iterator<Item = &'a Needs<'a>>) -> Option<Step> {
+pub fn install_key<'a>(observed: &Observed, members: impl Iterator<Item = &'a Needs<'a>>) -> Option<Step> {
     step(observed, CertificateChange::InstallKey, members.filter_map(|needs| needs.kubeadm.key.clone()).collect())
 }
 
-pub fn renew_clients(observed: &Observed<'_>, all: &[Needs<'_>]) -> Option<Step> {
+pub fn renew_clients(observed: &Observed, all: &[Needs<'_>]) -> Option<Step> {
     let files = all.iter().flat_map(|needs| needs.kubeadm.clients.clone());
     step(observed, CertificateChange::RenewClients, files.collect())
 }
 
 /// Refuses `update_kubeadm` where it could do nothing.
-pub fn check_applies(observed: &Observed<'_>, findings: &mut Findings) {
+pub fn check_applies(observed: &Observed, findings: &mut Findings) {
     if observed.policy.update_kubeadm && observed.kubeadm.is_empty() && !observed.files.is_empty() {
         findings.rule(PlanRule::CertificatesManaged).refuse(Finding {
             observed: "update_kubeadm is set, but kubeadm has set up none of the members",
@@ -76,7 +28,7 @@ pub fn check_applies(observed: &Observed<'_>, findings: &mut Findings) {
 }
 
 /// Warns of what a change of the CA leaves for the user to do.
-pub fn warn(all: &[Needs<'_>], observed: &Observed<'_>, findings: &mut Findings) {
+pub fn warn(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings) {
     let ca = &observed.authorities.client.certificate;
     let members = || all.iter().filter_map(|needs| Some((needs, observed.kubeadm.get(needs.name())?)));
     if members().any(|(needs, _)| needs.changes_client_ca) {

@@ -6,87 +6,52 @@
 
 mod checks;
 mod kubeadm;
-mod needs;
 mod repair;
 mod separation;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
-use time::OffsetDateTime;
-
-use crate::facts::tls_files::{Side, TlsFile};
-use crate::pki::{Authorities, Authority, Certificate};
+use crate::diff::certificates::{Needs, Observed};
+use crate::facts::tls_files::Side;
+use crate::pki::{Authorities, Authority};
 use crate::plan::checks::health;
 use crate::plan::maintenance::{self, Job};
 use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Note};
 use crate::plan::prelude::*;
-use crate::spec::model::Certificates;
 
-pub(crate) use kubeadm::KubeadmFiles;
-use needs::Needs;
-pub(crate) use needs::tls_hosts;
-
-/// The planner's inputs besides the inventory.
-pub(crate) struct Observed<'a> {
-    pub policy: &'a Certificates,
-    pub authorities: &'a Authorities,
-    pub files: BTreeMap<MemberName, Vec<TlsFile>>,
-    /// Only for the members that kubeadm has set up.
-    pub kubeadm: BTreeMap<MemberName, KubeadmFiles>,
-    /// The certificate chain of the `client` block, if it has one.
-    pub client: Vec<Certificate>,
-    pub now: OffsetDateTime,
-}
-
-impl Observed<'_> {
-    fn authority(&self, side: Side) -> &Authority {
-        side.authority(self.authorities)
-    }
-
-    /// Returns what a CA file should contain.
-    fn bundle(&self, file: &TlsFile) -> Vec<Certificate> {
-        self.authority(file.side).bundle(&file.content)
-    }
-}
-
-/// What the existing members need, as far as the order of plans depends on it.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Pending {
-    pub any: bool,
-    pub repair: bool,
-    /// Some member would reject a certificate from the declared CA.
-    pub distrusts_ca: bool,
-}
-
-fn all_needs<'a>(input: &Input<'_>, observed: &'a Observed<'_>, survey: &Survey<'a>) -> Vec<Needs<'a>> {
-    survey.members.iter().filter_map(|member| Needs::find(input, observed, *member)).collect()
+fn all_needs<'a>(input: &Input<'_>, observed: &'a Observed, survey: &Survey<'a>) -> Vec<Needs<'a>> {
+    let compared = input.for_diff(Some(observed));
+    survey.members.iter().filter_map(|member| Needs::find(&compared, observed, *member)).collect()
 }
 
 /// Checks that the block suits the members. A mismatch refuses every plan, because new members also get its CAs.
-pub(crate) fn check_block(cluster: &Cluster, observed: &Observed<'_>) -> Result<(), Vec<Refusal>> {
+pub(crate) fn check_block(cluster: &Cluster, observed: &Observed) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
     separation::check(cluster, observed, &mut findings);
     kubeadm::check_applies(observed, &mut findings);
     findings.stop_if_refused()
 }
 
-pub(crate) fn pending(input: &Input<'_>, observed: &Observed<'_>) -> Pending {
-    let all = all_needs(input, observed, &Survey::from_inventory(input.inventory));
-    let has_work = |it: &Needs<'_>| {
-        let is_plaintext = it.own_files().next().is_none() && observed.policy.tls.is_none();
-        let writes = it.trust.len() + it.renewals.len() > 0 || it.kubeadm.any();
-        is_plaintext || it.has_stale_trust || it.needs_restart_to_serve || writes
-    };
-    Pending {
-        any: all.iter().any(has_work),
-        repair: all.iter().any(|needs| needs.is_expired),
-        distrusts_ca: all.iter().any(|needs| distrusts_ca(needs, observed)),
-    }
+/// Returns whether a certificate, or the CA behind it, has expired.
+pub(crate) fn any_expired(input: &Input<'_>, observed: &Observed) -> bool {
+    all_needs(input, observed, &Survey::from_inventory(input.inventory)).iter().any(|needs| needs.is_expired)
 }
 
-fn distrusts_ca(needs: &Needs<'_>, observed: &Observed<'_>) -> bool {
+/// Refuses to add a member whose certificate from the declared CA another member would reject.
+pub(crate) fn check_new_member(input: &Input<'_>, observed: &Observed) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    let all = all_needs(input, observed, &Survey::from_inventory(input.inventory));
+    if all.iter().any(|needs| distrusts_ca(needs, observed)) {
+        findings.rule(PlanRule::CaRotation).refuse(Finding {
+            observed: "a member is to be added, but the others do not trust ca_cert yet",
+            expected: "the members must accept the new member's certificate",
+            hint: "change the members and the CA in separate applies",
+        });
+    }
+    findings.stop_if_refused()
+}
+
+fn distrusts_ca(needs: &Needs<'_>, observed: &Observed) -> bool {
     needs.ca_files().any(|file| {
         let ca = &observed.authority(file.side).certificate;
         let mut valid = file.content.iter().filter(|it| it.is_valid_at(observed.now));
@@ -98,8 +63,8 @@ fn distrusts_ca(needs: &Needs<'_>, observed: &Observed<'_>) -> bool {
 }
 
 /// Returns a warning for each CA that expires within `renew_before`.
-pub(crate) fn expiring_authorities(observed: &Observed<'_>) -> Vec<Note> {
-    let Authorities { client, peer } = observed.authorities;
+pub(crate) fn expiring_authorities(observed: &Observed) -> Vec<Note> {
+    let Authorities { client, peer } = &observed.authorities;
     let all = [(Side::Client, client)].into_iter().chain(peer.as_ref().map(|peer| (Side::Peer, peer)));
     let expiring =
         all.filter(|(_, it)| it.certificate.not_after <= observed.now + observed.policy.renew_before.duration());
@@ -127,7 +92,7 @@ pub(crate) fn unusable_ca(problem: String) -> Vec<Refusal> {
 }
 
 /// Returns the plan for the existing members, or every reason to refuse.
-pub(crate) fn plan(input: &Input<'_>, observed: &Observed<'_>) -> Result<Plan, Vec<Refusal>> {
+pub(crate) fn plan(input: &Input<'_>, observed: &Observed) -> Result<Plan, Vec<Refusal>> {
     let survey = Survey::from_inventory(input.inventory);
     let all = all_needs(input, observed, &survey);
     let mut findings = Findings::default();
@@ -149,7 +114,7 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed<'_>) -> Result<Plan, V
 /// Returns the steps, in one list for each rolling restart.
 fn passes(
     input: &Input<'_>,
-    observed: &Observed<'_>,
+    observed: &Observed,
     (survey, all): (&Survey<'_>, &[Needs<'_>]),
     findings: &mut Findings,
 ) -> Vec<Vec<Step>> {
@@ -231,11 +196,11 @@ fn passes(
     vec![first, second]
 }
 
-fn write_trust(observed: &Observed<'_>, all: &[Needs<'_>]) -> Option<Step> {
+fn write_trust(observed: &Observed, all: &[Needs<'_>]) -> Option<Step> {
     step(observed, CertificateChange::Trust, all.iter().flat_map(|needs| needs.trust.clone()).collect())
 }
 
-fn renew(observed: &Observed<'_>, needs: &Needs<'_>, serves_at_once: bool) -> Option<Step> {
+fn renew(observed: &Observed, needs: &Needs<'_>, serves_at_once: bool) -> Option<Step> {
     let mut files = needs.renewals.clone();
     if !serves_at_once {
         files.iter_mut().for_each(|file| file.listeners.clear());
@@ -243,13 +208,13 @@ fn renew(observed: &Observed<'_>, needs: &Needs<'_>, serves_at_once: bool) -> Op
     step(observed, CertificateChange::Renew, files)
 }
 
-fn check_served<'a, 'n: 'a>(observed: &Observed<'_>, members: impl Iterator<Item = &'a Needs<'n>>) -> Option<Step> {
+fn check_served<'a, 'n: 'a>(observed: &Observed, members: impl Iterator<Item = &'a Needs<'n>>) -> Option<Step> {
     let files = members.flat_map(|needs| needs.to_check(needs.own_files()));
     step(observed, CertificateChange::CheckServed, files.collect())
 }
 
 /// Returns a step without gates, or `None` if there are no files.
-fn step(observed: &Observed<'_>, change: CertificateChange, files: Vec<CertificateFile>) -> Option<Step> {
+fn step(observed: &Observed, change: CertificateChange, files: Vec<CertificateFile>) -> Option<Step> {
     if files.is_empty() {
         return None;
     }

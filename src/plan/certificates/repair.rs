@@ -1,16 +1,16 @@
 //! Replaces expired certificates. The members may not respond, so no gate comes before the files are written.
 
-use super::needs::Needs;
 use super::{Observed, check_served, checks, distrusts_ca, kubeadm, renew, write_trust};
-use crate::plan::checks::findings::names_with_verb;
+use crate::diff::certificates::Needs;
 use crate::plan::checks::own_data;
 use crate::plan::checks::{health, safe_start};
 use crate::plan::data_swap;
+use crate::plan::findings::names_with_verb;
 use crate::plan::prelude::*;
 
 pub fn steps(
     input: &Input<'_>,
-    observed: &Observed<'_>,
+    observed: &Observed,
     (survey, all): (&Survey<'_>, &[Needs<'_>]),
     findings: &mut Findings,
 ) -> Vec<Step> {

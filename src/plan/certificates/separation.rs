@@ -8,7 +8,7 @@ use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
 use crate::pki::Certificate;
 use crate::plan::prelude::*;
 
-pub fn check(cluster: &Cluster, observed: &Observed<'_>, findings: &mut Findings) {
+pub fn check(cluster: &Cluster, observed: &Observed, findings: &mut Findings) {
     check_shared_files(cluster, observed, findings);
     if findings.refusals.is_empty()
         && !observed.policy.allow_ca_merge
@@ -19,7 +19,7 @@ pub fn check(cluster: &Cluster, observed: &Observed<'_>, findings: &mut Findings
 }
 
 /// Refuses a file that both ports use, if the spec declares different content for them.
-fn check_shared_files(cluster: &Cluster, observed: &Observed<'_>, findings: &mut Findings) {
+fn check_shared_files(cluster: &Cluster, observed: &Observed, findings: &mut Findings) {
     let (client, peer) = (observed.authority(Side::Client), observed.authority(Side::Peer));
     let differs = |purpose: Purpose| match purpose {
         Purpose::Trust => client.bundle(&[]) != peer.bundle(&[]) || client.declared != peer.declared,
@@ -54,7 +54,7 @@ struct Merge<'a> {
     member: Ports<'a>,
 }
 
-fn find_merge<'a>(observed: &'a Observed<'_>) -> Option<Merge<'a>> {
+fn find_merge<'a>(observed: &'a Observed) -> Option<Merge<'a>> {
     // Another check refuses unreadable files.
     let readable = observed.files.values().filter(|files| files.iter().all(|file| !file.content.is_empty()));
     let members: Vec<Ports<'a>> = readable.map(|files| Ports(files)).collect();
@@ -104,7 +104,7 @@ impl<'a> Ports<'a> {
     }
 
     /// Returns the CAs of a port that the other port rejects.
-    fn exclusive(self, side: Side, observed: &Observed<'_>) -> Vec<&'a [Certificate]> {
+    fn exclusive(self, side: Side, observed: &Observed) -> Vec<&'a [Certificate]> {
         let mut others = self.cas(side.other());
         if others.is_empty() {
             return Vec::new();
@@ -130,7 +130,7 @@ impl<'a> Ports<'a> {
     }
 
     /// Looks for a CA that the other port would gain, and that is one of `exclusive` or would be new to both ports.
-    fn merge(self, side: Side, exclusive: &[&[Certificate]], observed: &Observed<'_>) -> Option<Merge<'a>> {
+    fn merge(self, side: Side, exclusive: &[&[Certificate]], observed: &Observed) -> Option<Merge<'a>> {
         if exclusive.is_empty() {
             return None;
         }
@@ -148,7 +148,7 @@ impl<'a> Ports<'a> {
     }
 }
 
-fn refuse_merge(observed: &Observed<'_>, merge: &Merge<'_>, findings: &mut Findings) {
+fn refuse_merge(observed: &Observed, merge: &Merge<'_>, findings: &mut Findings) {
     let seen = format!(
         "the members have separate CAs for peers and clients, but both ports would accept {}, which {} lacks",
         merge.ca.label(),

@@ -11,7 +11,7 @@ use super::{Observed, separation};
 use crate::etcd::Handshake;
 use crate::facts::tls_files::{TLS_OPTIONS, TlsFile};
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, new_ca};
-use crate::plan::checks::findings::Findings;
+use crate::plan::findings::Findings;
 use crate::plan::tests::builders::healthy;
 use crate::spec::model::{Certificates, Pem};
 use crate::units::Age;
@@ -85,8 +85,8 @@ fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> 
     };
     policy.peer = peer.map(|_| policy.client_ca());
     let observed = Observed {
-        policy: &policy,
-        authorities: &Authorities { client: authority(client), peer: peer.map(authority) },
+        policy,
+        authorities: Authorities { client: authority(client), peer: peer.map(authority) },
         files: (1..).map(|number| format!("m{number}").parse().unwrap()).zip(members).collect(),
         kubeadm: BTreeMap::new(),
         client: Vec::new(),

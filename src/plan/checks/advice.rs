@@ -1,7 +1,7 @@
 //! Advice that depends on what the spec already sets, and on the account that quorate uses.
 
 use crate::plan::prelude::*;
-use crate::plan::steps::v2_content;
+use crate::plan::preparation::v2_content;
 use crate::spec::model::V2Content;
 
 const REWRITE: &str = "settings = \"rewrite\"";

@@ -2,7 +2,7 @@
 //! the file does not go through the flag parser.
 
 use crate::facts::inventory::{OptionFact, OptionSource};
-use crate::knowledge::{ConfigRule, ConfigRuleKind};
+use crate::knowledge::ConfigRuleKind;
 use crate::plan::checks::options::describe_source;
 use crate::plan::prelude::*;
 use crate::settings::{line_to_write, type_wanted};
@@ -118,14 +118,4 @@ pub fn without_value<'f>(facts: &'f MemberFacts, keys: &'f [String]) -> impl Ite
         OptionSource::ConfigFile { key, yaml_type } if yaml_type == "null" && keys.contains(key) => Some(key),
         _ => None,
     })
-}
-
-/// Returns the option that a rule of the target version turns off, if the member has it on under `from`.
-pub fn option_turned_off<'r>(rule: &'r ConfigRule, facts: &MemberFacts, from: &Version) -> Option<&'r str> {
-    let ConfigRuleKind::OffInConfigFile { option } = &rule.rule else { return None };
-    let is_named = facts.options.iter().any(|entry| {
-        entry.name == *option
-            && matches!(&entry.source, OptionSource::ConfigFile { yaml_type, .. } if yaml_type != "null")
-    });
-    (facts.config_file.is_some() && !is_named && !rule.versions.contains(from)).then_some(option)
 }

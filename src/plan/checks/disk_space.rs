@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::facts::inventory::{Device, FreeSpace, Holds, PlaceHere};
 use crate::health::capacity::DISK_HEADROOM;
 use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
+use crate::plan::checks::runtimes::planner;
 use crate::plan::model::BackupAction;
-use crate::plan::path::target;
 use crate::plan::prelude::*;
-use crate::plan::runtimes::planner;
-use crate::plan::steps::backup;
+use crate::plan::preparation::backup;
 use crate::site::FIRST_LOG;
 use crate::spec::model::Verify;
 
@@ -40,7 +39,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, release_
     let left = || survey.members.iter().filter(|member| path.left.contains(&member.view.name));
     for member in left() {
         store_writable(input, member, findings);
-        if !target::runs(member, &path.to) {
+        if !transition::runs(member, &path.to) {
             binary_replaceable(member, findings);
         }
         claim_store(input, member, release_size, (&mut hosts, &mut claims));

@@ -2,9 +2,9 @@
 //! says why a plan needs each, and defers those that pass once the plan has started the stopped members.
 
 use crate::health::{self, capacity, links, member, traces};
-use crate::plan::checks::findings::names_with_verb;
+use crate::plan::checks::external;
 use crate::plan::checks::{member_list, own_data};
-use crate::plan::external;
+use crate::plan::findings::names_with_verb;
 use crate::plan::prelude::*;
 
 /// The hint for a cluster without quorum.

@@ -4,17 +4,18 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::diff::options;
 use crate::facts::inventory::CertificateFacts;
 use crate::health;
 use crate::health::traces::{self, other_data_dir};
 use crate::knowledge::FlagState;
-use crate::plan::checks::findings::names_with_verb;
+use crate::plan::checks::runtimes::planner;
 use crate::plan::checks::{architecture, declared, packages, restart};
+use crate::plan::findings::names_with_verb;
 use crate::plan::layout;
 use crate::plan::prelude::*;
-use crate::plan::runtimes::planner;
-use crate::plan::steps::settings;
-use crate::settings::{is_as_declared, line_to_write, live};
+use crate::plan::preparation::settings;
+use crate::settings::{line_to_write, live};
 
 /// Checks all hosts.
 pub fn check(
@@ -51,6 +52,12 @@ pub fn check(
     if findings.refusals.len() == before {
         findings.pass(PlanRule::HostsReady, "units or processes found, certificates valid");
     }
+}
+
+/// Checks that the runtime can start the member, and that its certificates are usable.
+pub fn check_service(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    planner(&cluster.runtime_of(&member.view.name)).check_member(cluster, member, knowledge, findings);
+    certificates(member, findings);
 }
 
 /// Compares the spec's declarations with the configuration of the existing members.
@@ -275,7 +282,7 @@ fn check_declared_options(
         let live = live(facts, name, knowledge);
         let why = not_rewritable.get(name);
         let is_location = settings::is_data_location(name);
-        if is_as_declared(name, live, declared) || (may_change && why.is_none() && !is_location) {
+        if !options::differs(facts, name, declared, knowledge) || (may_change && why.is_none() && !is_location) {
             continue;
         }
         let live_text = live.map_or_else(|| "not set".to_owned(), |value| format!("\"{value}\""));

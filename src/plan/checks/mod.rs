@@ -2,20 +2,22 @@
 
 pub(crate) mod advice;
 pub(crate) mod architecture;
+pub(crate) mod backup;
 pub(crate) mod config_keys;
 pub(crate) mod declared;
 pub(crate) mod disk_space;
-pub(crate) mod findings;
+pub(crate) mod external;
+pub(crate) mod gateway;
 pub(crate) mod health;
 pub(crate) mod hosts;
 pub(crate) mod member_list;
-pub(crate) mod obsolete;
 pub(crate) mod options;
 pub(crate) mod own_data;
 pub(crate) mod packages;
 pub(crate) mod quorum;
 pub(crate) mod quota;
+pub(crate) mod readd;
 pub(crate) mod requirements;
 pub(crate) mod restart;
-pub(crate) mod restartable;
+pub(in crate::plan) mod runtimes;
 pub(crate) mod safe_start;

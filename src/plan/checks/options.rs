@@ -3,16 +3,17 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use crate::diff::obsolete::newer_form;
 use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::facts::peer_identity;
 use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, LooksAt, Replacement, YamlType};
 use crate::plan::checks::config_keys;
 use crate::plan::checks::declared::wrong_values;
-use crate::plan::checks::findings::names_with_verb;
+use crate::plan::findings::names_with_verb;
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings;
+use crate::plan::preparation::settings::option_turned_off;
 use crate::plan::rules::FactRule;
-use crate::plan::steps::settings;
-use crate::plan::steps::upgrade;
 use crate::settings::{FEATURE_GATES, Rewrite, UnrewritableOption, gates, line_to_write, older_form};
 
 /// Checks the members that have not been changed yet.
@@ -58,7 +59,7 @@ pub fn check(
             FactRule::OptionsAccepted,
             format!("{options} options across all members are recognized by {}", path.to),
         );
-        if members.iter().any(|member| upgrade::needs_change(member, path)) {
+        if members.iter().any(|member| transition::needs_change(member, path)) {
             findings.later(
                 FactRule::OptionsAccepted,
                 format!("the options are tested against the flag parser of {} before any member is stopped", path.to),
@@ -259,29 +260,6 @@ fn current_version<'a>(member: &SurveyedMember<'a>, path: &'a Transition) -> &'a
     running.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&path.from)
 }
 
-/// Returns the options that replace a removed option in a newer version.
-pub(in crate::plan) fn newer_form(
-    option: &OptionFact,
-    instead: Option<&Replacement>,
-    facts: &MemberFacts,
-) -> Vec<(String, String)> {
-    match instead {
-        Some(Replacement::Renamed { to }) => vec![(to.clone(), option.value.clone())],
-        Some(Replacement::FeatureGate { gate }) => {
-            vec![(FEATURE_GATES.to_owned(), format!("{gate}={}", option.value))]
-        }
-        Some(Replacement::Options { set, when_value })
-            if when_value.as_ref().is_none_or(|when| *when == option.value) =>
-        {
-            set.iter().map(|(name, value)| (name.clone(), value.replace("{value}", &option.value))).collect()
-        }
-        Some(Replacement::Url(url)) => {
-            url.options(&option.value, |name| facts.option(name).is_some_and(|set| !set.value.is_empty()))
-        }
-        Some(Replacement::Options { .. } | Replacement::Remove) | None => Vec::new(),
-    }
-}
-
 pub fn describe_source(option: &OptionFact, member: &SurveyedMember<'_>) -> String {
     match &option.source {
         OptionSource::Argument => format!("as an argument of {}", member.view.name),
@@ -374,7 +352,7 @@ fn violations(
         ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
             .map(|key| format!("{key} has no value in the config file of {name}"))
             .collect(),
-        ConfigRuleKind::OffInConfigFile { .. } => config_keys::option_turned_off(rule, facts, &path.from)
+        ConfigRuleKind::OffInConfigFile { .. } => option_turned_off(rule, facts, &path.from)
             .map(|option| {
                 format!("the config file of {name} does not set {option}, which is on by default in {}", path.from)
             })

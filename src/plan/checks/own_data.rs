@@ -6,7 +6,7 @@ use crate::plan::prelude::*;
 use crate::units::{ClusterId, MemberId};
 
 /// Checks that each stopped member has its own data, not another member's or a copy of it.
-fn check_own_data(survey: &Survey<'_>, findings: &mut Findings) {
+pub fn check_own_data(survey: &Survey<'_>, findings: &mut Findings) {
     let owner = |member: &SurveyedMember<'_>| {
         let id_in_data = member.facts().and_then(|facts| facts.data_dir.member_id);
         member.etcd().map(|etcd| etcd.member_id).or(id_in_data)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::{OwningPackage, PackageManager};
-use crate::plan::checks::findings::names_with_verb;
+use crate::plan::findings::names_with_verb;
 use crate::plan::prelude::*;
 
 /// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced.

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use crate::plan::checks::readd;
 use crate::plan::prelude::*;
-use crate::plan::steps::{readd, upgrade};
 
 /// The smallest cluster that has quorum without one of its voters.
 pub const MIN_VOTERS: usize = 3;
@@ -39,7 +39,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
         return;
     }
     // Starting a stopped member disrupts no other.
-    if !survey.members.iter().any(|member| upgrade::needs_change(member, path)) {
+    if !survey.members.iter().any(|member| transition::needs_change(member, path)) {
         return;
     }
     let (from, to) = (path.from.minor(), path.to.minor());

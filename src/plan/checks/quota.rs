@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::facts::inventory::Alarm;
 use crate::health::capacity::{QUOTA_OPTION, configured_quota, effective_quota, has_room, running_quota};
 use crate::plan::prelude::*;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
 
 /// Returns the quota of a member that has only the declared settings.
 pub fn declared(cluster: &Cluster, knowledge: &Knowledge) -> Option<Bytes> {

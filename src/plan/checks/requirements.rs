@@ -1,12 +1,13 @@
 //! Checks the observed cluster against the rung's requirements in `modules/etcd`.
 
+use crate::diff::obsolete::v2_api_option;
 use crate::knowledge::{
     Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Requirement, Rung, Severity, When,
 };
 use crate::plan::checks::advice;
 use crate::plan::model::Note;
 use crate::plan::prelude::*;
-use crate::plan::steps::{first_write, raft_snapshots, settings, v2_content};
+use crate::plan::preparation::{first_write, raft_snapshots, settings, v2_content};
 use crate::spec::model::Users;
 
 /// Checks every requirement, hazard and silent change of a rung against the cluster.
@@ -27,7 +28,7 @@ pub fn check(
             Check::V2UsersSetOption { option } => {
                 check_v2_option_set(requirement, option, (cluster, path, knowledge), survey, findings);
             }
-            Check::OptionOff { option } if v2_content::v2_api_option(knowledge) == Some(option) => {
+            Check::OptionOff { option } if v2_api_option(knowledge) == Some(option) => {
                 check_v2(requirement, findings);
             }
             Check::NoV2Content {} => {

@@ -1,9 +1,10 @@
 //! Checks that starting a member would not lose its data, form a new cluster, or upgrade the cluster by accident.
 
+use crate::knowledge::Rung;
+use crate::plan::checks::runtimes::static_pod;
 use crate::plan::model::Replacement;
 use crate::plan::prelude::*;
-use crate::plan::runtimes::static_pod;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
 
 /// The option for a single start during recovery. It makes the member form a new cluster without the others.
 const FORCE_NEW_CLUSTER: &str = "force-new-cluster";
@@ -178,4 +179,22 @@ pub fn check_binaries_match_data(
             ),
         });
     }
+}
+
+/// Returns the cluster version, if the member is not serving and its binary is too old to start in that cluster.
+pub(crate) fn too_old_for(member: &SurveyedMember<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
+    let (MemberState::Stopped { facts } | MemberState::Silent { facts, .. }) = member.status else { return None };
+    let (found, cluster) = (facts.binary.version.as_ref()?.minor(), cluster_version(survey)?);
+    let option = knowledge.rung(found, cluster).and_then(Rung::compatibility_option);
+    let is_downgrading = option.and_then(|option| facts.option(option)).is_some_and(|set| set.value != "false");
+    (found < cluster && !is_downgrading).then_some(cluster)
+}
+
+/// Returns the cluster version that the members report or, if none is serving, that their data records.
+pub fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
+    if survey.any_serving() {
+        return survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor))?;
+    }
+    let data = survey.members.iter().filter_map(SurveyedMember::facts).map(|facts| &facts.data_dir);
+    data.filter_map(|data| data.log_ends.max(data.log_begins)).max()
 }

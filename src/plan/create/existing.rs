@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::{create_spec, is_token_of, token_prefix};
 use crate::health::traces::conflicts;
-use crate::plan::Creation;
-use crate::plan::checks::findings::names_with_verb;
+use crate::plan::findings::names_with_verb;
+use crate::plan::input::Creation;
 use crate::plan::prelude::*;
 use crate::site::member_args;
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::checks::architecture::ARCH_VARIABLE;
+use crate::facts::urls::scheme_and_port;
+use crate::plan::checks::runtimes::planner;
 use crate::plan::layout;
 use crate::plan::model::CreateAction;
 use crate::plan::prelude::*;
-use crate::plan::runtimes::planner;
+use crate::plan::preparation::architecture::ARCH_VARIABLE;
 use crate::site::{CreateSpec, Site, member_args};
 use crate::spec::model::Member;
 use crate::units::Hinted;
@@ -176,12 +177,6 @@ fn bindable(url: &str) -> String {
         }
         _ => url.to_owned(),
     }
-}
-
-pub fn scheme_and_port(url: &str) -> Option<(&str, &str)> {
-    let (scheme, rest) = url.split_once("://")?;
-    let (_, port) = rest.rsplit_once(':')?;
-    Some((scheme, port.trim_end_matches('/')))
 }
 
 fn is_loopback(url: &str) -> bool {

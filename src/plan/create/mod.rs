@@ -2,24 +2,22 @@
 
 mod existing;
 mod member;
-
-use std::collections::BTreeSet;
+pub(super) mod start;
 
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{declared, disk_space, health};
 use crate::plan::model::CreateAction;
-use crate::plan::path::releases::{pins, warn_unverified};
 use crate::plan::path::target;
 use crate::plan::prelude::*;
-use crate::plan::steps::start;
-use crate::plan::steps::upgrade::release_size;
+use crate::plan::releases::release_size;
+use crate::plan::releases::{pins, warn_unverified};
 use crate::spec::schemes::{self, Misfit};
 
 pub use existing::{
     add_start_over_hint, created_from_older_spec, hosts_are_empty, mark_never_served_as_stopped, only_needs_start,
     refuse_recreation,
 };
-pub use member::{actions, actions_with, is_token_of, scheme_and_port, site};
+pub use member::{actions, actions_with, is_token_of, site};
 
 /// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
@@ -154,13 +152,7 @@ fn stage_step(input: &Input<'_>, survey: &Survey<'_>, size: crate::units::Bytes)
         version: input.cluster.version.clone(),
         members: survey.members.iter().map(|member| member.view.name.clone()).collect(),
         folder: input.cluster.runtime.store(),
-        programs: programs(input.releases),
+        programs: releases::programs(input.releases),
     };
     Step::new(stage, why).takes(estimate::transfer(size))
-}
-
-/// Returns all programs of the releases. A new member's host also gets the tools, for operators to use.
-pub fn programs<'a>(releases: impl IntoIterator<Item = &'a ReleasePin>) -> Vec<String> {
-    let all: BTreeSet<&String> = releases.into_iter().flat_map(|pin| pin.binaries.keys()).collect();
-    all.into_iter().cloned().collect()
 }

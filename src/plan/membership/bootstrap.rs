@@ -9,7 +9,7 @@ use super::changes::Changes;
 use super::joining::Joiners;
 use crate::facts::inventory::BOOTSTRAP_OPTIONS;
 use crate::plan::prelude::*;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
 use crate::settings::{RequiredOptions, rewrite};
 
 /// Returns the edits for the members that keep their configuration, and warns of those that quorate may not edit.

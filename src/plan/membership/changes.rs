@@ -1,9 +1,10 @@
 //! Compares the declared members with the member list and the hosts.
 
-use crate::facts::inventory::{Alarm, EtcdFacts, HostFacts, ListedMember};
+use crate::diff::members::{has_foreign_data, has_remains};
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
-use crate::plan::Input;
+use crate::plan::input::Input;
 use crate::spec::model::{Cluster, Member};
 use crate::units::{ClusterId, MemberId, MemberName, Version};
 
@@ -140,25 +141,7 @@ fn entry<'l>(
     member.entry_in(list).or_else(named).or_else(unstarted)
 }
 
-fn has_foreign_data(member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
-    let own = member.etcd().map(|etcd| etcd.cluster_id).or_else(|| member.facts()?.data_dir.cluster_id);
-    own.is_some_and(|id| id != cluster.cluster_id)
-}
-
 /// Returns whether the member's own directory exists, although it has no arguments yet.
 fn is_partly_created(member: &SurveyedMember<'_>) -> bool {
     member.host().is_some_and(|host| host.managed.is_some())
-}
-
-/// Returns whether the host of an absent member still has something of it. The host may have been given to another
-/// cluster since, whose member is left alone.
-fn has_remains(spec: &Cluster, member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
-    let Some(facts) = member.facts() else { return false };
-    let has_other_name = facts.option("name").is_some_and(|name| name.value != member.view.name.as_str());
-    // An adopted member keeps its unit, so it is retired once it has neither data nor a process, and a reboot would not
-    // start it.
-    let is_enabled = member.host().and_then(HostFacts::service).is_some_and(|service| service.is_enabled());
-    let is_empty = matches!(member.status, MemberState::NeverStarted { .. });
-    let is_retired = !spec.runtime.is_managed() && is_empty && !is_enabled;
-    !(has_other_name || has_foreign_data(member, cluster) || is_retired)
 }

@@ -8,7 +8,7 @@ use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::definition;
 use crate::plan::model::CreateAction;
 use crate::plan::prelude::*;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
 use crate::settings::{RequiredOptions, rewrite};
 use crate::site::{CopiedFile, CopiedService, CreateSpec};
 use crate::spec::model::{Member, Runtime};

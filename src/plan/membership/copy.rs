@@ -6,7 +6,7 @@ use super::derive::{Model, replace_word};
 use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::knowledge::Knowledge;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
 use crate::settings::{self, RequiredOptions};
 use crate::site::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::spec::model::Member;

@@ -1,12 +1,14 @@
 //! Derives a new member of an adopted cluster from the existing ones.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use crate::diff::tls;
+use crate::diff::url_list::with_host;
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsKind;
 use crate::facts::urls::host_of;
 use crate::plan::prelude::*;
-use crate::plan::urls::list::with_host;
 use crate::site::UnitTemplate;
 use crate::spec::model::{Member, Ownership, Runtime};
 use crate::units::is_secret;
@@ -71,7 +73,7 @@ impl<'a> Model<'a> {
 }
 
 /// Returns a spec under which quorate would create `new` like the existing members: with their account, paths, ports
-/// and options. Returns `None` unless the cluster is adopted, and the member's host does not have it.
+/// and options. Returns `None` if the spec itself does, or if an adopted member keeps the service that its host has.
 pub(crate) fn derived_cluster(
     cluster: &Cluster,
     inventory: &Inventory,
@@ -79,7 +81,14 @@ pub(crate) fn derived_cluster(
     knowledge: &Knowledge,
 ) -> Option<Cluster> {
     let survey = Survey::from_inventory(inventory);
-    if cluster.runtime.is_managed() || !matches!(survey.member(&new.name)?.status, MemberState::Absent { .. }) {
+    // A member joins with as much TLS as the others have, and then gets the rest with them.
+    let reached = tls::as_far_as_reached(cluster, &survey);
+    let (lacks_tls, cluster) = (matches!(reached, Cow::Owned(_)), reached.as_ref());
+    let new = cluster.members.iter().find(|member| member.name == new.name)?;
+    if cluster.runtime.is_managed() {
+        return lacks_tls.then(|| Cluster { members: vec![new.clone()], ..cluster.clone() });
+    }
+    if !matches!(survey.member(&new.name)?.status, MemberState::Absent { .. }) {
         return None;
     }
     let model = Model::find(cluster, &survey)?;

@@ -7,14 +7,15 @@ use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
 use super::{Purpose, bootstrap, container, trial};
 use crate::facts::inventory::OptionSource;
+use crate::facts::urls::address_of;
 use crate::health::traces;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{disk_space, safe_start};
 use crate::plan::create;
 use crate::plan::model::{CreateAction, Retirement};
 use crate::plan::prelude::*;
-use crate::plan::steps::settings::at_start;
-use crate::plan::steps::upgrade::release_size;
+use crate::plan::preparation::settings::at_start;
+use crate::plan::releases::release_size;
 use crate::site::{Trial, render_unit};
 use crate::spec::model::Member;
 use crate::units::HIDDEN;
@@ -96,10 +97,11 @@ fn created(
     (peers, pins): (&Peers, &BTreeMap<String, &ReleasePin>),
     findings: &mut Findings,
 ) -> Option<Joiner> {
-    let mut cluster = if input.cluster.runtime.is_managed() {
-        Cluster { members: vec![change.declared.clone()], ..input.cluster.clone() }
-    } else if let Some(derived) = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge) {
+    let derived = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge);
+    let mut cluster = if let Some(derived) = derived {
         derived
+    } else if input.cluster.runtime.is_managed() {
+        Cluster { members: vec![change.declared.clone()], ..input.cluster.clone() }
     } else {
         let seen = "no existing member can serve as its model".to_owned();
         refuse(change, seen, "make sure that a declared member is serving and can be inspected", findings);
@@ -211,7 +213,10 @@ fn check_host(cluster: &Cluster, change: &Change<'_>, host: &HostFacts, findings
         let advertised = facts.option("advertise-client-urls").filter(|_| facts.data_dir.has_member);
         let declared = cluster.client_url(change.declared);
         let is_set = cluster.settings.contains_key("advertise-client-urls");
-        if let Some(old) = advertised.filter(|old| !is_set && !old.value.split(',').any(|url| url == declared)) {
+        // With `tls`, a later stage decides the scheme.
+        let is_declared =
+            |url: &str| url == declared || (cluster.tls().is_some() && address_of(url) == address_of(&declared));
+        if let Some(old) = advertised.filter(|old| !is_set && !old.value.split(',').any(is_declared)) {
             let seen = format!("its client URL would change from {} to {declared} on the same host", old.value);
             refuse(change, seen, "keep the URL, or remove the member and add one with another name", findings);
         }
@@ -278,7 +283,7 @@ fn with_own_unit(
                 "set it in the member's own service or file",
             ),
         }
-        crate::plan::runtimes::refuse_launch_problem(&change.member, findings);
+        crate::plan::checks::runtimes::refuse_launch_problem(&change.member, findings);
     } else {
         first_start = instead_of_config_file(facts, version, input.knowledge);
     }

@@ -1,30 +1,27 @@
 //! Plans adding, removing and replacing members.
 //!
-//! The member list changes one member at a time, at the version that the cluster runs. Changes of the version or the
-//! settings follow as later rungs.
+//! The member list changes one member at a time, at the version that the cluster runs. All other changes follow as later stages.
 //!
 //! An interrupted run leaves at most one member half changed. It is never continued from the middle: the next plan
 //! removes whatever is left of it, and adds it from scratch if it is declared.
 
 mod bootstrap;
-mod changes;
+pub(super) mod changes;
 mod checks;
 mod clients;
 mod container;
 mod copy;
 mod derive;
 mod history;
-mod joining;
+pub(super) mod joining;
 mod projection;
-pub(crate) mod recover;
-pub(super) mod steps;
-mod trial;
+mod steps;
+pub(super) mod trial;
 
 use crate::facts::inventory::ListedMember;
 use crate::plan::checks::{disk_space, quota, safe_start};
 use crate::plan::data_swap;
-use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome, Releases};
-use crate::plan::path::releases;
+use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome};
 use crate::plan::prelude::*;
 use crate::plan::steps::backup;
 
@@ -32,8 +29,16 @@ use changes::Changes;
 pub(crate) use derive::derived_cluster;
 pub(crate) use history::{History, RunOutcome};
 
+/// A plan, and the cluster as it leaves it.
+pub(crate) struct Changed {
+    pub plan: Plan,
+    pub after: Inventory,
+    /// It replaces a broken member, or the version is not meant to change, so it does not wait for the later stages.
+    pub goes_ahead: bool,
+}
+
 /// Returns the plan, or `None` if the membership is as declared. `input.inventory` includes the absent members.
-pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathered) -> Outcome<Option<Plan>> {
+pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathered) -> Outcome<Option<Changed>> {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings { refusals: data_swap::refusals(input.inventory), ..Findings::default() };
     findings.refusals.extend(checks::replaceable(input.cluster, &survey, replace));
@@ -50,29 +55,28 @@ pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathe
     changes.kept.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
     findings.stop_if_refused()?;
     gathered.require([Need::Lookup(Lookup::NewMembers)])?;
-    let wanted = (&wanted_releases(input, &changes), FOR_BACKUP);
-    gathered.plan(input, wanted, |input| plan_changes(input, &changes, Purpose::Apply)).map(Some)
-}
-
-/// Returns the running release, and those of the later rungs.
-fn wanted_releases(input: &Input<'_>, changes: &Changes<'_>) -> Releases {
-    let (cluster, inventory) = projection::afterwards(input, changes);
-    let mut wanted = releases::wanted_releases(&cluster, &inventory, input.knowledge);
-    wanted.extend(releases::for_each_host(input.inventory, std::slice::from_ref(&changes.version)));
-    wanted
+    let wanted = releases::for_each_host(input.inventory, std::slice::from_ref(&changes.version));
+    let plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| plan_changes(input, &changes, Purpose::Apply))?;
+    let is_repair = changes.all.iter().any(|change| change.entry.is_some() && !change.is_up());
+    let after = projection::afterwards(input, &changes, &plan);
+    Ok(Some(Changed { plan, after, goes_ahead: is_repair || changes.version == input.cluster.version }))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose<'a> {
+pub(super) enum Purpose<'a> {
     /// The declared version and settings follow.
     Apply,
     /// The members join a survivor, and nothing follows. `former` is the old member list, if a member reports it.
     Recovery { former: &'a [ListedMember] },
 }
 
-fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) -> Result<Plan, Vec<Refusal>> {
+pub(super) fn plan_changes(
+    input: &Input<'_>,
+    changes: &Changes<'_>,
+    purpose: Purpose<'_>,
+) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
-    crate::plan::runtimes::check_start_scripts(&Survey::from_inventory(input.inventory), false, &mut findings);
+    crate::plan::checks::runtimes::check_start_scripts(&Survey::from_inventory(input.inventory), false, &mut findings);
     findings.stop_if_refused()?;
     let (kept_cluster, kept_inventory) = projection::kept(input, changes);
     let kept = Survey::from_inventory(&kept_inventory);
@@ -99,17 +103,13 @@ fn plan_changes(input: &Input<'_>, changes: &Changes<'_>, purpose: Purpose<'_>) 
     findings.stop_if_refused()?;
 
     clients::warn(&input.cluster.rollout, changes, &joiners, purpose, &mut findings);
-    let later = match purpose {
-        Purpose::Apply => projection::forecast(input, changes, &mut findings)?,
-        Purpose::Recovery { .. } => Vec::new(),
-    };
     let edits = bootstrap::edits(input, changes, &joiners, &mut findings);
     // A stopped survivor may have an alarm that nobody can report.
     let no_space = purpose != Purpose::Apply || quota::is_exhausted(&kept, input.knowledge);
     let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits, no_space);
     let kind = if purpose == Purpose::Apply { Kind::Membership } else { Kind::Recover };
     let clients = vec!["update the endpoints of clients: a removed member stops serving at once".to_owned()];
-    let draft = Draft::at(kind, &changes.version).steps(steps, clients).releases(pins.into_values()).later(later);
+    let draft = Draft::at(kind, &changes.version).steps(steps, clients).releases(pins.into_values());
     let mut plan = draft.finish(input, &kept, findings);
     (plan.summary.members, plan.summary.leader) = (changes.list.len(), changes.leader.cloned());
     Ok(plan)

@@ -1,13 +1,17 @@
 //! Describes the cluster without the changing members, and as it will be afterwards, so that the regular checks and the
 //! regular planner can be used on it.
 
-use super::changes::{Change, Changes};
-use super::derive::{derived_cluster, replace_word};
-use crate::facts::inventory::{Alarm, ListedMember, Observed};
-use crate::plan::create;
-use crate::plan::model::Foreseen;
+use std::collections::BTreeMap;
+
+use super::changes::Changes;
+use super::derive::replace_word;
+use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
+use crate::facts::inventory::{Alarm, DataDirFacts, ListedMember, Observed, OptionFact, OptionSource};
+use crate::formats::options::Sources;
+use crate::plan::model::CreateAction;
 use crate::plan::prelude::*;
-use crate::spec::model::Member;
+use crate::plan::preparation::settings::at_start;
+use crate::settings::{RequiredOptions, rewrite};
 use crate::units::MemberId;
 
 /// Returns the members that do not change, as if they were the whole cluster, declared at the running version.
@@ -31,28 +35,42 @@ pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
     (cluster, inventory)
 }
 
-/// Returns the cluster after the changes. Each new member is assumed to look like the first member that is kept,
-/// apart from its paths.
-pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
-    let (mut cluster, mut inventory) = kept(input, changes);
-    cluster.version = input.cluster.version.clone();
-    let (Some(declared), Some(model)) = (cluster.members.first().cloned(), inventory.members.first().cloned()) else {
-        return (cluster, inventory);
-    };
+/// Returns the inventory after the plan. Each new member is assumed to look like the first one that is kept, apart from the
+/// paths and options that the plan gives it.
+pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inventory {
+    let (_, mut inventory) = kept(input, changes);
+    let Some(model) = inventory.members.first().cloned() else { return inventory };
+    let unused_ids = (1..).map(MemberId).filter(|id| changes.list.iter().all(|entry| entry.id != *id));
     let mut added = Vec::new();
-    for (change, id) in
-        changes.joining().zip((1..).map(MemberId).filter(|id| changes.list.iter().all(|it| it.id != *id)))
-    {
+    for (change, id) in changes.joining().zip(unused_ids) {
         let (name, host_label) = (change.name().clone(), change.member.view.host_label.clone());
         let mut view = MemberView { name: name.clone(), host_label, ..model.clone() };
         if let Observed::Known(etcd) = &mut view.etcd {
-            let entry = etcd.members.iter().find(|listed| listed.id == etcd.member_id);
-            added.extend(entry.map(|entry| ListedMember { id, name: name.to_string(), ..entry.clone() }));
-            etcd.member_id = id;
+            (etcd.member_id, etcd.metrics) = (id, None);
         }
-        relocate(input, change, &declared, &mut view);
+        let Observed::Known(host) = &mut view.host else { continue };
+        (host.kept_settings, host.vitals) = Default::default();
+        let Some(facts) = &mut host.member else { continue };
+        match (plan.creation_of(&name), change.member.facts()) {
+            (Some(create), _) => as_created(input, facts, &model.name, create),
+            (None, Some(own)) => {
+                let data_dir = DataDirFacts {
+                    path: own.data_dir.path.clone(),
+                    wal_dir: own.data_dir.wal_dir.clone(),
+                    ..facts.data_dir.clone()
+                };
+                *facts = MemberFacts { data_dir, next_start: None, ..at_start(own).into_owned() };
+            }
+            (None, None) => {}
+        }
+        facts.data_dir.member_id = Some(id);
+        let urls = |option| url_list::urls(facts, option);
+        let (peer_urls, client_urls) = (urls(ADVERTISE_PEER), urls(ADVERTISE_CLIENT));
+        added.push(ListedMember { id, name: name.to_string(), peer_urls, client_urls, is_learner: false });
+        for process in host.processes.iter_mut().filter(|process| process.is_declared_member) {
+            process.exe_sha256 = facts.binary.sha256;
+        }
         inventory.members.push(view);
-        cluster.members.push(Member { name, data_dir: change.declared.data_dir.clone(), ..declared.clone() });
     }
     for view in &mut inventory.members {
         if let Observed::Known(etcd) = &mut view.etcd {
@@ -60,52 +78,42 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Invento
             etcd.members.sort();
         }
     }
-    (cluster, inventory)
+    let position = |name: &MemberName| input.cluster.members.iter().position(|declared| declared.name == *name);
+    inventory.members.sort_by_key(|view| position(&view.name));
+    inventory
 }
 
-/// Gives the copy of `model` the paths that the joining member will have.
-fn relocate(input: &Input<'_>, change: &Change<'_>, model: &Member, view: &mut MemberView) {
-    let Observed::Known(HostFacts { member: Some(facts), .. }) = &mut view.host else { return };
-    let derived = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge);
-    let (binary, data_dir, wal_dir) = match change.member.facts().filter(|_| !input.cluster.runtime.is_managed()) {
-        Some(own) => (own.binary.path.clone(), own.data_dir.path.clone(), own.data_dir.wal_dir.clone()),
-        None => {
-            let Some(site) = create::site(derived.as_ref().unwrap_or(input.cluster), change.name()) else { return };
-            (site.binary, site.data_dir, site.wal_dir)
+/// Turns a copy of the facts of `model` into those of the member that is created.
+fn as_created(input: &Input<'_>, facts: &mut MemberFacts, model: &MemberName, create: &CreateAction) {
+    let own = Sources { args: create.args.clone(), environment: Vec::new() }.options(None, input.knowledge);
+    // In a container, the model's paths are not those of the host, and they are the same for every member.
+    let is_own =
+        |option: &&OptionFact| facts.container.is_none() || option.name == "name" || option.name.ends_with("-urls");
+    let declared: BTreeMap<String, String> =
+        own.iter().filter(is_own).map(|option| (option.name.clone(), option.value.clone())).collect();
+    let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
+    *facts = rewrite(&at_start(facts), (Some(&create.version), &create.version), &wanted, input.knowledge).after;
+    // Even if the model's files cannot be edited, the new member has its own options.
+    for option in own.iter().filter(|option| wanted.declared.contains_key(&option.name)) {
+        if facts.option(&option.name).is_none_or(|set| set.value != option.value) {
+            facts.options.retain(|set| set.name != option.name);
+            facts.options.push(option.clone());
         }
-    };
-    (facts.binary.path, facts.data_dir.path, facts.data_dir.wal_dir) = (binary, data_dir, wal_dir);
+    }
+    if input.cluster.runtime.is_managed() {
+        facts.options.retain(|set| set.source != OptionSource::Argument || wanted.declared.contains_key(&set.name));
+    }
+    if facts.container.is_none() {
+        facts.binary.path.clone_from(&create.binary_path);
+    }
+    facts.data_dir.path.clone_from(&create.data_dir);
+    facts.data_dir.wal_dir = create.spec.locate().ok().and_then(|site| site.wal_dir);
     // A path that another member has too does not depend on the member's name.
-    let others = input.inventory.members.iter().filter(|other| other.name != model.name);
+    let others = input.inventory.members.iter().filter(|other| other.name != *model);
     let others: Vec<_> = others.filter_map(|other| other.host.known()?.member.as_ref()).collect();
     for file in &mut facts.files {
         if others.iter().flat_map(|other| &other.files).all(|other| other.path != file.path) {
-            file.path = replace_word(&file.path, model.name.as_str(), change.name().as_str());
-        }
-    }
-}
-
-/// Returns the rungs that follow the membership change.
-///
-/// If they would be refused, so is a plan that was meant to change the version. Other plans only warn, because a repair
-/// must not wait for an unrelated problem.
-pub fn forecast(
-    input: &Input<'_>,
-    changes: &Changes<'_>,
-    findings: &mut Findings,
-) -> Result<Vec<Foreseen>, Vec<Refusal>> {
-    let (cluster, inventory) = afterwards(input, changes);
-    let is_repair = changes.all.iter().any(|change| change.entry.is_some() && !change.is_up());
-    match crate::plan::plan(&Input { cluster: &cluster, inventory: &inventory, ..*input }) {
-        Ok(plan) if plan.is_empty() => Ok(Vec::new()),
-        Ok(plan) => Ok(plan.into_forecast(&mut findings.warnings)),
-        Err(refusals) if !is_repair && changes.version != cluster.version => Err(refusals),
-        Err(refusals) => {
-            for refusal in refusals {
-                let text = format!("only the members change, because the rest would be refused: {}", refusal.seen);
-                findings.rule(PlanRule::MembershipFirst).warn(text);
-            }
-            Ok(Vec::new())
+            file.path = replace_word(&file.path, model.as_str(), create.member.as_str());
         }
     }
 }

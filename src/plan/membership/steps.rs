@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use super::changes::{Change, Changes};
 use super::joining::Joiner;
-use crate::plan::create;
-use crate::plan::model::{BackupAction, Joining, MembershipAction, MembershipChange, Moment, Retirement};
+use crate::plan::model::{BackupAction, Joining, MembershipChange, Moment, Retirement};
 use crate::plan::prelude::*;
-use crate::plan::steps::backup;
-use crate::plan::steps::upgrade::release_size;
+use crate::plan::releases::release_size;
+use crate::plan::steps::{action, backup};
 use crate::site::Trial;
 use crate::spec::model::HoldPoint;
 use crate::units::MemberId;
@@ -139,7 +138,7 @@ impl<'a> Builder<'a> {
         let for_v2_backup = backup.filter(|backup| backup.v2.is_some()).map(|backup| backup.member.clone());
         let members: Vec<MemberName> = created.iter().cloned().chain(for_v2_backup).collect();
         if !members.is_empty() {
-            let (folder, programs) = (self.input.cluster.runtime.store(), create::programs(pins.values().copied()));
+            let (folder, programs) = (self.input.cluster.runtime.store(), releases::programs(pins.values().copied()));
             let duration = estimate::transfer(pins.values().map(|pin| release_size(pin)).max().unwrap_or_default());
             let stage = Action::Stage { version: version.clone(), members, folder, programs };
             let why = "members change at the version that the cluster runs";
@@ -230,8 +229,4 @@ impl<'a> Builder<'a> {
             self.steps.push(Step::new(compare, why).takes(duration));
         }
     }
-}
-
-pub fn action(member: &MemberName, change: MembershipChange) -> Action {
-    Action::Membership(MembershipAction { member: member.clone(), change })
 }

@@ -9,7 +9,7 @@ use crate::facts::urls::host_of;
 use crate::plan::layout;
 use crate::plan::model::CreateAction;
 use crate::plan::prelude::*;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
 use crate::site::{Trial, TrialProgram};
 
 type Options<'a> = BTreeMap<&'a str, &'a str>;

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::diff::certificates::CertificateFile;
 use crate::units::{MemberName, Sha256};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,19 +42,6 @@ pub enum CertificateChange {
     InstallKey,
     /// Renew the certificates with which kubeadm and the API server connect.
     RenewClients,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct CertificateFile {
-    pub member: MemberName,
-    pub path: String,
-    /// What changes in the file, or why it is renewed. Informational only.
-    pub why: String,
-    /// The host names and addresses to add to the certificate.
-    pub names: Vec<String>,
-    /// The addresses and ports to check, as seen from the member's host.
-    pub listeners: Vec<(String, u16)>,
 }
 
 /// The certificates that one member needs for its URLs.

@@ -14,7 +14,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::ListedMember;
-use crate::plan::prelude::*;
+use crate::facts::settings::SettingsChange;
+use crate::plan::model::BinaryChange;
+use crate::units::{Bytes, MemberName, Version};
 
 /// The format version of the marker file. A marker with another version is refused.
 pub const REPLACEMENT_FORMAT: u32 = 1;

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::facts::settings::SettingsChange;
 use crate::plan::model::Replacement;
-use crate::plan::prelude::*;
 use crate::spec::model::OnFailure;
+use crate::units::{Bytes, MemberName, Sha256, Span, Version};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

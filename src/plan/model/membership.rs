@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::diff::address::PeerUrlChange;
 use crate::facts::settings::SettingsChange;
 use crate::site::Trial;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
@@ -61,15 +62,6 @@ pub enum MembershipChange {
         /// It is running, so the other members first try the new URLs.
         is_listening: bool,
     },
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct PeerUrlChange {
-    pub(crate) id: MemberId,
-    /// Empty if no member reports its list.
-    pub(crate) from: Vec<String>,
-    pub(crate) to: Vec<String>,
 }
 
 /// What is undone if the recovery fails before its survivor has served.
@@ -197,7 +189,7 @@ impl super::Plan {
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);
         let replaced = names.filter(|name| self.kind.only_changes_members() && self.removes(name));
-        replaced.map(|name| format!("-replace={name}"))
+        replaced.chain(&self.replaces_later).map(|name| format!("-replace={name}"))
     }
 
     /// Returns the member that the plan makes a cluster of one, and the members that were named as lost.

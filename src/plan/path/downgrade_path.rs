@@ -9,12 +9,14 @@
 use std::collections::BTreeSet;
 
 use crate::knowledge::{Downgrade, Rung};
-use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::requirements;
-use crate::plan::path::target::{Direction, describe_versions, runs};
+use crate::plan::findings::names_with_verb;
+use crate::plan::path::target::describe_versions;
 use crate::plan::path::unsupported_downgrade;
 use crate::plan::prelude::*;
-use crate::plan::steps::settings;
+use crate::plan::preparation::settings;
+use crate::plan::transition::Direction;
+use crate::plan::transition::runs;
 
 /// Returns the rung to downgrade, if reaching `to` is a downgrade: the cluster version is one minor version above it,
 /// or equal to it with some members above.

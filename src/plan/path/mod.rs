@@ -1,8 +1,5 @@
-//! The versions between the live cluster and the declared one, and the releases that they need.
+//! Decides whether the cluster can get from its versions to the next one.
 
 pub(crate) mod downgrade_path;
-pub(crate) mod images;
-pub(crate) mod multi_version;
-pub(crate) mod releases;
 pub(crate) mod target;
 pub(crate) mod unsupported_downgrade;

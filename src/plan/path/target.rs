@@ -5,76 +5,15 @@ use std::collections::BTreeSet;
 use crate::knowledge::{ReleaseStatus, Rung};
 use crate::plan::path::{downgrade_path, unsupported_downgrade};
 use crate::plan::prelude::*;
-use crate::plan::steps::settings;
+use crate::plan::preparation::settings;
+use crate::plan::transition::{Direction, runs};
 use crate::spec::model::PreReleases;
 
-/// The transition from the cluster's current state to the declared version.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Transition {
-    /// The version of the members that still have to change. If they differ, the lowest, or the highest in a downgrade.
-    pub from: Version,
-    pub to: Version,
-    /// The members that do not run the target yet. Within one minor version, also those whose options differ from the
-    /// spec.
-    pub left: BTreeSet<MemberName>,
-    /// Whether the cluster version still has to change.
-    pub cluster_version_behind: bool,
-    pub direction: Direction,
-    /// The target minor version of the downgrade that is enabled in etcd (`downgrade enable`), if any.
-    pub downgrade_target: Option<Minor>,
-}
-
-/// Whether members get a newer release or an older one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Direction {
-    /// To a newer minor version, or another patch.
-    Up,
-    /// To the previous minor version, if etcd supports that downgrade.
-    Down,
-}
-
-impl Transition {
-    /// Returns a pass over the members in `left` that keeps their version.
-    pub(crate) fn restart(version: &Version, left: BTreeSet<MemberName>) -> Self {
-        let (from, to) = (version.clone(), version.clone());
-        Self { from, to, left, cluster_version_behind: false, direction: Direction::Up, downgrade_target: None }
-    }
-
-    /// Returns whether nothing is left to do.
-    pub fn is_done(&self) -> bool {
-        self.left.is_empty() && !self.cluster_version_behind && !self.cancels()
-    }
-
-    pub fn is_downgrade(&self) -> bool {
-        self.direction == Direction::Down
-    }
-
-    /// Returns whether the run must cancel an enabled downgrade, which would hold the cluster version below the target.
-    pub fn cancels(&self) -> bool {
-        !self.is_downgrade() && self.downgrade_target.is_some_and(|minor| minor < self.to.minor())
-    }
-
-    /// Returns the knowledge about the rung that is upgraded or downgraded.
-    pub fn rung<'k>(&self, knowledge: &'k Knowledge) -> Option<&'k Rung> {
-        match self.direction {
-            Direction::Up => knowledge.rung(self.live_minor(), self.to.minor()),
-            Direction::Down => knowledge.rung(self.to.minor(), self.live_minor()),
-        }
-    }
-
-    pub fn is_rung(&self) -> bool {
-        self.live_minor() != self.to.minor()
-    }
-
-    /// Returns the minor version of the cluster as a whole. In a downgrade, this is the one that it is leaving.
-    pub fn live_minor(&self) -> Minor {
-        self.from.minor()
-    }
-}
-
-/// Checks the declared version and returns the transition to it, or `None` if it is refused.
+/// Checks the declared version and returns the transition to it, or `None` if it is refused. `goal` is the
+/// version at the end of the upgrade path.
 pub fn find(
     cluster: &Cluster,
+    goal: &Version,
     survey: &Survey<'_>,
     knowledge: &Knowledge,
     findings: &mut Findings,
@@ -109,9 +48,12 @@ pub fn find(
         refuse_skipped_minor(to, live, next, survey, findings);
         return None;
     }
+    let waits =
+        |member: &SurveyedMember<'_>| member.etcd().is_some_and(|etcd| is_ahead(&etcd.server_version, to, goal));
+    let on_this_leg = || survey.members.iter().filter(|member| !waits(member));
     let left: BTreeSet<_> =
-        survey.members.iter().filter(|member| !runs(member, to)).map(|m| m.view.name.clone()).collect();
-    for member in &survey.members {
+        on_this_leg().filter(|member| !runs(member, to)).map(|member| member.view.name.clone()).collect();
+    for member in on_this_leg() {
         check_member_version(member, to, live, knowledge, findings);
     }
     refuse_older_release(survey, to, live, findings);
@@ -146,6 +88,12 @@ pub fn find(
     })
 }
 
+/// Whether a member already runs a later minor version of the path to `goal`, as after its host was reinstalled. It is left
+/// alone until the others have reached it.
+pub fn is_ahead(running: &Version, leg: &Version, goal: &Version) -> bool {
+    running.minor() > leg.minor() && running <= goal && leg < goal
+}
+
 /// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them.
 fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeSet<MemberName> {
     let may_rewrite = cluster.rollout.settings == SettingsPolicy::Rewrite;
@@ -164,11 +112,6 @@ pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
     };
     let running = survey.agreed(|etcd| etcd.server_version.minor());
     running.filter(|_| survey.members.iter().any(never_served))
-}
-
-pub fn runs(member: &SurveyedMember<'_>, to: &Version) -> bool {
-    matches!(member.status, MemberState::Serving { etcd, .. } if etcd.server_version == *to)
-        && !member.binary_was_replaced()
 }
 
 /// Checks that the declared version may be installed.
@@ -340,8 +283,7 @@ fn check_member_version(
             },
             hint: if running.minor() > live && knowledge.next_minor(live) != Some(running.minor()) {
                 format!(
-                    "{} has skipped a minor version: restore a {live} binary at the path that it starts from, restart \
-                     it, then plan again",
+                    "{} has skipped a minor version. Declare {running} or later, so that the others follow it",
                     member.view.name
                 )
             } else {

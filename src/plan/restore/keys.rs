@@ -1,12 +1,13 @@
 //! Plans the restore of chosen keys. No member is stopped, so quorum is all that the cluster needs.
 
+use crate::plan::backup;
 use crate::plan::checks::health;
 use crate::plan::data_swap;
-use crate::plan::model::{KeyCount, KeyDiff, KeyFilter, KeyRestore};
+use crate::plan::model::{KeyDiff, KeyFilter, KeyRestore};
 use crate::plan::needs::{Gathered, Outcome};
 use crate::plan::prelude::*;
+use crate::plan::restore::key_choice::KeyEffects;
 use crate::plan::restore::quota;
-use crate::plan::steps::backup;
 use crate::units::shell_word;
 
 /// Slow enough for a busy cluster on ordinary disks.
@@ -35,19 +36,6 @@ pub(crate) fn member(input: &Input<'_>) -> Result<MemberName, Vec<Refusal>> {
         }),
     }
     Err(findings.refusals)
-}
-
-/// What a restore of keys would bring about, beyond its diff.
-#[derive(Debug, Default)]
-pub(crate) struct KeyEffects {
-    /// The space that the written keys take in the database.
-    pub size: Bytes,
-    /// The Kubernetes objects that would be written with a `deletionTimestamp`.
-    pub written_terminating: KeyCount,
-    /// The namespaces of written objects that the cluster is deleting, and that the restore does not reset.
-    pub terminating_namespaces: Vec<String>,
-    /// The namespaces of written objects that neither exist nor are restored.
-    pub missing_namespaces: Vec<String>,
 }
 
 /// The plan is empty if there is nothing to write.

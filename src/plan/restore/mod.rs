@@ -4,6 +4,7 @@
 //! The submodules decide each member's data location and binary, read what an earlier attempt left and build the marker
 //! file, decide on a revision bump, and turn all of that into steps.
 
+pub(crate) mod key_choice;
 pub(crate) mod keys;
 mod members;
 pub(crate) mod quota;
@@ -13,15 +14,16 @@ mod steps;
 
 use crate::knowledge::{KeySpace, RestoreMeans, RestoreRule};
 use crate::plan::checks::{disk_space, health, hosts, safe_start};
+use crate::plan::create::start;
 use crate::plan::data_swap;
 use crate::plan::data_swap::Notes;
+use crate::plan::going_back;
 use crate::plan::model::{Proof, RestoreSource, Rung};
 use crate::plan::needs::{Gathered, Lookup, Need, Outcome};
-use crate::plan::path::releases::{declared_releases, pins};
 use crate::plan::path::target;
 use crate::plan::prelude::*;
-use crate::plan::steps::start;
-use crate::plan::steps::upgrade::release_size;
+use crate::plan::releases::release_size;
+use crate::plan::releases::{declared_releases, pins};
 use crate::site::room_for_restore;
 
 const FOR_CLIENTS: [&str; 2] = [
@@ -84,9 +86,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     target::known_release(input.cluster, input.knowledge, &mut findings);
     let means = means(from, &mut findings);
     let pins = pins(input, &survey, &mut findings);
-    crate::plan::path::releases::warn_unverified(&pins, &mut findings);
+    releases::warn_unverified(&pins, &mut findings);
     hosts_ready(input, &survey, &mut findings);
-    crate::plan::runtimes::check_start_scripts(&survey, true, &mut findings);
+    crate::plan::checks::runtimes::check_start_scripts(&survey, true, &mut findings);
     survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
     for member in &survey.members {
         crate::plan::checks::architecture::check_restore(
@@ -110,7 +112,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         let extra_space = room_for_restore(backup.size());
         disk_space::check_restore(input, &survey, (release, extra_space), &binaries, &mut findings);
     }
-    crate::plan::path::releases::check_restore_tool(input, pins.values().copied(), &mut findings);
+    crate::plan::releases::check_restore_tool(input, pins.values().copied(), &mut findings);
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };
     warn_data_loss(from, &survey, under_way.is_some(), &mut findings);
     members::warn_undeclared(input, &survey, &mut findings);
@@ -132,7 +134,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let to = &input.cluster.version;
     let rung = Rung { clients: FOR_CLIENTS.map(str::to_owned).into(), ..Rung::new(None, to.minor(), steps) };
     let draft = Draft::new(Kind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
-    Ok(draft.releases(pins.values().copied()).finish(input, &survey, findings))
+    let mut plan = draft.releases(pins.values().copied()).finish(input, &survey, findings);
+    going_back::review(&mut plan, input)?;
+    Ok(plan)
 }
 
 /// Checks units, certificates and pending configuration, to find anything that would keep a member from restarting
@@ -218,11 +222,6 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, f
     findings.rule(PlanRule::RestoreLosesWrites).warn(lost);
     if backup.snapshot_file.as_ref().is_some_and(|file| file.is_database) {
         findings.rule(PlanRule::RestoreLosesWrites).warn(DATABASE_WARNING);
-    }
-    if from.input.cluster.auth.as_ref().is_some_and(|auth| auth.enabled) {
-        let text = "the backup also brings back the users and roles of its time, and turns authentication off if it was off then. \
-                    Run `quorate apply` right after the restore";
-        findings.rule(PlanRule::AuthAsDeclared).warn(text);
     }
     revisions::warn(from, now, resumed, findings);
     let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();

@@ -10,8 +10,8 @@ use crate::plan::model::{
     RestoreSource,
 };
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings;
 use crate::plan::restore::{Begin, RestoreInput, existing_version};
-use crate::plan::steps::settings;
 use crate::units::shell_word;
 
 /// Returns the interrupted restore to finish, if any.

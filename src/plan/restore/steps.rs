@@ -47,7 +47,7 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
 /// Adds the preparation steps, which do not affect clients.
 fn add_preparation(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let cluster = from.input.cluster;
-    let size = from.pins.values().map(|pin| crate::plan::steps::upgrade::release_size(pin)).max().unwrap_or_default();
+    let size = from.pins.values().map(|pin| crate::plan::releases::release_size(pin)).max().unwrap_or_default();
     let programs = programs(from);
     if !programs.is_empty() {
         let folder = cluster.runtime.store();
@@ -90,7 +90,7 @@ fn add_preparation(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
 /// new member.
 fn programs(from: &StepInputs<'_>) -> Vec<String> {
     if !from.to_make.is_empty() {
-        return create::programs(from.input.releases);
+        return releases::programs(from.input.releases);
     }
     let mut programs = Vec::new();
     if !from.binaries.is_empty() {

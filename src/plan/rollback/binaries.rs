@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::plan::checks::options;
 use crate::plan::layout;
-use crate::plan::path::releases::why_missing;
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings;
+use crate::plan::releases::why_missing;
 use crate::plan::rollback::RollbackInput;
-use crate::plan::steps::settings;
 
 /// The rule that is violated if the old binary is missing or has changed.
 #[doc(hidden)]

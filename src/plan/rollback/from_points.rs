@@ -13,12 +13,12 @@ use crate::plan::data_swap::{has_run_since, may_have_served, why_touched};
 use crate::plan::model::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
 };
-use crate::plan::path::target::Direction;
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings;
 use crate::plan::rollback::binaries::{self, MemberVersions};
 use crate::plan::rollback::steps::{cancel_steps, steps};
 use crate::plan::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, assemble, points};
-use crate::plan::steps::settings;
+use crate::plan::transition::Direction;
 
 /// Plans a new rollback from the existing rollback points.
 pub fn begin(

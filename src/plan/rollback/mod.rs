@@ -19,18 +19,19 @@ use std::collections::{BTreeMap, BTreeSet};
 #[allow(deprecated)]
 pub use binaries::NOT_KEPT;
 pub use choices::{Choices, PointSet};
-pub(super) use steps::has_process;
-pub(super) use swap_back::health_gates_by_name;
+
+pub use crate::plan::past_changes::{BackupTaken, LastRun};
 
 use crate::knowledge::Rung;
 use crate::plan::checks::own_data;
 use crate::plan::checks::{health, safe_start};
 use crate::plan::data_swap::{self, Notes};
+use crate::plan::going_back;
 use crate::plan::model::ReplacementKind;
 use crate::plan::needs::{Gathered, Need, Outcome};
+use crate::plan::past_changes::PastChanges;
 use crate::plan::prelude::*;
-use crate::plan::steps::readd;
-use crate::units::Revision;
+use crate::plan::readd;
 use binaries::MemberVersions;
 
 /// The rollback that the user requested.
@@ -50,34 +51,6 @@ pub enum RollbackMethod {
     Points,
     /// Cancel a rollback that was interrupted before it replaced any data.
     Cancel,
-}
-
-/// A run that changed the members' version, as recorded in the state directory.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LastRun {
-    pub run: String,
-    pub from: Version,
-    pub to: Version,
-    /// The digest of each member's binary before the run.
-    pub binaries: BTreeMap<MemberName, Sha256>,
-    pub backup: Option<BackupTaken>,
-}
-
-impl LastRun {
-    /// Returns whether the run moved members to an older release.
-    pub fn goes_down(&self) -> bool {
-        self.from > self.to
-    }
-}
-
-/// A backup that a run took before it stopped a member.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BackupTaken {
-    pub id: String,
-    pub dir: String,
-    /// When the backup was taken, in RFC 3339 format and UTC.
-    pub taken_at: String,
-    pub revision: Option<Revision>,
 }
 
 /// The result of planning a rollback.
@@ -125,14 +98,6 @@ pub fn is_declared(input: &Input<'_>) -> bool {
     cluster_version(&survey) == Some(to.minor()) && runs(Version::eq) && runs(Version::gt)
 }
 
-/// What the state records about earlier changes of the version. The fields are those of [`RollbackInput`].
-#[derive(Debug, Default)]
-pub(crate) struct PastChanges {
-    pub runs: Vec<LastRun>,
-    pub backups: BTreeMap<Version, BackupTaken>,
-    pub is_unverified: bool,
-}
-
 /// Like [`plan`]. It needs releases only if the old binaries were not kept.
 pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gathered) -> Outcome<Rollback> {
     gathered.require([Need::PastChanges(asked.to.clone())])?;
@@ -145,12 +110,8 @@ pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gath
         }
         first => first?,
     };
-    let (locator, survey) = (crate::plan::urls::Locator::of(input), Survey::from_inventory(input.inventory));
-    if let Rollback::Plan(plan) = &mut rollback
-        && (input.cluster.tls().is_some() || survey.members.iter().any(|member| locator.has_former_address(member)))
-    {
-        let text = "a rollback undoes no change of addresses or TLS. For that, declare the old address or tls = \"optional\", and apply";
-        plan.warnings.push(crate::plan::model::Note::new(PlanRule::UrlsAsDeclared, text));
+    if let Rollback::Plan(plan) = &mut rollback {
+        going_back::review(plan, input)?;
     }
     Ok(rollback)
 }

@@ -80,7 +80,7 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
     let rollout = &cluster.rollout;
     let resumed = replacement.phase != ReplacementPhase::Replacing;
     let joins = replacement.phase == ReplacementPhase::Joining;
-    let up = |name: &MemberName| resumed && has_process(survey, name);
+    let up = |name: &MemberName| resumed && survey.member(name).is_some_and(SurveyedMember::has_process);
     // Once the first quorum has served, any running member may be the leader, including one that was due to start
     // later.
     let others_up = replacement.then.iter().filter(|name| joins && up(name));
@@ -147,12 +147,6 @@ pub fn cancel_steps(replacement: &Replacement) -> Vec<Step> {
     let why = "no data was replaced, so removing the marker files leaves all members as they were";
     let end = Action::EndReplacement { gives_up: replacement.id.clone(), members: replacement.members.clone() };
     vec![Step::new(end, why)]
-}
-
-/// Returns whether the member has a process, whether or not it responds.
-pub fn has_process(survey: &Survey<'_>, name: &MemberName) -> bool {
-    let member = survey.member(name);
-    member.is_some_and(|member| matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. }))
 }
 
 fn binary<'r>(replacement: &'r Replacement, name: &MemberName) -> Option<&'r BinaryChange> {

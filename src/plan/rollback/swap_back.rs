@@ -5,14 +5,17 @@ use std::collections::BTreeMap;
 
 use crate::plan::checks::{health, hosts, quorum};
 use crate::plan::model::{MemberAction, Moment, Operation, Replacement, Role};
-use crate::plan::path::target::Direction;
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings;
+use crate::plan::readd;
 use crate::plan::rollback::binaries::{self, MemberVersions, is_on, version};
 use crate::plan::rollback::{Rollback, RollbackInput, assemble};
+use crate::plan::steps::upgrade::health_gates_by_name;
 use crate::plan::steps::upgrade::{self, StepInputs, cluster_gates, member_gates};
-use crate::plan::steps::{bring_up, readd, rolling, settings, settle};
+use crate::plan::steps::{bring_up, rolling, settle};
 use crate::plan::summary::clients;
 use crate::plan::summary::rung;
+use crate::plan::transition::Direction;
 use crate::spec::model::OnFailure;
 
 /// A member to roll back, and how.
@@ -205,13 +208,6 @@ fn steps(from: &StepInputs<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> V
     steps
 }
 
-/// Like [`cluster_gates`], but compares the member list by name, because re-added members get new IDs.
-pub fn health_gates_by_name(from: &StepInputs<'_>) -> Vec<Gate> {
-    let within = from.cluster.rollout.gate_timeout;
-    let names = from.cluster.members.iter().map(|member| member.name.clone()).collect();
-    vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::DeclaredMembers { names, within }]
-}
-
 /// Adds steps for stopped members that already have the old binary and only have to be started.
 fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut Vec<Step>) {
     for member in &from.survey.members {
@@ -250,7 +246,8 @@ fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mu
     if not_kept.is_empty() {
         return;
     }
-    let size = not_kept.iter().filter_map(|change| change.release).map(upgrade::release_size).max().unwrap_or_default();
+    let size =
+        not_kept.iter().filter_map(|change| change.release).map(releases::release_size).max().unwrap_or_default();
     let action = Action::Stage {
         version: to.clone(),
         members: not_kept.iter().map(|change| change.member.view.name.clone()).collect(),

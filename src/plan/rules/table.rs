@@ -575,6 +575,31 @@ plan_rules! {
         "Each member's URLs have its declared address, and the scheme that `tls` asks for.",
         "Quorate changes them by editing the member's options and restarting it.",
         "Run `quorate apply`. An adopted cluster needs settings = \"rewrite\" in its `rollout` block.";
+    CertificatesAsDeclared: "certificates-as-declared",
+        "Each member has certificates from the declared CA that are not due for renewal, and trusts the declared CAs.",
+        "A member with other ones may reject its peers or clients, or be rejected by them.",
+        "Run `quorate apply`.";
+    StagesConverge: "stages-converge",
+        "Each stage of a plan brings the cluster closer to the spec.",
+        "If two parts of the spec ask for different values, the stages would undo each other forever.",
+        "Remove one of the two from the spec. It is usually an option in `settings` that `tls` or an address also sets.";
+    StartFirst: "start-first",
+        "Members that are only stopped are started, even if the rest of the spec is refused.",
+        "The cluster may need them for quorum, and every other change needs a healthy cluster.",
+        "After they have started, run `quorate plan` to see what is refused.";
+    GoesBack: "goes-back",
+        "A plan that takes data or options back in time says what else goes back with them.",
+        "The data has the users and the member list, and a settings file also has the addresses and TLS.",
+        "Run `quorate apply` right afterwards, which brings the cluster back to the spec.";
+    GatewayClients: "gateway-clients",
+        "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
+        "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",
+        "Give them a certificate from `quorate cert client NAME -no-common-name` first.";
+    OldAddress: "old-address",
+        "An old address is removed from a host only while its member is stopped.",
+        "The kernel keeps using it as the source of peer connections. They hang when it goes away, and the cluster \
+         loses its leader.",
+        "On one host at a time: stop etcd, remove the address, and run `quorate apply` to restart the member.";
     SharedClientPort: "shared-client-port",
         "A client port serves both HTTP and HTTPS only on etcd 3.4.25, 3.5.8 or later.",
         "Earlier releases often start without plain gRPC there. The move to TLS and tls = \"optional\" need such a port.",

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::findings::names_with_verb;
+use crate::plan::findings::names_with_verb;
 use crate::plan::layout;
 use crate::plan::model::{MemberAction, Operation, Role};
 use crate::plan::prelude::*;
-use crate::plan::steps::settings;
+use crate::plan::preparation::settings;
 use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
+use crate::plan::transition::{stopped, version_of};
 use crate::spec::model::OnFailure;
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
@@ -39,11 +40,6 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
             ),
         });
     }
-}
-
-/// Returns the version that a member runs, or would start with.
-pub fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
-    member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|(_, version, _)| version))
 }
 
 /// Adds the steps that start the stopped members, if there are any.
@@ -189,14 +185,6 @@ pub fn settings_for_start(
 pub fn start_operations(settings: Option<&SettingsChange>, from: &StepInputs<'_>) -> Vec<Operation> {
     let start = Operation::Start { timeout: from.cluster.rollout.ready_timeout };
     settings.map(|_| Operation::RewriteSettings).into_iter().chain([start]).collect()
-}
-
-/// Returns the facts, version and digest of a stopped member whose binary reports its version.
-pub fn stopped<'a>(member: &SurveyedMember<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
-    let MemberState::Stopped { facts } = member.status else {
-        return None;
-    };
-    Some((facts, facts.binary.version.as_ref()?, facts.binary.sha256?))
 }
 
 /// Returns the binary that an interrupted run kept on the member's host: the newest of the rung's starting minor

@@ -1,6 +1,6 @@
 //! Builds a step.
 
-use crate::plan::model::StepId;
+use crate::plan::model::{MembershipAction, MembershipChange, StepId};
 use crate::plan::prelude::*;
 
 impl Step {
@@ -25,4 +25,9 @@ impl Step {
     pub(in crate::plan) fn takes(self, estimate: Span) -> Self {
         Self { estimate, ..self }
     }
+}
+
+/// Returns the action that makes one change to a member.
+pub(in crate::plan) fn action(member: &MemberName, change: MembershipChange) -> Action {
+    Action::Membership(MembershipAction { member: member.clone(), change })
 }

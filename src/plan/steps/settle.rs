@@ -1,14 +1,8 @@
 //! The wait that the upgrade guides recommend after each member of a cluster with a lot of v2 data.
 
 use crate::plan::prelude::*;
+use crate::plan::preparation::backup::v2_size;
 use crate::plan::steps::upgrade::StepInputs;
-
-/// Estimates a member's v2 data as the guides do, by the size of its newest raft snapshot. Later writes, or all writes
-/// if there is no snapshot, are only in the WAL, so the size of the keys themselves is used if it is larger.
-pub fn v2_size(facts: &MemberFacts, etcd: Option<&EtcdFacts>) -> Option<Bytes> {
-    let on_disk = facts.data_dir.newest_snap.as_ref().map(|snap| snap.size).or(facts.data_dir.log_size);
-    on_disk.max(etcd.and_then(|etcd| etcd.v2_size))
-}
 
 /// Returns the wait for this member, if the rung needs one.
 pub fn gate(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<Gate> {

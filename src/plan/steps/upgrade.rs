@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use crate::facts::inventory::ListedMembers;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::quota;
-use crate::plan::create;
+use crate::plan::checks::readd::rolls_back_by_readd;
 use crate::plan::layout;
 use crate::plan::model::{DowngradeOrder, MemberAction, Moment, Operation, Role, V2KeysInSnapshot};
 use crate::plan::path::downgrade_path;
-use crate::plan::path::target;
 use crate::plan::prelude::*;
-use crate::plan::steps::{
-    backup, bring_up, defrag, first_write, raft_snapshots, readd, rolling, settings, settle, v2_content,
-};
+use crate::plan::preparation::{first_write, raft_snapshots, settings, v2_content};
+use crate::plan::releases::release_size;
+use crate::plan::steps::{backup, bring_up, defrag, readd, rolling, settle};
 use crate::plan::summary::clients;
+use crate::plan::transition::needs_change;
 use crate::units::RaftIndex;
 
 /// How close to the leader's raft index a restarted member must be before the next one is stopped. This is below the
@@ -50,7 +50,7 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
         take_raft_snapshots(from, &to_change, &mut steps);
         compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
         backup(from, &mut steps);
-        if let Some(deletion) = v2_content::deletion(from) {
+        if let Some(deletion) = v2_content::deletion(from.cluster, from.survey, from.path, from.knowledge) {
             let why = "the spec sets v2_content = \"delete\", and the preceding backup contains the keys".to_owned();
             steps.push(
                 Step::new(deletion, why)
@@ -75,16 +75,10 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     steps
 }
 
-/// Returns whether the plan replaces the member's binary, as opposed to only starting it.
-pub fn needs_change(member: &SurveyedMember<'_>, path: &Transition) -> bool {
-    let only_to_start = bring_up::stopped(member).is_some_and(|(_, version, _)| *version == path.to);
-    path.left.contains(&member.view.name) && !only_to_start
-}
-
 /// Returns whether the member already runs the target from its own binary, so that it is restarted only to change
 /// options.
 fn keeps_its_binary(member: &SurveyedMember<'_>, path: &Transition) -> bool {
-    target::runs(member, &path.to)
+    transition::runs(member, &path.to)
 }
 
 fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {
@@ -108,7 +102,7 @@ fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {
         .and_then(|action| backup::host_program(&action));
     // Hosts of members that quorate created also get the matching tools, for operators to use.
     let tools = if from.cluster.runtime.is_managed() {
-        create::programs(from.releases.values().copied())
+        releases::programs(from.releases.values().copied())
     } else {
         std::iter::once("etcd".to_owned()).chain(for_backup).collect()
     };
@@ -119,11 +113,6 @@ fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {
         programs: tools,
     };
     steps.push(Step::new(stage, why).takes(if staged { Span::from_secs(1) } else { estimate::transfer(size) }));
-}
-
-/// Returns the disk space that a release takes on a host.
-pub fn release_size(pin: &ReleasePin) -> Bytes {
-    Bytes(pin.binaries.values().fold(0, |sum, binary| sum.saturating_add(binary.size.0)))
 }
 
 fn preflight(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {
@@ -288,7 +277,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
         kept: layout::staged(&from.cluster.runtime, &current, "etcd"),
     };
     let mut settings = settings::change(from.cluster, from.path, member, from.knowledge);
-    if let Some((_, version, _)) = bring_up::stopped(member)
+    if let Some((_, version, _)) = transition::stopped(member)
         && let Some(first) = bring_up::settings_for_start(from, member, version)
     {
         settings = settings::rebase_change(facts, &first, settings);
@@ -349,7 +338,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
 
 /// Attaches a re-add to the action, if swapping the binary back cannot roll the member back.
 pub fn with_readd_rollback(from: &StepInputs<'_>, member: &SurveyedMember<'_>, action: MemberAction) -> MemberAction {
-    let by_readding = readd::rolls_back_by_readd(from.knowledge, action.from.minor(), action.to.minor());
+    let by_readding = rolls_back_by_readd(from.knowledge, action.from.minor(), action.to.minor());
     let rollback = || readd::MemberRollback {
         from: &action.to,
         to: &action.from,
@@ -406,6 +395,13 @@ pub fn cluster_gates(from: &StepInputs<'_>) -> Vec<Gate> {
     let is_full = quota::is_tolerated(from.survey, from.path, from.knowledge);
     let health = if is_full { Gate::AllServe { within } } else { Gate::AllHealthy { within } };
     vec![health, Gate::OneLeader { within }, Gate::MemberList { members, within }]
+}
+
+/// Like [`cluster_gates`], but compares the member list by name, because re-added members get new IDs.
+pub fn health_gates_by_name(from: &StepInputs<'_>) -> Vec<Gate> {
+    let within = from.cluster.rollout.gate_timeout;
+    let names = from.cluster.members.iter().map(|member| member.name.clone()).collect();
+    vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::DeclaredMembers { names, within }]
 }
 
 fn member_list(from: &StepInputs<'_>) -> ListedMembers {

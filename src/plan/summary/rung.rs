@@ -1,12 +1,13 @@
 //! Builds a rung with its descriptions: the point of no return, the effect on clients, and the advisories.
 
 use crate::knowledge::{MixedRollback, RollbackMethod, Rung as KnownRung};
-use crate::plan::checks::findings::names_with_verb;
 use crate::plan::checks::{hosts, requirements};
+use crate::plan::findings::names_with_verb;
+use crate::plan::hold;
 use crate::plan::model::{NoReturn, Note, Rung};
-use crate::plan::path::target::Direction;
 use crate::plan::prelude::*;
-use crate::plan::summary::{clients, hold};
+use crate::plan::summary::clients;
+use crate::plan::transition::Direction;
 use crate::spec::model::HoldPoint;
 
 /// Builds the rung for these steps, with its point of no return, client notes and advisories.

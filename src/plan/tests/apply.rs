@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::builders::{Situation, healthy};
+use crate::diff::Diff;
 use crate::plan::membership::History;
-use crate::plan::membership::recover::Verdict;
-use crate::plan::model::{Kind, Refusal};
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::Verdict;
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
-use crate::plan::path::releases::MissingRelease;
+use crate::plan::releases::MissingRelease;
 use crate::plan::testing::KNOWLEDGE;
 use crate::plan::{Held, Input, apply};
 use crate::site::Templates;
@@ -58,7 +59,13 @@ impl Situation {
         }
     }
 
-    fn apply(&self, replace: &[&str]) -> (Outcome, Vec<Need>) {
+    pub(super) fn apply(&self, replace: &[&str]) -> (Outcome, Vec<Need>) {
+        let (outcome, needs) = self.apply_and_project(replace);
+        (outcome.map(|(plan, _)| plan), needs)
+    }
+
+    /// Also returns the differences that the last stage leaves.
+    pub(super) fn apply_and_project(&self, replace: &[&str]) -> (Outcome<(Plan, Diff)>, Vec<Need>) {
         let replace: Vec<MemberName> = replace.iter().map(|name| name.parse().unwrap()).collect();
         let history = &History::default();
         let request = apply::Request {
@@ -68,7 +75,7 @@ impl Situation {
             certificates: None,
             past: &apply::Past::default(),
         };
-        self.gathering(None, BTreeMap::new(), |input, gathered| apply::plan(input, &request, gathered))
+        self.gathering(None, BTreeMap::new(), |input, gathered| apply::plan_and_project(input, &request, gathered))
     }
 }
 
@@ -78,7 +85,7 @@ fn fetched(needs: &[Need]) -> Vec<String> {
 }
 
 #[track_caller]
-fn refusals(outcome: Outcome) -> Vec<Refusal> {
+pub(super) fn refusals(outcome: Outcome) -> Vec<Refusal> {
     let Err(NoPlan::Refused(refusals)) = outcome else { panic!("it is not refused: {outcome:?}") };
     refusals
 }
@@ -88,7 +95,7 @@ fn nothing_is_fetched_for_an_empty_or_refused_plan() {
     let (plan, needs) = healthy("3.5.33").apply(&[]);
     assert_eq!((plan.unwrap().kind, needs), (Kind::NothingToDo, vec![Need::Lookup(Lookup::Packages)]));
 
-    let (refused, needs) = healthy("3.1.20").to("3.2.32").down("m2").apply(&[]);
+    let (refused, needs) = healthy("3.1.20").to("3.2.32").unreachable("m2").apply(&[]);
     assert!(refusals(refused).iter().all(|refusal| refusal.rule != "release-available"));
     assert!(fetched(&needs).is_empty(), "{needs:?}");
 }
@@ -96,7 +103,7 @@ fn nothing_is_fetched_for_an_empty_or_refused_plan() {
 #[test]
 fn an_upgrade_asks_for_its_release_and_the_keys_of_its_backup() {
     let (plan, needs) = healthy("3.1.20").to("3.2.32").apply(&[]);
-    assert_eq!(plan.unwrap(), healthy("3.1.20").to("3.2.32").plan().unwrap());
+    assert_eq!(plan.unwrap().rungs, healthy("3.1.20").to("3.2.32").plan().unwrap().rungs);
     assert_eq!(fetched(&needs), ["3.2.32"]);
     assert!(needs.contains(&Need::Lookup(Lookup::HiddenV2Keys)), "{needs:?}");
 }

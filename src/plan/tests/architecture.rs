@@ -3,7 +3,7 @@
 use super::builders::*;
 use crate::facts::inventory::OptionSource;
 use crate::plan::model::{Action, Plan};
-use crate::plan::path::releases::test_restore_releases;
+use crate::plan::releases::test_restore_releases;
 use crate::spec::model::{SettingsPolicy, Verify};
 
 fn on(arch: &str, mut situation: Situation) -> Situation {

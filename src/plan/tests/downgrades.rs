@@ -7,7 +7,7 @@ use super::builders::*;
 use super::settings::write_args_to_unit;
 use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::plan::model::{Action, Kind, Plan};
-use crate::plan::path::multi_version;
+use crate::plan::versions::multi_version;
 use crate::plan::wanted_releases;
 use crate::spec::model::{HoldPoint, SettingsPolicy, Verify};
 use crate::units::{Minor, Version};
@@ -63,7 +63,7 @@ fn two_minors_down() {
     assert_eq!(plan.later[0].rung.from, Some(Minor::new(3, 6)));
     assert_eq!(
         crate::view::last_line(&plan).split(". ").next(),
-        Some("Plan: 3 members to downgrade; then 1 more rung, down to 3.5.33")
+        Some("Plan: 3 members to downgrade; then 1 more stage, down to 3.5.33")
     );
     let mut first = plan.clone();
     assert!(first.stop_at(Minor::new(3, 6)) && first.later.is_empty());
@@ -185,7 +185,7 @@ fn upgrade_is_finished_first_if_the_cluster_version_is_about_to_advance() {
     assert!(step_summary(&plan).is_empty());
     assert_eq!(plan.later[0].rung.from, Some(Minor::new(3, 7)));
     let last_line = crate::view::last_line(&plan);
-    assert!(last_line.starts_with("Plan: no member changes; then 1 more rung, down to 3.6.14"), "{last_line}");
+    assert!(last_line.starts_with("Plan: no member changes; then 1 more stage, down to 3.6.14"), "{last_line}");
     let waits = moving.down("m2").every_etcd(|etcd| etcd.leader = Some(member_id(1)));
     assert_eq!(step_summary(&waits.plan().unwrap()), ["start m2"]);
     let further = down().cluster_at("3.6").to("3.5.33").by(&["3.6.14", "3.7.1"]);

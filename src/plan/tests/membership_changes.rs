@@ -13,7 +13,7 @@ use crate::view::{Style, plan_text};
 
 impl Situation {
     /// Takes the member out of the member list, and off its host.
-    fn not_created(self, member: &str) -> Self {
+    pub(super) fn not_created(self, member: &str) -> Self {
         self.unlisted(member).off_its_host(member)
     }
 
@@ -30,7 +30,7 @@ impl Situation {
         self.every_etcd(|etcd| etcd.members.retain(|listed| listed.name != member))
     }
 
-    fn absent(self, member: &str) -> Self {
+    pub(super) fn absent(self, member: &str) -> Self {
         self.declared(|cluster| {
             let index = cluster.members.iter().position(|declared| declared.name.as_str() == member).unwrap();
             cluster.absent.push(cluster.members.remove(index));
@@ -45,7 +45,7 @@ impl Situation {
         let replace: Vec<_> = replace.iter().map(|member| name(member)).collect();
         let decide = |input: &Input<'_>, gathered: &Gathered| membership::decide(input, &replace, gathered);
         match self.gathering(held, Default::default(), decide).0 {
-            Ok(plan) => plan.map(Ok),
+            Ok(changed) => changed.map(|changed| Ok(changed.plan)),
             Err(NoPlan::Refused(refusals)) => Some(Err(refusals)),
             Err(NoPlan::Needs(needs)) => panic!("{needs:?} cannot be met"),
         }
@@ -228,7 +228,8 @@ fn a_host_that_now_serves_another_cluster_is_left_alone() {
 #[test]
 fn members_change_before_the_version() {
     let situation = with_members("3.4.45", 4).not_created("m4").absent("m1").to("3.5.33");
-    let plan = Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.changed(&[]);
+    let plan =
+        Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.apply(&[]).0.unwrap();
     assert_eq!(plan.creation_of(&name("m4")).unwrap().version, version("3.4.45"));
     let upgraded = plan.later[0].rung.steps.iter().filter_map(|step| match &step.action {
         Action::Member(action) => Some(action.member.as_str()),
@@ -337,7 +338,8 @@ fn files_that_cannot_be_copied_fall_back_to_the_template() {
 fn the_forecast_has_the_paths_of_a_new_member() {
     let situation = with_members("3.4.45", 4).managed().not_created("m4").to("3.5.33");
     let situation = situation.declared(|cluster| cluster.members[3].data_dir = Some("/srv/new".to_owned()));
-    let plan = Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.changed(&[]);
+    let plan =
+        Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.apply(&[]).0.unwrap();
     let upgrade = plan.later[0].rung.steps.iter().find_map(|step| match &step.action {
         Action::Member(action) if action.member == name("m4") => Some(action),
         _ => None,
@@ -370,7 +372,7 @@ fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
 fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
     use membership::RunOutcome::{Failed, Succeeded, Unfinished};
     let upgrading = || healthy("3.4.45").managed().to("3.5.33").by(&["3.4.45"]);
-    let (replacement, upgrade) = (upgrading().changed(&["m1"]), upgrading().plan().unwrap());
+    let (replacement, upgrade) = (upgrading().apply(&["m1"]).0.unwrap(), upgrading().plan().unwrap());
     let is_done = |now: Situation, outcome| {
         let runs = [(&upgrade, outcome), (&replacement, Succeeded)];
         let history = membership::History::from_runs(&now.cluster, runs.into_iter());

@@ -31,5 +31,6 @@ mod rollout;
 mod safe_start;
 mod saved;
 mod settings;
+mod stages;
 mod upgrades;
 mod versions;

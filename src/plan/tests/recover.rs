@@ -3,9 +3,11 @@
 use super::builders::*;
 use super::membership_changes::{outline, warns};
 use crate::facts::log_end::LogEnd;
-use crate::plan::membership::recover::{self, Proof, Request, Verdict};
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::needs::{Need, NoPlan, Outcome};
+use crate::plan::needs::{Proof, Verdict};
+use crate::plan::recover;
+use crate::plan::recover::Request;
 use crate::plan::testing::member_id;
 use crate::units::{ClusterId, RaftIndex};
 use crate::view::{Style, plan_text};

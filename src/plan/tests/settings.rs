@@ -11,7 +11,7 @@ use crate::facts::survey::Survey;
 use crate::formats::config_file;
 use crate::formats::options::Sources;
 use crate::plan::model::{Action, MemberAction, Operation, Plan, Step};
-use crate::plan::steps::settings;
+use crate::plan::preparation::settings;
 use crate::plan::tests::rollback::{completed, mixed, rollback_of};
 use crate::spec::model::{SettingsPolicy, V2Content};
 use crate::units::{Minor, Version};

@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use super::Locator;
-use super::list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, Options};
+use crate::diff::address::can_change_urls;
+use crate::diff::certificates::tls_hosts;
+use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, Options};
+use crate::diff::{Locator, may_edit};
 use crate::facts::inventory::{CertificateFacts, Observed};
 use crate::facts::settings::SettingsKind;
-use crate::facts::tls_files::{Side, TLS_OPTIONS};
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
 use crate::facts::urls::host_of;
 use crate::formats::manifest::Manifest;
-use crate::plan::certificates::tls_hosts;
-use crate::plan::membership::steps::action;
 use crate::plan::model::{Certification, MembershipChange};
 use crate::plan::prelude::*;
-use crate::plan::steps::settings::at_start;
+use crate::plan::preparation::settings::at_start;
+use crate::plan::steps::action;
 use crate::settings::{RequiredOptions, adapted_probes, rewrite};
 use crate::site::layout;
 use crate::units::absolute;
@@ -65,8 +66,10 @@ pub(super) fn for_the_others(input: &Input<'_>, survey: &Survey<'_>, edits: &[Ed
         edits.iter().filter_map(|edit| Some((edit.name().to_string(), edit.peer_urls.as_ref()?.join(",")))).collect();
     let step = |member: &SurveyedMember<'_>| {
         let facts = at_start(member.facts()?);
-        let declared =
-            Options::from([(INITIAL_CLUSTER.to_owned(), with_peers(list::value(&facts, INITIAL_CLUSTER)?, &peers))]);
+        let declared = Options::from([(
+            INITIAL_CLUSTER.to_owned(),
+            with_peers(url_list::value(&facts, INITIAL_CLUSTER)?, &peers),
+        )]);
         let (version, wanted) = (facts.binary.version.as_ref()?, RequiredOptions { declared, ..Default::default() });
         let change = rewrite(&facts, (Some(version), version), &wanted, input.knowledge).change?;
         let why = "if it ever starts without data, it must find the other members";
@@ -87,7 +90,7 @@ impl<'a> Edit<'a> {
         let version = facts.binary.version.as_ref().unwrap_or(&input.cluster.version);
         let mut declared = options.clone();
         declared.extend(
-            list::value(&facts, INITIAL_CLUSTER).map(|list| (INITIAL_CLUSTER.to_owned(), with_peers(list, peers))),
+            url_list::value(&facts, INITIAL_CLUSTER).map(|list| (INITIAL_CLUSTER.to_owned(), with_peers(list, peers))),
         );
         let rewritten = rewrite(
             &facts,
@@ -95,11 +98,12 @@ impl<'a> Edit<'a> {
             &RequiredOptions { declared, ..Default::default() },
             input.knowledge,
         );
-        let peer_urls = options.contains_key(ADVERTISE_PEER).then(|| list::urls(&rewritten.after, ADVERTISE_PEER));
+        let peer_urls = options.contains_key(ADVERTISE_PEER).then(|| url_list::urls(&rewritten.after, ADVERTISE_PEER));
         let mut edit =
             Self { member, change: rewritten.change, after: rewritten.after, peer_urls, certification: None };
-        let unset = options.iter().find(|(option, value)| list::value(&edit.after, option) != Some(value.as_str()));
-        let problem = if !super::is_supported(version) {
+        let unset =
+            options.iter().find(|(option, value)| url_list::value(&edit.after, option).unwrap_or_default() != *value);
+        let problem = if !can_change_urls(version) {
             Err((format!("it runs etcd {version}"), "upgrade to 3.4 or later first".to_owned()))
         } else if let Some((option, value)) = unset {
             let why =
@@ -138,12 +142,12 @@ impl<'a> Edit<'a> {
         let hint = || "have the kubelet probe http://127.0.0.1:2381, and set that in listen-metrics-urls".to_owned();
         adapted_probes(&old, &new, version, knowledge).map_err(|why| (why, hint()))?;
         let (manifest, listeners) =
-            (Manifest::parse(&new).map_err(|why| (why, hint()))?, list::urls(&self.after, LISTEN_CLIENT));
+            (Manifest::parse(&new).map_err(|why| (why, hint()))?, url_list::urls(&self.after, LISTEN_CLIENT));
         for probe in manifest.probes().filter(|_| options.contains_key(LISTEN_CLIENT)) {
             let Some(port) = manifest.probe_port(probe).map(|port| &port.text) else { continue };
-            let host = probe.get("httpGet").get("host").text().unwrap_or(list::ANY_ADDRESS);
+            let host = probe.get("httpGet").get("host").text().unwrap_or(url_list::ANY_ADDRESS);
             let is_served =
-                [host, list::ANY_ADDRESS].iter().any(|host| listeners.contains(&format!("http://{host}:{port}")));
+                [host, url_list::ANY_ADDRESS].iter().any(|host| listeners.contains(&format!("http://{host}:{port}")));
             if !is_served && listeners.iter().any(|url| url.ends_with(&format!(":{port}"))) {
                 return Err((format!("the kubelet probes the client port {port}"), hint()));
             }
@@ -158,8 +162,9 @@ impl<'a> Edit<'a> {
         options: &Options,
     ) -> Result<Option<Certification>, Problem> {
         let cluster = input.cluster;
-        let is_on = |option: &str| list::value(before, option).is_some_and(|value| value != "false");
-        let new_files: Vec<_> = options.iter().filter(|(option, _)| option.ends_with("-file")).collect();
+        let is_on = |option: &str| url_list::value(before, option).is_some_and(|value| value != "false");
+        let new_files: Vec<_> =
+            options.iter().filter(|(option, value)| option.ends_with("-file") && !value.is_empty()).collect();
         if new_files.is_empty() {
             return self.extension(cluster, before);
         }
@@ -195,8 +200,8 @@ impl<'a> Edit<'a> {
         let declared =
             cluster.members.iter().find(|it| it.name == *self.name()).map(|it| it.address.trim_matches(['[', ']']));
         let hosts = |option: &str| {
-            let urls = list::urls(&self.after, option);
-            let hosts = urls.iter().filter_map(|url| host_of(url)).filter(|host| *host != list::ANY_ADDRESS);
+            let urls = url_list::urls(&self.after, option);
+            let hosts = urls.iter().filter_map(|url| host_of(url)).filter(|host| *host != url_list::ANY_ADDRESS);
             hosts.chain(declared).map(str::to_owned).collect()
         };
         let process =
@@ -206,7 +211,7 @@ impl<'a> Edit<'a> {
             files,
             client_hosts: hosts(ADVERTISE_CLIENT),
             peer_hosts: hosts(ADVERTISE_PEER),
-            peer_name: list::value(before, "peer-cert-allowed-cn")
+            peer_name: url_list::value(before, "peer-cert-allowed-cn")
                 .and_then(|names| names.split(',').next())
                 .map(str::to_owned),
             user: Some(user.clone()).filter(|_| cluster.runtime.has_dedicated_hosts()),
@@ -217,12 +222,15 @@ impl<'a> Edit<'a> {
     /// Returns the renewal of the certificates that lack a new host.
     fn extension(&self, cluster: &Cluster, before: &MemberFacts) -> Result<Option<Certification>, Problem> {
         let mut extension = Certification { extends: true, ..Certification::default() };
-        for (option, side, _) in TLS_OPTIONS.into_iter().filter(|(option, ..)| *option != "client-cert-file") {
+        // A CA names no host, and neither does a certificate that only clients of other services see.
+        let names_hosts =
+            |(option, _, purpose): &(&str, Side, Purpose)| *purpose != Purpose::Trust && *option != "client-cert-file";
+        for (option, side, _) in TLS_OPTIONS.into_iter().filter(names_hosts) {
             let Some(certificate) = before.certificates.iter().find(|it| it.option == option && it.problem.is_none())
             else {
                 continue;
             };
-            let hosts = |facts| tls_hosts(&list::urls(facts, side.advertise_option()).join(","));
+            let hosts = |facts| tls_hosts(&url_list::urls(facts, side.advertise_option()).join(","));
             let (old, mut missing) = (hosts(before), hosts(&self.after));
             missing.retain(|host| !old.contains(host) && !covers(certificate, host));
             let Some(first) = missing.first() else { continue };
@@ -266,13 +274,14 @@ fn covers(certificate: &CertificateFacts, host: &str) -> bool {
     let parent = host.split_once('.').map(|(_, parent)| parent);
     let mut names = certificate.dns_names.iter().chain(&certificate.ip_addresses);
     names.any(|name| {
-        list::is_same_host(name, host) || (!list::is_ip(host) && parent.is_some() && name.strip_prefix("*.") == parent)
+        url_list::is_same_host(name, host)
+            || (!url_list::is_ip(host) && parent.is_some() && name.strip_prefix("*.") == parent)
     })
 }
 
 /// Refuses the edits of an adopted cluster whose spec does not allow them.
 pub(super) fn check_allowed(locator: Locator<'_>, edits: &[Edit<'_>], findings: &mut Findings) {
-    for edit in edits.iter().filter(|_| !super::may_edit(locator.cluster)).take(1) {
+    for edit in edits.iter().filter(|_| !may_edit(locator.cluster)).take(1) {
         findings.rule(PlanRule::UrlsAsDeclared).refuse(Finding {
             observed: format!("the spec declares TLS or an address that the options of {} do not have", edit.name()),
             expected: "quorate edits the files of an adopted member only if the spec allows it",

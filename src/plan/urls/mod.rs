@@ -1,67 +1,40 @@
 //! Plans changes of the members' URLs: other addresses, the move to TLS, and corrections of the member list.
 //!
-//! A plan makes one [`Stage`], as a rolling restart whose steps also edit the options and the member list.
+//! A plan makes one [`UrlChange`], as a rolling restart whose steps also edit the options and the member list.
 
-mod address;
 mod edit;
-pub(crate) mod list;
 pub(crate) mod repair;
 pub(crate) mod shared_port;
-mod stage;
+mod warnings;
 
-use crate::facts::inventory::Observed;
+use crate::diff::{Locator, UrlChange, may_edit, url_list};
+use crate::facts::inventory::{HostAddresses, Observed};
+use crate::plan::checks::health;
 use crate::plan::maintenance::{self, Job};
-use crate::plan::membership::steps::action;
-use crate::plan::model::{MembershipChange, Note, Operation, PeerUrlChange};
+use crate::plan::model::{MembershipChange, Operation, PeerUrlChange, StageSubject};
 use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
 use crate::plan::prelude::*;
+use crate::plan::steps::action;
 use crate::spec::listed;
-use crate::spec::model::TlsMode;
-pub(crate) use address::Locator;
 use edit::Edit;
-pub(crate) use stage::Stage;
-
-/// Older versions are left alone, because no test covers their listeners.
-fn is_supported(version: &Version) -> bool {
-    version.minor() >= Minor::new(3, 4)
-}
-
-fn may_edit(cluster: &Cluster) -> bool {
-    cluster.runtime.is_managed() || cluster.rollout.settings == SettingsPolicy::Rewrite
-}
+pub(crate) use warnings::notes;
 
 /// Returns the members with the options that the stage changes. A spec that allows no edits is refused only for what it has newly
 /// declared, so that it stays usable if a `peer_url` has always been wrong.
-fn wanted<'a>(locator: Locator<'_>, survey: &Survey<'a>) -> (Option<Stage>, Vec<(SurveyedMember<'a>, list::Options)>) {
+fn wanted<'a>(
+    locator: Locator<'_>,
+    survey: &Survey<'a>,
+) -> (Option<UrlChange>, Vec<(SurveyedMember<'a>, url_list::Options)>) {
     let is_meant = |member: &SurveyedMember<'_>| {
         may_edit(locator.cluster) || locator.moved(member).is_none_or(|it| it.is_new_address)
     };
-    let stage = Stage::first_due(locator, survey)
+    let is_due = |change: &UrlChange| survey.members.iter().any(|member| !change.options(locator, member).is_empty());
+    let stage = UrlChange::ALL
+        .into_iter()
+        .find(is_due)
         .filter(|_| locator.cluster.tls().is_some() || survey.members.iter().all(is_meant));
     let options = |member: &SurveyedMember<'a>| Some((*member, stage?.options(locator, member)));
     (stage, survey.members.iter().filter_map(options).collect())
-}
-
-/// Returns warnings about URLs that no plan changes.
-pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
-    let (locator, survey, mut findings) =
-        (Locator::of(input), Survey::from_inventory(input.inventory), Findings::default());
-    for (declared, member) in input.cluster.members.iter().filter_map(|it| Some((it, survey.member(&it.name)?))) {
-        let (name, outdated) = (&declared.name, locator.outdated_attributes(declared));
-        let text = match locator.moved(member).filter(|it| !may_edit(input.cluster) && !it.is_new_address) {
-            Some(moved) => format!(
-                "the options of {name} have {}, but the spec has {}. To change them, set settings = \"rewrite\" in the `rollout` block",
-                moved.from, moved.to
-            ),
-            None if outdated.is_empty() || member.facts().is_none() => continue,
-            None => {
-                format!("the `address` of {name} has changed, but not its {}, so it keeps that URL", listed(outdated))
-            }
-        };
-        findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(text);
-    }
-    shared_port::warn(input.cluster, &survey, &mut findings);
-    findings.warnings
 }
 
 /// A plan, and the cluster as it leaves it.
@@ -75,7 +48,7 @@ pub(crate) struct Planned {
 /// Returns `None` if nothing is due, or if members have to be started first.
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Planned>> {
     let (locator, survey, mut findings) =
-        (Locator::of(input), Survey::from_inventory(input.inventory), Findings::default());
+        (input.locator(), Survey::from_inventory(input.inventory), Findings::default());
     let (stage, wanted) = wanted(locator, &survey);
     let edits = edit::all(input, wanted, &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);
@@ -91,9 +64,15 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<P
         return Ok(None);
     }
     let wanted = maintenance::wanted_releases(input.inventory);
-    let mut plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| pass.plan(input))?;
-    plan.warnings.extend(stage.and_then(|stage| client_warning(stage, locator, &pass.edits)));
-    plan.warnings.extend(stage.and_then(|stage| kubeadm_warning(stage, input.cluster)));
+    let subject = match stage.filter(|_| !pass.edits.is_empty()) {
+        None => StageSubject::MemberList,
+        Some(UrlChange::Addresses) => StageSubject::Addresses,
+        Some(UrlChange::ServeTls) => StageSubject::ServeTls,
+        Some(UrlChange::PeerTls) => StageSubject::PeerTls,
+        Some(UrlChange::Clients) => StageSubject::ClientTls,
+    };
+    let mut plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| pass.plan(input))?.about(subject);
+    plan.warnings.extend(stage.into_iter().flat_map(|change| warnings::of_change(change, locator, &pass.edits)));
     Ok(Some(Planned { plan, after: pass.afterwards(), is_repair: pass.edits.is_empty() || !pass.down.is_empty() }))
 }
 
@@ -125,7 +104,7 @@ struct Pass<'a> {
 
 impl<'a> Pass<'a> {
     fn new(input: &Input<'a>, survey: &'a Survey<'a>, edits: Vec<Edit<'a>>) -> Self {
-        let locator = Locator::of(input);
+        let locator = input.locator();
         let is_down =
             |it: &SurveyedMember<'_>| matches!(it.status, MemberState::Stopped { .. }) || locator.is_stranded(it);
         let down: Vec<_> = survey.members.iter().copied().filter(is_down).collect();
@@ -177,7 +156,10 @@ impl<'a> Pass<'a> {
             .filter_map(|member| self.update(member))
             .for_each(|change| project(&change, &mut inventory));
         self.as_stopped(&mut inventory);
-        Inventory { addresses: Default::default(), ..inventory }
+        for edit in self.edits.iter().filter(|edit| self.locator.moved(&edit.member).is_some()) {
+            inventory.addresses.entry(edit.name().clone()).or_default().on_host = HostAddresses::Unknown;
+        }
+        inventory
     }
 
     fn as_stopped(&self, inventory: &mut Inventory) {
@@ -209,8 +191,8 @@ impl<'a> Pass<'a> {
         let updates: Vec<Step> = updates.collect();
         if self.edits.is_empty() && self.has_quorum {
             let mut findings = Findings::default();
-            crate::plan::checks::health::all_authorized(self.survey, &mut findings);
-            crate::plan::checks::health::one_cluster(self.survey, &mut findings);
+            health::all_authorized(self.survey, &mut findings);
+            health::one_cluster(self.survey, &mut findings);
             findings.stop_if_refused()?;
             let version =
                 self.survey.serving().map(|(_, etcd)| &etcd.server_version).min().unwrap_or(&input.cluster.version);
@@ -312,34 +294,4 @@ fn renumbered(mut plan: Plan, observed: &Inventory) -> Plan {
     crate::plan::draft::number_steps(&mut plan.rungs);
     plan.summary.estimate = estimate::total(plan.steps());
     Plan { basis: crate::plan::basis::from_inventory(observed), ..plan }
-}
-
-fn client_warning(stage: Stage, locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<Note> {
-    let text = match (stage, locator.cluster.tls()) {
-        (Stage::Addresses, _) => {
-            let change = |edit: &Edit<'_>| {
-                let [old, new] = [edit.member.facts()?, &edit.after]
-                    .map(|facts| list::urls(facts, list::ADVERTISE_CLIENT).join(","));
-                (old != new).then(|| format!("{new} instead of {old}"))
-            };
-            let changes: Vec<String> = edits.iter().filter_map(change).collect();
-            changes.first().map(|_| format!("clients must use {}. Quorate tries only the peer ports, so try these from a client before you remove an old address", changes.join(", and ")))?
-        }
-        (Stage::Clients, Some(TlsMode::Required)) => {
-            "plain HTTP clients will be cut off, and so will those without a certificate \
-             from the CA, including health checks. To move them first, apply tls = \"optional\""
-                .to_owned()
-        }
-        (Stage::Clients, _) => "the members will also serve plain HTTP, to clients without a certificate".to_owned(),
-        (Stage::ServeTls | Stage::PeerTls, _) => return None,
-    };
-    Some(Note::new(PlanRule::ClientUrls, text))
-}
-
-fn kubeadm_warning(stage: Stage, cluster: &Cluster) -> Option<Note> {
-    let text = "quorate moves only etcd. If the node's address changes, also change it in: the annotation \
-                kubeadm.kubernetes.io/etcd.advertise-client-urls of etcd's manifest; the API server's manifest and certificate; \
-                the kubeconfig files in /etc/kubernetes; the kubelet's --node-ip; and the ConfigMaps kubeadm-config, kube-proxy and \
-                cluster-info";
-    (stage == Stage::Addresses && cluster.runtime.serves_kubernetes()).then(|| Note::new(PlanRule::KubeadmConfig, text))
 }

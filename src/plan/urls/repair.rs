@@ -2,7 +2,9 @@
 //! the steps that make that true.
 
 use super::edit::{self, Edit};
-use super::{Locator, list, project, renumbered, update_step};
+use super::{project, renumbered, update_step};
+use crate::diff::{Locator, url_list};
+use crate::plan::membership::Changed;
 use crate::plan::model::{MembershipChange, PeerUrlChange};
 use crate::plan::needs::Outcome;
 use crate::plan::prelude::*;
@@ -11,9 +13,9 @@ use crate::plan::prelude::*;
 pub(crate) fn for_membership(
     input: &Input<'_>,
     replace: &[MemberName],
-    plan: impl FnOnce(&Input<'_>) -> Outcome<Option<Plan>>,
-) -> Outcome<Option<Plan>> {
-    let (locator, survey) = (Locator::of(input), Survey::from_inventory(input.inventory));
+    plan: impl FnOnce(&Input<'_>) -> Outcome<Option<Changed>>,
+) -> Outcome<Option<Changed>> {
+    let (locator, survey) = (input.locator(), Survey::from_inventory(input.inventory));
     let edits = moves(input, &survey, |name| replace.contains(name))?;
     let corrections =
         corrections(locator, &survey, |member| !replace.contains(&member.view.name) && survey.has_quorum());
@@ -21,12 +23,13 @@ pub(crate) fn for_membership(
         return plan(input);
     }
     let inventory = projected(input.inventory, &edits, &corrections);
-    let plan = plan(&Input { inventory: &inventory, ..*input })?;
-    Ok(plan.map(|plan| with_steps(plan, (input, &survey), &edits, corrections)))
+    let changed = plan(&Input { inventory: &inventory, ..*input })?;
+    Ok(changed
+        .map(|changed| Changed { plan: with_steps(changed.plan, (input, &survey), &edits, corrections), ..changed }))
 }
 
 pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> Outcome) -> Outcome {
-    let (locator, survey) = (Locator::of(input), Survey::from_inventory(input.inventory));
+    let (locator, survey) = (input.locator(), Survey::from_inventory(input.inventory));
     let edits = moves(input, &survey, |_| true)?;
     let mut corrections = corrections(locator, &survey, |_| true);
     if edits.is_empty() && corrections.is_empty() && !survey.members.iter().any(|it| locator.has_former_address(it)) {
@@ -51,7 +54,7 @@ fn moves<'a>(
     survey: &Survey<'a>,
     is_wanted: impl Fn(&MemberName) -> bool,
 ) -> Result<Vec<Edit<'a>>, Vec<Refusal>> {
-    let (locator, mut findings) = (Locator::of(input), Findings::default());
+    let (locator, mut findings) = (input.locator(), Findings::default());
     let wanted = survey.members.iter().filter(|member| is_wanted(&member.view.name));
     let edits = edit::all(input, wanted.map(|member| (*member, locator.options(member))).collect(), &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);
@@ -78,7 +81,7 @@ fn projected(inventory: &Inventory, edits: &[Edit<'_>], corrections: &Correction
 
 /// A forced start keeps the survivor's own entry, with its old URL.
 fn update_survivor(plan: &mut Plan, input: &Input<'_>, survey: &Survey<'_>) {
-    let (locator, Some(rung)) = (Locator::of(input), plan.rungs.first_mut()) else { return };
+    let (locator, Some(rung)) = (input.locator(), plan.rungs.first_mut()) else { return };
     let is_force =
         |step: &Step| matches!(step.membership_change(), Some((_, MembershipChange::ForceNewCluster { .. })));
     let Some(at) = rung.steps.iter().position(is_force) else { return };
@@ -87,7 +90,7 @@ fn update_survivor(plan: &mut Plan, input: &Input<'_>, survey: &Survey<'_>) {
     let from = locator.entry(member).map(|entry| entry.peer_urls.clone()).unwrap_or_default();
     let id = member.etcd().map(|etcd| etcd.member_id).or_else(|| member.facts()?.data_dir.member_id);
     let is_declared = locator.moved(member).is_some() || locator.right_urls(member).is_some();
-    let Some(id) = id.filter(|_| is_declared && !list::are_same(&from, peer_urls)) else { return };
+    let Some(id) = id.filter(|_| is_declared && !url_list::are_same(&from, peer_urls)) else { return };
     let update = update_step(
         &member.view.name,
         (PeerUrlChange { id, from, to: peer_urls.clone() }, true),
@@ -134,8 +137,8 @@ fn insert_edit(edit: &Edit<'_>, steps: &mut Vec<Step>) {
             change: MembershipChange::Trial(trial), ..
         }) = &mut step.action
         {
-            let urls = list::urls(&edit.after, list::ADVERTISE_PEER).join(",");
-            trial.arguments.insert(0, format!("--{}={urls}", list::ADVERTISE_PEER));
+            let urls = url_list::urls(&edit.after, url_list::ADVERTISE_PEER).join(",");
+            trial.arguments.insert(0, format!("--{}={urls}", url_list::ADVERTISE_PEER));
         }
     }
     let suspension =

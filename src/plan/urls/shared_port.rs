@@ -2,9 +2,9 @@
 //!
 //! Another restart is no cure: a busy host loses the race at nearly every start, including that of a rollback or a reboot.
 
-use super::Stage;
 use super::edit::Edit;
-use super::list::{self, LISTEN_CLIENT};
+use crate::diff::UrlChange;
+use crate::diff::url_list::{self, LISTEN_CLIENT};
 use crate::knowledge::plain_listener_fix;
 use crate::plan::prelude::*;
 use crate::spec::model::TlsMode;
@@ -12,7 +12,7 @@ use crate::spec::model::TlsMode;
 const EXPECTED: &str = "a member must serve its clients after every start";
 
 fn shares_port(facts: &MemberFacts) -> bool {
-    let urls = list::urls(facts, LISTEN_CLIENT);
+    let urls = url_list::urls(facts, LISTEN_CLIENT);
     urls.iter().filter_map(|url| url.strip_prefix("http:")).any(|rest| urls.contains(&format!("https:{rest}")))
 }
 
@@ -27,19 +27,17 @@ fn exposed(facts: &MemberFacts) -> Option<(&Version, Version)> {
 }
 
 /// Refuses a stage whose gates or clients would depend on such a port. One that moves a member or leads to HTTPS alone goes ahead.
-pub(super) fn check_edits(stage: Option<Stage>, cluster: &Cluster, edits: &[Edit<'_>], findings: &mut Findings) {
+pub(super) fn check_edits(stage: Option<UrlChange>, cluster: &Cluster, edits: &[Edit<'_>], findings: &mut Findings) {
     let needs_plain = match stage {
-        None | Some(Stage::Addresses) => false,
-        Some(Stage::ServeTls) => true,
-        Some(Stage::PeerTls | Stage::Clients) => cluster.tls() == Some(TlsMode::Optional),
+        None | Some(UrlChange::Addresses) => false,
+        Some(UrlChange::ServeTls) => true,
+        Some(UrlChange::PeerTls | UrlChange::Clients) => cluster.tls() == Some(TlsMode::Optional),
     };
     if let Some((version, fixed)) = edits.iter().find_map(|edit| exposed(&edit.after)).filter(|_| needs_plain) {
         findings.rule(PlanRule::SharedClientPort).refuse(Finding {
             observed: format!("{}, which this change of TLS needs", defect(version)),
             expected: EXPECTED,
-            hint: format!(
-                "undo the edit of the `certificates` block, upgrade to {fixed} or later, and then make it again"
-            ),
+            hint: format!("declare version {fixed} or later as well, which is then installed first"),
         });
     }
 }

@@ -115,6 +115,26 @@ fn host_name(Placed { value, site }: Placed<String>, cx: &mut Cx) -> Option<Stri
     None
 }
 
+/// Reports the declared settings that turn off what `tls` asks for.
+pub fn check_settings(settings: &BTreeMap<String, String>, mode: TlsMode, site: Site, cx: &mut Cx) {
+    const FOR_ANY_MODE: [&str; 4] = ["cert-file", "key-file", "peer-cert-file", "peer-key-file"];
+    const FOR_REQUIRED: [&str; 2] = ["client-cert-auth", "trusted-ca-file"];
+    for (option, value) in settings.iter().filter(|(_, value)| ["", "false"].contains(&value.as_str())) {
+        let (asks_for, alternative) = match mode {
+            _ if FOR_ANY_MODE.contains(&option.as_str()) => ("`tls` gives every member a certificate", "remove `tls`"),
+            TlsMode::Required if FOR_REQUIRED.contains(&option.as_str()) => {
+                ("tls = \"required\" makes every client present a certificate", "set tls = \"optional\"")
+            }
+            _ => continue,
+        };
+        let shown = if value.is_empty() { "\"\"" } else { value };
+        let detail = format!(
+            "{asks_for}, but `settings` has {option} = {shown}. Remove {option} from `settings`, or {alternative}."
+        );
+        cx.reports.error(SpecRule::Value, site, "Setting contradicts tls", detail);
+    }
+}
+
 /// Adds the options for mutual TLS, unless `settings` names the certificate files itself.
 pub fn add_settings(settings: &mut BTreeMap<String, String>, runtime: &Runtime, policy: Option<&Certificates>) {
     if settings.contains_key("cert-file") || settings.contains_key("peer-cert-file") {

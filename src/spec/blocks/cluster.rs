@@ -89,7 +89,8 @@ fn read_body(
             "Quorate cannot replace the certificates of members that another tool runs. Remove the certificates block.";
         cx.reports.error(SpecRule::NoEffect, section.site, "Certificates require another runtime", detail);
     }
-    if certificates.iter().flatten().any(|policy| policy.tls.is_some()) {
+    if let Some(mode) = certificates.iter().flatten().find_map(|policy| policy.tls) {
+        certificates::check_settings(&settings, mode, section.site_of_attribute("settings"), cx);
         let urls = members.iter_mut().flat_map(|it| [&mut it.member.client_url, &mut it.member.peer_url]);
         urls.flatten().for_each(|url| *url = url.replacen("http://", "https://", 1));
     }

@@ -135,6 +135,9 @@ impl Row {
 
     pub(crate) fn of_plan(plan: &Plan) -> Self {
         let (outcome, detail) = match plan.is_empty() {
+            true if plan.finds_differences() => {
+                (Outcome::Changes, "nothing to apply, but it does not match the spec".to_owned())
+            }
             true => (Outcome::NoChanges, String::new()),
             false if plan.rehearsal.is_none() => (Outcome::Changes, change_summary(plan)),
             false => {
@@ -150,6 +153,9 @@ impl Row {
         let (outcome, detail) = match ending {
             Ending::Succeeded if plan.leaves_changes() => {
                 (Outcome::Paused, "its members are started, but changes remain".to_owned())
+            }
+            Ending::Succeeded if plan.differences_left > 0 && !plan.precedes_refusal => {
+                (Outcome::Applied, format!("took {}; it still differs from the spec", format_duration(took)))
             }
             Ending::Succeeded => (Outcome::Applied, format!("took {}", format_duration(took))),
             Ending::Held { .. } => (Outcome::Paused, described()),

@@ -3,22 +3,22 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::ListedMember;
-use crate::facts::settings::{SettingsChange, SettingsKind};
+use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
 use crate::plan::model::{
-    CheckOutcome, DefragAction, Foreseen, GoesOn, MemberAction, Moment, NoReturn, ReplacementPhase, Role, Rung, Step,
+    CheckOutcome, DefragAction, Foreseen, GoesOn, MemberAction, Moment, NoReturn, Note, ReplacementPhase, Role, Rung,
+    Step,
 };
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Verify;
 use crate::units::Span;
 use crate::view::plans::merge::merged_notes;
-use crate::view::plans::plan::{
-    alone, is_downgrade, last_line, later_title, mixed_versions, step_after_no_return, unresponsive, version_path,
-};
+use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
+use crate::view::plans::stages::{is_downgrade, later_title};
 use crate::view::plans::step::{database_size, diff_tone, member_list, settings_of, subject};
-use crate::view::plans::{certificates, membership};
+use crate::view::plans::{certificates, membership, stages};
 use crate::view::prelude::*;
 use crate::view::rehearsal::write_mention;
-use crate::view::terminal::words::{listed, names, span};
+use crate::view::terminal::words::{listed, names, sentence, span};
 
 const NUMBER_WIDTH: usize = 4;
 /// Where the text of a step begins.
@@ -36,6 +36,16 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
     }
     page.paragraph_break();
     write_client_warning(&mut page, plan);
+    if plan.later.is_empty() {
+        write_members(&mut page, 2, plan);
+        write_version(&mut page, plan);
+    } else {
+        // The version is that of the whole plan, and everything after it belongs to a stage.
+        write_version(&mut page, plan);
+        page.paragraph_break();
+        page.text(2, Tone::Strong, &stages::first_title(plan, 0));
+        write_members(&mut page, 2, plan);
+    }
     write_changes(&mut page, plan);
     for rung in &plan.rungs {
         page.paragraph_break();
@@ -43,7 +53,7 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
     }
     page.paragraph_break();
     for (index, later) in plan.later.iter().enumerate() {
-        write_later_rung(&mut page, plan, index, later);
+        write_later_stage(&mut page, plan, index, later);
     }
     page.paragraph_break();
     write_notes(&mut page, plan);
@@ -53,9 +63,21 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
     page.finish()
 }
 
-/// Renders the plan of a later rung when its turn comes in a multi-version upgrade.
+/// Renders a plan that follows another in the same run.
 pub fn rung_text(plan: &Plan, style: Style) -> String {
     format!("\n{}", plan_text(plan, style))
+}
+
+/// Renders a later stage when its turn comes. It leaves out the stages after it, and the warnings that were `shown` before.
+pub(crate) fn stage_text(plan: &Plan, completed: usize, shown: &[Note], style: Style) -> String {
+    let mut page = Page::new(style);
+    page.text(0, Tone::Strong, &sentence(&stages::first_title(plan, completed)));
+    let mut stage = Plan { later: Vec::new(), ..plan.clone() };
+    // The warning of downtime also counts the passes that are left.
+    let is_same =
+        |one: &Note, other: &Note| one == other || (one.rule == other.rule && one.is(PlanRule::QuorumWithoutMember));
+    stage.warnings.retain(|note| !shown.iter().any(|earlier| is_same(earlier, note)));
+    format!("\n{}{}", page.finish(), plan_text(&stage, style))
 }
 
 /// `Cluster prod: 3 of 3 members healthy, leader m2, 41 MB`.
@@ -123,15 +145,18 @@ fn marker_tone(marker: &str) -> Tone {
     }
 }
 
-fn write_changes(page: &mut Page, plan: &Plan) {
-    let path = version_path(plan);
+fn write_members(page: &mut Page, indent: usize, plan: &Plan) {
     if let Some((survivor, _)) = plan.survivor() {
-        write_attribute(page, 2, "~", "cluster", &format!("recovered from {survivor}"));
+        write_attribute(page, indent, "~", "cluster", &format!("recovered from {survivor}"));
     }
     for (marker, name) in membership::changed_members(plan) {
         let text = if marker == "~" { format!("{name} (replaced)") } else { name.to_string() };
-        write_attribute(page, 2, marker, "member", &text);
+        write_attribute(page, indent, marker, "member", &text);
     }
+}
+
+fn write_version(page: &mut Page, plan: &Plan) {
+    let path = version_path(plan);
     if plan.kind.creates_cluster() {
         write_attribute(page, 2, "+", "version", &plan.summary.to.to_string());
     } else if path.len() > 1 {
@@ -142,6 +167,9 @@ fn write_changes(page: &mut Page, plan: &Plan) {
             write_attribute(page, 2, "~", "image", &format!("{image} ({}, sha256 {})", pin.arch, digest.short()));
         }
     }
+}
+
+fn write_changes(page: &mut Page, plan: &Plan) {
     if let Some(backup) = plan.restored_from() {
         let revision = backup.v3.as_ref().map(|v3| format!(", revision {}", grouped(v3.revision.0)));
         let bump = backup.bump_revision.map(|bump| format!(" bumped by {}", grouped(bump)));
@@ -219,13 +247,37 @@ fn changed_options(change: &SettingsChange) -> Vec<String> {
         };
         let is_shown = |line: &&String| !(line.trim().is_empty() || args_differ && is_command_line(line));
         for hunk in &file.hunks {
-            old.extend(hunk.old.iter().filter(is_shown).cloned());
-            new.extend(hunk.new.iter().filter(is_shown).cloned());
+            for (all, lines) in [(&mut old, &hunk.old), (&mut new, &hunk.new)] {
+                let shown = lines.iter().filter(is_shown);
+                match file.kind {
+                    SettingsKind::ConfigFile => all.extend(with_sections(hunk.section.as_deref(), shown)),
+                    _ => all.extend(shown.cloned()),
+                }
+            }
         }
     }
     let removed = old.iter().filter(|line| !new.contains(line)).map(|line| format!("- {line}"));
     let added = new.iter().filter(|line| !old.contains(line)).map(|line| format!("+ {line}"));
     removed.chain(added).collect()
+}
+
+/// Writes each indented YAML key with its section, because the sections for clients and for peers have the same keys.
+fn with_sections<'a>(mut section: Option<&'a str>, lines: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let mut shown = Vec::new();
+    for line in lines {
+        match (top_level_key(line), section) {
+            (Some(key), _) => {
+                section = Some(key);
+                let is_heading = line.trim_end().ends_with("-security:");
+                shown.extend((!is_heading).then(|| line.clone()));
+            }
+            (None, Some(section)) if line.contains(':') && !line.trim_start().starts_with(['#', '-']) => {
+                shown.push(format!("{section}.{}", line.trim_start()));
+            }
+            (None, _) => shown.push(line.clone()),
+        }
+    }
+    shown
 }
 
 fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
@@ -276,13 +328,25 @@ fn no_return_line(rung: &Rung, no_return: &NoReturn, next: &Step) -> String {
     format!("-- {text}{pause} --")
 }
 
-/// A later rung takes one line, plus whatever it changes besides the version.
-fn write_later_rung(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
-    write_timed(page, "", Some("~"), &later_title(plan, index, later), later.estimate);
-    write_options(page, STEP_INDENT + 2, later.rung.steps.iter());
-    for step in later.rung.steps.iter().filter(|step| marker(&step.action) == Some("-")) {
-        let text = describe(&alone(plan, later), &step.action);
-        page.row(STEP_INDENT + 2, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &text);
+/// A later stage has no steps here, only its title and whatever it changes besides the version.
+fn write_later_stage(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
+    let estimate = span(Span::from_secs(later.estimate.duration().as_secs().max(1)));
+    page.text(2, Tone::Strong, &format!("{} (about {estimate})", later_title(plan, index, later)));
+    let (indent, stage) = (2, alone(plan, later));
+    write_members(page, indent, &stage);
+    for (name, text) in certificates::changes(&stage) {
+        write_attribute(page, indent, "~", name, &text);
+    }
+    write_options(page, indent, later.rung.steps.iter());
+    let is_deletion = |step: &&Step| marker(&step.action) == Some("-") && step.membership_change().is_none();
+    for step in later.rung.steps.iter().filter(is_deletion) {
+        page.row(indent, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &describe(&stage, &step.action));
+    }
+    if let Some(no_return) = later.rung.no_return.as_ref().filter(|_| stages::has_point_of_no_return(plan, &later.rung))
+    {
+        let pause = if no_return.hold.is_some() { "; the run pauses there (hold_before)" } else { "" };
+        let text = format!("-- point of no return: after this stage, the old binaries can no longer be used{pause} --");
+        page.text(STEP_INDENT, Tone::Warn, &text);
     }
 }
 
@@ -291,6 +355,13 @@ fn write_notes(page: &mut Page, plan: &Plan) {
         let Some(no_return) = &rung.no_return else { continue };
         if let Some(step) = step_after_no_return(rung, no_return) {
             page.hanging(0, Tone::Plain, &format!("Rollback after step {}:", step.0), &no_return.after);
+        }
+    }
+    for (index, later) in plan.later.iter().enumerate() {
+        if let Some(no_return) =
+            later.rung.no_return.as_ref().filter(|_| stages::has_point_of_no_return(plan, &later.rung))
+        {
+            page.hanging(0, Tone::Plain, &format!("Rollback after stage {}:", index + 2), &no_return.after);
         }
     }
     let checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);

@@ -5,9 +5,9 @@
 use crate::plan::model::{Gate, NoReturn, Rung, Step, Undo};
 use crate::view::plans::phrases::{gate, undo, verb};
 use crate::view::plans::plan::{
-    FORECAST_NOTE, alone, last_line, later_title, no_return_rows, no_return_title, rung_title, step_after_no_return,
-    title, what_completes,
+    alone, last_line, no_return_rows, rung_title, step_after_no_return, title, what_completes,
 };
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::{headline, subject};
 use crate::view::prelude::*;
 
@@ -98,16 +98,16 @@ impl Graph {
             undos: Vec::new(),
         };
         for rung in &plan.rungs {
-            graph.add(plan, rung, rung_title(rung));
+            graph.add(plan, rung, rung_title(rung), no_return_title(plan, rung));
         }
         for (index, later) in plan.later.iter().enumerate() {
             let title = format!("{}: {FORECAST_NOTE}", later_title(plan, index, later));
-            graph.add(&alone(plan, later), &later.rung, title);
+            graph.add(&alone(plan, later), &later.rung, title, no_return_title(plan, &later.rung));
         }
         graph
     }
 
-    fn add(&mut self, plan: &Plan, rung: &Rung, title: String) {
+    fn add(&mut self, plan: &Plan, rung: &Rung, title: String, line_title: &str) {
         if rung.steps.is_empty() {
             return;
         }
@@ -118,7 +118,7 @@ impl Graph {
         let mut nodes = Vec::new();
         for step in &rung.steps {
             if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {
-                nodes.push(no_return_node(frame, rung, no_return, self.detail));
+                nodes.push(no_return_node(frame, line_title, rung, no_return, self.detail));
             }
             let id = format!("r{frame}s{}", step.id.0);
             if step.undo != Undo::NothingToUndo {
@@ -130,7 +130,7 @@ impl Graph {
             undone_to = id;
         }
         if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before.is_none()) {
-            nodes.push(no_return_node(frame, rung, no_return, self.detail));
+            nodes.push(no_return_node(frame, line_title, rung, no_return, self.detail));
         }
         self.frames.push(Frame { title, nodes });
     }
@@ -231,8 +231,8 @@ fn lines(plan: &Plan, step: &Step, detail: Detail) -> Vec<String> {
     lines
 }
 
-fn no_return_node(frame: usize, rung: &Rung, no_return: &NoReturn, detail: Detail) -> Node {
-    let mut lines = vec![no_return_title(rung).to_owned(), what_completes(rung, no_return)];
+fn no_return_node(frame: usize, title: &str, rung: &Rung, no_return: &NoReturn, detail: Detail) -> Node {
+    let mut lines = vec![title.to_owned(), what_completes(rung, no_return)];
     if detail > Detail::Steps {
         lines.extend(no_return_rows(no_return).map(|(label, text)| format!("{label}: {text}")));
     }

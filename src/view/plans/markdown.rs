@@ -8,10 +8,11 @@ use crate::session::rehearse::Rehearsal;
 use crate::units::escape::{escape, escape_lines};
 use crate::view::plans::phrases::verb;
 use crate::view::plans::plan::{
-    FORECAST_NOTE, alone, checks_total, head_facts, last_line, later_title, mixed_versions, no_return_rows,
-    no_return_title, note_sentences, outcome, rung_title, step_after_no_return, title, what_completes,
+    alone, checks_total, head_facts, last_line, mixed_versions, no_return_rows, note_sentences, outcome, rung_title,
+    step_after_no_return, title, what_completes,
 };
 use crate::view::plans::restore::source_rows;
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::{headline, rows, settings_of};
 use crate::view::rehearsal::mention;
 use crate::view::terminal::words::{grouped, sentence, span};
@@ -72,12 +73,12 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
         if plan.rungs.len() > 1 {
             page.heading(3, &rung_title(rung));
         }
-        write_rung(&mut page, plan, rung, Detail::All);
+        write_rung(&mut page, plan, rung, no_return_title(plan, rung), Detail::All);
     }
     for (index, later) in plan.later.iter().enumerate() {
         page.heading(3, &later_title(plan, index, later));
         page.paragraph(&text(FORECAST_NOTE));
-        write_rung(&mut page, &alone(plan, later), &later.rung, detail);
+        write_rung(&mut page, &alone(plan, later), &later.rung, no_return_title(plan, &later.rung), detail);
     }
     write_checks(&mut page, plan);
     if plan.warnings.is_empty() {
@@ -87,7 +88,7 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
     page.rule();
     if detail < Detail::All {
         page.paragraph(&format!(
-            "Later rungs are shortened to fit GitHub's limit of {} characters. Run `quorate show -verbose FILE` to \
+            "Later stages are shortened to fit GitHub's limit of {} characters. Run `quorate show -verbose FILE` to \
              see everything.",
             grouped(MAX_CHARACTERS as u64)
         ));
@@ -103,7 +104,7 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
     page.out
 }
 
-fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
+fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, line_title: &str, detail: Detail) {
     if rung.steps.is_empty() {
         return;
     }
@@ -112,7 +113,7 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
     page.row(&["--:", "---", "---", "---", "--:"].map(str::to_owned));
     for step in &rung.steps {
         if line_before == Some(step.id) {
-            page.row(&no_return_row(rung));
+            page.row(&no_return_row(line_title));
         }
         page.row(&[
             step.id.0.to_string(),
@@ -123,15 +124,14 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
         ]);
     }
     if rung.no_return.is_some() && line_before.is_none() {
-        page.row(&no_return_row(rung));
+        page.row(&no_return_row(line_title));
     }
     page.blank();
     if detail == Detail::Steps {
         return;
     }
     if let Some(no_return) = &rung.no_return {
-        let mut lines =
-            vec![format!("**{}:** {}", sentence(no_return_title(rung)), text(&what_completes(rung, no_return)))];
+        let mut lines = vec![format!("**{}:** {}", sentence(line_title), text(&what_completes(rung, no_return)))];
         lines.extend(
             no_return_rows(no_return).iter().map(|(label, what)| format!("**{}**: {}", text(label), text(what))),
         );
@@ -161,8 +161,8 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
     });
 }
 
-fn no_return_row(rung: &Rung) -> [String; 5] {
-    let title = format!("**{}**", no_return_title(rung));
+fn no_return_row(title: &str) -> [String; 5] {
+    let title = format!("**{title}**");
     ["", &title, "see below", "", ""].map(str::to_owned)
 }
 

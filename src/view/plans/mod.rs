@@ -13,4 +13,5 @@ pub(crate) mod phrases;
 pub(crate) mod plan;
 pub(crate) mod refusal;
 pub(crate) mod restore;
+pub(crate) mod stages;
 pub(crate) mod step;

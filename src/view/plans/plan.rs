@@ -6,6 +6,7 @@ use crate::units::Span;
 use crate::view::plans::membership;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::StepWriter;
 use crate::view::prelude::*;
 use crate::view::rehearsal::write_mention;
@@ -58,9 +59,12 @@ pub fn last_line(plan: &Plan) -> String {
             plan.declared.version
         );
     }
+    if plan.is_empty() && plan.differences_left > 0 {
+        return format!("Nothing to apply, but cluster {} does not match the spec: see the warnings.", plan.cluster);
+    }
     if plan.is_empty() {
         return format!(
-            "No changes. Cluster {} is at the declared version: {} at {}. Run `quorate drift` to check everything else.",
+            "No changes. Cluster {} matches the spec: {} at {}.",
             plan.cluster,
             count(plan.summary.members, "member", "members"),
             plan.summary.to
@@ -131,7 +135,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     }
     let all = plan.later.iter().map(|later| later.estimate);
     let all = all.fold(plan.summary.estimate, |sum, one| Span::from(sum.duration().saturating_add(one.duration())));
-    let more = count(plan.later.len(), "more rung", "more rungs");
+    let more = count(plan.later.len(), "more stage", "more stages");
     if *plan.goal() == plan.summary.to {
         return format!("{what}; then {more}. About {} in total.", span(all));
     }
@@ -203,10 +207,6 @@ pub(super) fn unresponsive(plan: &Plan) -> Vec<&str> {
     members.map(|(name, _)| name.as_str()).filter(counts).collect()
 }
 
-pub(super) fn is_downgrade(rung: &Rung) -> bool {
-    rung.from.is_some_and(|from| from > rung.to)
-}
-
 fn awaits_cluster_version(plan: &Plan) -> bool {
     let to = &plan.summary.to;
     plan.basis.cluster_version != Some(to.minor())
@@ -260,31 +260,14 @@ pub(in crate::view) fn mixed_versions(plan: &Plan) -> Option<String> {
     Some(format!("mixed versions: {}", each.collect::<Vec<_>>().join(", ")))
 }
 
-/// Writes a later rung of a multi-version plan.
 fn write_later(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
     page.blank();
     page.rule(2, Tone::Strong, &later_title(plan, index, later));
     page.text(2, Tone::Faint, FORECAST_NOTE);
-    let alone = alone(plan, later);
-    write_rung(page, &mut StepWriter::new(&alone), &alone, &later.rung);
+    write_rung(page, &mut StepWriter::new(&alone(plan, later)), plan, &later.rung);
 }
 
-/// The caveat that is shown with every later rung.
-pub(in crate::view) const FORECAST_NOTE: &str =
-    "a forecast from the current state; this rung is planned again when its turn comes";
-
-pub(in crate::view) fn later_title(plan: &Plan, index: usize, later: &Foreseen) -> String {
-    let soak = plan.declared.rollout.rung_soak;
-    let after = if soak.is_zero() { String::new() } else { format!(" after {soak}") };
-    let change = match later.from == later.to {
-        true if !super::auth::changes(later.rung.steps.iter()).is_empty() => "change users and roles".to_owned(),
-        true => format!("restart at {}", later.to),
-        false => format!("{} -> {}", later.from, later.to),
-    };
-    format!("then{after} {change}, rung {} of {}", index + 2, plan.later.len() + 1)
-}
-
-/// A later rung as a plan of its own, so that its steps can be rendered like those of the first.
+/// A later stage as a plan of its own, so that its steps can be rendered like those of the first.
 pub(in crate::view) fn alone(plan: &Plan, later: &Foreseen) -> Plan {
     let summary = Summary { from: Some(later.from.clone()), to: later.to.clone(), ..plan.summary.clone() };
     Plan { rungs: vec![later.rung.clone()], later: Vec::new(), summary, ..plan.clone() }
@@ -301,7 +284,7 @@ pub(in crate::view) fn rung_title(rung: &Rung) -> String {
 }
 
 fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &Rung) {
-    if plan.rungs.len() > 1 {
+    if plan.rungs.len() > 1 && plan.rungs.contains(rung) {
         page.blank();
         page.rule(2, Tone::Strong, &rung_title(rung));
     }
@@ -309,14 +292,14 @@ fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &R
     for step in &rung.steps {
         page.blank();
         if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {
-            write_no_return(page, rung, no_return);
+            write_no_return(page, plan, rung, no_return);
             page.blank();
         }
         steps.write(page, step);
     }
     if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before.is_none() && !rung.steps.is_empty()) {
         page.blank();
-        write_no_return(page, rung, no_return);
+        write_no_return(page, plan, rung, no_return);
     }
     if rung.steps.is_empty() {
         return;
@@ -335,19 +318,14 @@ pub(in crate::view) fn step_after_no_return(rung: &Rung, no_return: &NoReturn) -
     step.map(|step| step.id)
 }
 
-fn write_no_return(page: &mut Page, rung: &Rung, no_return: &NoReturn) {
+fn write_no_return(page: &mut Page, plan: &Plan, rung: &Rung, no_return: &NoReturn) {
     const LABEL: usize = 10;
-    page.rule(2, Tone::Warn, no_return_title(rung));
+    page.rule(2, Tone::Warn, no_return_title(plan, rung));
     page.text(5, Tone::Plain, &what_completes(rung, no_return));
     for (label, text) in no_return_rows(no_return) {
         page.row(5, &[cell(Tone::Strong, label, LABEL)], Tone::Plain, &text);
     }
     page.rule(2, Tone::Warn, "");
-}
-
-/// The name of the point of no return. A downgrade has none in the strict sense: it can be upgraded again.
-pub(in crate::view) fn no_return_title(rung: &Rung) -> &'static str {
-    if is_downgrade(rung) { "last member on the newer version" } else { "point of no return" }
 }
 
 /// Names the step after which the old binaries no longer work.

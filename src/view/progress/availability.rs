@@ -126,7 +126,7 @@ pub(in crate::view) fn time_line(elapsed: Duration, expected: &Expected, style: 
     if before.rungs + rungs_after > 0 {
         let all = Span::from(before.took + run.duration() + after.duration());
         let (rung, rungs) = (before.rungs + 1, before.rungs + 1 + rungs_after);
-        text = format!("{}; rung {rung} of {rungs}: {text}", of_about(before.took + elapsed, all));
+        text = format!("{}; stage {rung} of {rungs}: {text}", of_about(before.took + elapsed, all));
     }
     paint(style.color, Tone::Faint, &text)
 }
@@ -258,8 +258,8 @@ mod tests {
         };
         assert_eq!(line(CompletedRungs::default(), 0), "12 s of about 40 s");
         let first = line(CompletedRungs::default(), 2);
-        assert_eq!(first, "12 s of about 2 min 40 s; rung 1 of 3: 12 s of about 40 s");
+        assert_eq!(first, "12 s of about 2 min 40 s; stage 1 of 3: 12 s of about 40 s");
         let third = line(CompletedRungs { rungs: 2, took: Duration::from_secs(200) }, 1);
-        assert_eq!(third, "3 min 32 s of about 6 min; rung 3 of 4: 12 s of about 40 s");
+        assert_eq!(third, "3 min 32 s of about 6 min; stage 3 of 4: 12 s of about 40 s");
     }
 }

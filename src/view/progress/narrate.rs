@@ -68,6 +68,18 @@ impl Narrator {
     pub fn narrate(&mut self, event: &Event, elapsed: Duration) -> Vec<ProgressLine> {
         match event {
             Event::Journal(line) => self.journal_line(line),
+            Event::Waiting { step, for_what, waited_ms, .. } if for_what.is_empty() => {
+                let title = self.titles.get(step).map_or("the step", String::as_str);
+                vec![ProgressLine::Active {
+                    place: ActivityId { step: *step, member: None },
+                    pace: Pace::Often,
+                    text: format!(
+                        "{}still at work after {}: {title}",
+                        self.tag(*step),
+                        milliseconds(waited_ms / 1000 * 1000)
+                    ),
+                }]
+            }
             Event::Waiting { step, for_what, waited_ms, bound_ms, .. } => {
                 vec![ProgressLine::Active {
                     place: ActivityId { step: *step, member: None },
@@ -288,8 +300,7 @@ fn waited(ms: u64) -> String {
 fn waiting(for_what: &[String], waited_ms: u64, bound_ms: u64) -> String {
     let left = milliseconds(bound_ms.saturating_sub(waited_ms).div_ceil(1000) * 1000);
     let waited = milliseconds(waited_ms / 1000 * 1000);
-    let what = if for_what.is_empty() { "its gates".to_owned() } else { joined(for_what.iter().cloned()) };
-    format!("waiting {waited} ({left} left) for: {what}")
+    format!("waiting {waited} ({left} left) for: {}", joined(for_what.iter().cloned()))
 }
 
 fn done(detail: &Detail, doing: &str) -> String {

@@ -26,8 +26,9 @@ use crate::view::terminal::page::paint;
 const MIN_WAIT: Duration = Duration::from_secs(1);
 /// How often `-verbose` repeats the line of a wait or a transfer.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
-/// Without `-verbose`, work in progress gets a line only after this long without any output.
-const MAX_SILENCE: Duration = Duration::from_secs(30);
+/// Without `-verbose`, work in progress gets a line only after this long without any output. A wait reports at least every
+/// few seconds, so a run is never silent for 30.
+const MAX_SILENCE: Duration = Duration::from_secs(20);
 /// How often a transfer's progress is reported in JSON.
 const JSON_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -10,6 +10,7 @@ use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::UnexpectedLines;
 use crate::journal::{Detail, Ending};
 use crate::plan::model::Kind;
+use crate::plan::model::{MembershipOperation, Operation};
 use crate::units::{Bytes, RaftIndex, Revision};
 use crate::view::plans::phrases::{effect, effect_name, title};
 use crate::view::prelude::*;
@@ -39,6 +40,9 @@ pub struct RunSummary {
     pub availability: Option<Answers>,
     pub took_ms: u64,
     pub ending: Option<Ending>,
+    /// The member that was started last, until its step has ended.
+    #[serde(skip)]
+    pub(crate) awaited: Option<MemberName>,
     /// The run only starts members that were all down.
     #[serde(skip)]
     pub only_starts: bool,
@@ -134,6 +138,7 @@ impl RunSummary {
             availability: None,
             took_ms: 0,
             ending: None,
+            awaited: None,
             only_starts: plan.kind.upgrades()
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
@@ -176,6 +181,14 @@ impl RunSummary {
     }
 
     fn add_line(&mut self, line: &Line) {
+        match &line.entry {
+            Entry::Intent { effect: Effect::Operate { member, operation: Operation::Start { .. } }, .. }
+            | Entry::Intent { effect: Effect::Membership { member, operation: MembershipOperation::Start }, .. } => {
+                self.awaited = Some(member.clone());
+            }
+            Entry::StepDone { .. } | Entry::StepUndone { .. } => self.awaited = None,
+            _ => {}
+        }
         match &line.entry {
             Entry::RunStarted { run, .. } => self.run = Some(run.clone()),
             Entry::ReadyFor { step, waited_ms, .. } => self.add_time(*step, *waited_ms),
@@ -360,9 +373,13 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
         Some(Ending::Held { before }) => {
             (Tone::Warn, format!("Paused after {took}, before {}: the spec sets hold_before.", named(*before)))
         }
-        Some(Ending::Interrupted { signal }) => {
-            (Tone::Warn, format!("Interrupted by {signal} after {took}, at a safe point."))
-        }
+        Some(Ending::Interrupted { signal }) => match &summary.awaited {
+            Some(member) => (
+                Tone::Warn,
+                format!("Interrupted by {signal} after {took}. {member} was started, but may not be healthy."),
+            ),
+            None => (Tone::Warn, format!("Interrupted by {signal} after {took}, at a safe point.")),
+        },
         Some(Ending::Failed { step, reason, .. }) => {
             let location = step.map(|id| format!(" at {}", named(id))).unwrap_or_default();
             (Tone::Bad, format!("Failed after {took}{location}: {reason}"))

@@ -226,6 +226,10 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         spec_dir: None,
         rehearsal: None,
         later: Vec::new(),
+        stages: Vec::new(),
+        replaces_later: Vec::new(),
+        differences_left: 0,
+        precedes_refusal: false,
         checks: vec![
             check("members-healthy", CheckOutcome::Passed, "all 3 members are healthy, and no alarm is active"),
             check("one-version", CheckOutcome::Passed, "all members run the minor before the target"),

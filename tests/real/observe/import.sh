@@ -22,7 +22,7 @@ imported() {
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" fmt -check
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" plan -detailed-exitcode
-  assert_contains "$OUT" "No changes. Cluster prod is at the declared version: 3 members at 3.2.32."
+  assert_contains "$OUT" "No changes. Cluster prod matches the spec: 3 members at 3.2.32."
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" drift
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" status -json
   assert_eq "$(json "$WORK/OUT" '[.status.members[].name] | join(" ")')" "m1 m2 m3" members
@@ -66,7 +66,7 @@ by_ssh_is_clean() {
   assert_contains "$OUT" "cluster prod, 3 members at 3.2.32: m1,"
   assert_contains "$OUT" "reports no changes"
   run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" plan -detailed-exitcode
-  assert_contains "$OUT" "No changes. Cluster prod is at the declared version: 3 members at 3.2.32."
+  assert_contains "$OUT" "No changes. Cluster prod matches the spec: 3 members at 3.2.32."
 }
 
 refuses() {

@@ -72,9 +72,17 @@ declare_block auth 'user "quorate" { state = "absent" }'
 plan_refused auth-lockout
 ! grep -rlI s3cret "$SPEC/.quorate" "$WORK/printed" || fail "a password was stored or shown"
 
+log "quorate's own password"
+declare_block auth "$role" "$(user app s3cret-one)" 'user "quorate" {' 'password = "s3cret-new"' 'roles = ["root"]' '}'
+converge
+run_expect 1 as quorate:s3cret-admin user list
+as quorate:s3cret-new user list >/dev/null
+declare_block client 'user = "quorate"' 'password = "s3cret-new"'
+run_expect 0 quorate plan -detailed-exitcode
+
 log "import, and runtime external"
 SPEC=$WORK/external && mkdir "$SPEC"
-export QUORATE_VAR_etcd_password=s3cret-admin
+export QUORATE_VAR_etcd_password=s3cret-new
 run_expect 0 quorate import -external -etcd-user=quorate \
   "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${ENDPOINTS%%,*}"
 assert_contains "$(<"$SPEC/cluster.hcl")" 'permission "readwrite" { prefix = "/app/" }'
@@ -83,5 +91,5 @@ run_expect 0 quorate drift
 declare_block auth "$role" "$(user app s3cret-two)" 'user "stranger" { state = "absent" }'
 converge
 as app:s3cret-two get /app/x >/dev/null
-assert_not_contains "$(as quorate:s3cret-admin user list)" stranger
+assert_not_contains "$(as quorate:s3cret-new user list)" stranger
 assert_pages_show "$WORK/printed" users

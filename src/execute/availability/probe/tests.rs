@@ -175,7 +175,7 @@ fn authenticated_v2_probes_are_throttled() {
         denied: watch::Sender::new(None),
         knowledge: Knowledge::embedded().unwrap(),
     });
-    let login = Login { user: "root".to_owned(), password: "hush".to_owned() };
+    let login = Login { user: "root".to_owned(), password: "hush".to_owned(), new_password: None };
     let pauses = |api, login: Option<Login>, has_max_stall| {
         let client = Client::new(Endpoint {
             label: "m1".to_owned(),

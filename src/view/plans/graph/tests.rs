@@ -180,7 +180,7 @@ fn the_point_of_no_return_precedes_the_last_member() {
 fn later_rungs_have_their_own_frames() {
     let read = check(&two_rung_upgrade());
     assert_eq!(read.frames.len(), 2);
-    assert!(read.frames[1].starts_with("then 3.2.32 -> 3.3.27, rung 2 of 2"), "{:?}", read.frames);
+    assert!(read.frames[1].starts_with("stage 2 of 2: version 3.2.32 -> 3.3.27"), "{:?}", read.frames);
 }
 
 #[test]

@@ -113,7 +113,7 @@ fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
 #[test]
 fn later_rungs_are_marked_as_a_forecast() {
     let shown = check(&plan_markdown(&two_rung_upgrade()));
-    assert!(shown.contains("then 3.2.32 -> 3.3.27, rung 2 of 2") && shown.contains(FORECAST_NOTE), "{shown}");
+    assert!(shown.contains("stage 2 of 2: version 3.2.32 -> 3.3.27") && shown.contains(FORECAST_NOTE), "{shown}");
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn a_long_upgrade_path_is_shortened_to_fit() {
         let text = plan_markdown(&plan);
         let (now, later) = text.split_once("\n### ").unwrap();
         assert!(fits(&text) && now.contains("Step details"), "{}", text.chars().count());
-        assert!(text.contains("Later rungs are shortened to fit GitHub's limit of 65,536 characters"));
+        assert!(text.contains("Later stages are shortened to fit GitHub's limit of 65,536 characters"));
         assert!(times == 5 || (later.contains(kept) && !later.contains(left_out)), "{later}");
         check(&text);
     }

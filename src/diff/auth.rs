@@ -1,0 +1,186 @@
+//! Compares the users and roles of a cluster with the `auth` block.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::diff::prelude::*;
+use crate::facts::auth::AuthFacts;
+use crate::facts::inventory::Observed;
+use crate::spec::auth::{Auth, ROOT};
+use crate::units::Permission;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(tag = "type", rename_all = "kebab-case")]
+pub enum AuthChange {
+    AddRole {
+        role: String,
+    },
+    GrantPermission {
+        role: String,
+        permission: Permission,
+    },
+    AddUser {
+        user: String,
+        has_password: bool,
+    },
+    /// A user that was created without a password is created again, with its `roles`.
+    SetPassword {
+        user: String,
+        roles: BTreeSet<String>,
+    },
+    GrantRole {
+        user: String,
+        role: String,
+    },
+    RevokeRole {
+        user: String,
+        role: String,
+    },
+    RevokePermission {
+        role: String,
+        permission: Permission,
+    },
+    DeleteUser {
+        user: String,
+    },
+    DeleteRole {
+        role: String,
+    },
+    Enable,
+    Disable,
+}
+
+impl fmt::Display for AuthChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AddRole { role } => write!(f, "add role {role:?}"),
+            Self::GrantPermission { role, permission } => write!(f, "grant role {role:?} {permission}"),
+            Self::AddUser { user, has_password: true } => write!(f, "add user {user:?}"),
+            Self::AddUser { user, has_password: false } => write!(f, "add user {user:?}, without a password"),
+            Self::SetPassword { user, .. } => write!(f, "set the password of user {user:?}"),
+            Self::GrantRole { user, role } => write!(f, "grant user {user:?} the role {role:?}"),
+            Self::RevokeRole { user, role } => write!(f, "revoke the role {role:?} from user {user:?}"),
+            Self::RevokePermission { role, permission } => write!(f, "revoke {permission} from role {role:?}"),
+            Self::DeleteUser { user } => write!(f, "delete user {user:?}"),
+            Self::DeleteRole { role } => write!(f, "delete role {role:?}"),
+            Self::Enable => f.write_str("enable authentication"),
+            Self::Disable => f.write_str("disable authentication"),
+        }
+    }
+}
+
+/// Returns the users and roles, if they were read.
+pub(crate) fn live(inventory: &Inventory) -> Result<&AuthFacts, NotMade> {
+    match &inventory.auth {
+        Some(Observed::Known(live)) => Ok(live),
+        unknown => Err(NotMade::unknown(unknown.as_ref().and_then(Observed::why).unwrap_or("the users were not read"))),
+    }
+}
+
+pub(super) fn compare(cluster: &Cluster, inventory: &Inventory) -> Judged {
+    let auth = cluster.auth.as_ref().ok_or_else(|| NotMade::not_applicable("the spec has no `auth` block"))?;
+    let live = live(inventory)?;
+    let is_known = |change: &AuthChange| live.accounts.is_enabled || !matches!(change, AuthChange::SetPassword { .. });
+    let problem = |change| Problem::new("the `auth` block", format!("an apply would {change}")).about(change);
+    Ok(changes(cluster, auth, live).into_iter().filter(is_known).map(problem).collect())
+}
+
+/// Returns each user's roles. The `client` block's user, and the user root that etcd requires, have the root role and keep their
+/// others unless they are declared.
+pub(super) fn wanted_users(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> BTreeMap<String, BTreeSet<String>> {
+    let mut users: BTreeMap<_, _> = auth.users.iter().map(|(name, user)| (name.clone(), user.roles.clone())).collect();
+    let own = cluster.client.login.iter().map(|login| login.user.as_str());
+    for name in own.chain(auth.enabled.then_some(ROOT)) {
+        let kept =
+            || live.accounts.users.get(name).into_iter().flatten().filter(|role| !auth.absent_roles.contains(*role));
+        users.entry(name.to_owned()).or_insert_with(|| kept().cloned().collect()).insert(ROOT.to_owned());
+    }
+    users
+}
+
+/// Returns the changes in their order: grants, revocations, and the switch. Nothing is set to the value that it has, because every
+/// change ends all JWT sessions.
+pub(crate) fn changes(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> Vec<AuthChange> {
+    let accounts = &live.accounts;
+    let enables = auth.enabled && !accounts.is_enabled;
+    let (mut grants, mut revocations) = (Vec::new(), Vec::new());
+    if enables && !accounts.roles.contains_key(ROOT) && !auth.roles.contains_key(ROOT) {
+        grants.push(AuthChange::AddRole { role: ROOT.to_owned() });
+    }
+    for (role, wanted) in &auth.roles {
+        let has = accounts.roles.get(role);
+        grants.extend(has.is_none().then(|| AuthChange::AddRole { role: role.clone() }));
+        // etcd reports a permission for the root role that nobody has granted.
+        if role != ROOT {
+            permissions(role, (has.unwrap_or(&BTreeSet::new()), wanted), &mut grants, &mut revocations);
+        }
+    }
+    for (user, wanted) in wanted_users(cluster, auth, live) {
+        let (has, has_password) = (accounts.users.get(&user), cluster.password_of(&user).is_some());
+        match has {
+            None => grants.push(AuthChange::AddUser { user: user.clone(), has_password }),
+            // A password cannot be tried while authentication is disabled.
+            Some(roles) if live.wrong_passwords.contains(&user) || (enables && has_password) => {
+                grants.push(AuthChange::SetPassword { user: user.clone(), roles: roles.clone() });
+            }
+            Some(_) => {}
+        }
+        let has = has.cloned().unwrap_or_default();
+        grants.extend(
+            wanted.difference(&has).map(|role| AuthChange::GrantRole { user: user.clone(), role: role.clone() }),
+        );
+        revocations.extend(
+            has.difference(&wanted).map(|role| AuthChange::RevokeRole { user: user.clone(), role: role.clone() }),
+        );
+    }
+    let users = auth.absent_users.iter().filter(|user| accounts.users.contains_key(*user));
+    revocations.extend(users.map(|user| AuthChange::DeleteUser { user: user.clone() }));
+    let roles = auth.absent_roles.iter().filter(|role| accounts.roles.contains_key(*role));
+    revocations.extend(roles.map(|role| AuthChange::DeleteRole { role: role.clone() }));
+    let switch =
+        (auth.enabled != accounts.is_enabled).then_some(if enables { AuthChange::Enable } else { AuthChange::Disable });
+    grants.into_iter().chain(revocations).chain(switch).collect()
+}
+
+fn permissions(
+    role: &str,
+    (has, wanted): (&BTreeSet<Permission>, &BTreeSet<Permission>),
+    grants: &mut Vec<AuthChange>,
+    revocations: &mut Vec<AuthChange>,
+) {
+    let grant = |it: &Permission| AuthChange::GrantPermission { role: role.to_owned(), permission: it.clone() };
+    let revoke = |it: &Permission| AuthChange::RevokePermission { role: role.to_owned(), permission: it.clone() };
+    for permission in wanted {
+        let same_start = || has.iter().chain(wanted).filter(|it| it.keys.key == permission.keys.key);
+        let same_range: Vec<_> = has.iter().filter(|it| it.keys == permission.keys).collect();
+        match same_range[..] {
+            [] => grants.push(grant(permission)),
+            [old] if old == permission => {}
+            // A grant replaces the access to its range, unless another range starts at the same key.
+            [_] if same_start().all(|it| it.keys == permission.keys) => match permission.access {
+                crate::units::Access::ReadWrite => grants.push(grant(permission)),
+                _ => revocations.push(grant(permission)),
+            },
+            [old, ..] => revocations.extend([revoke(old), grant(permission)]),
+        }
+    }
+    let mut dropped: Vec<_> = has.iter().filter(|old| wanted.iter().all(|new| new.keys != old.keys)).collect();
+    dropped.dedup_by_key(|permission| &permission.keys);
+    revocations.extend(dropped.into_iter().map(revoke));
+}
+
+/// Returns the users and the roles that the spec says nothing about.
+pub(crate) fn undeclared<'f>(
+    cluster: &Cluster,
+    auth: &Auth,
+    live: &'f AuthFacts,
+) -> (Vec<&'f String>, Vec<&'f String>) {
+    let wanted = wanted_users(cluster, auth, live);
+    let users = live.accounts.users.keys().filter(|it| !wanted.contains_key(*it) && !auth.absent_users.contains(*it));
+    let roles =
+        live.accounts.roles.keys().filter(|it| !auth.roles.contains_key(*it) && !auth.absent_roles.contains(*it));
+    (users.filter(|it| *it != ROOT).collect(), roles.filter(|it| *it != ROOT).collect())
+}

@@ -1,0 +1,141 @@
+//! Compares the spec with the live cluster. No I/O, no clock, and nothing from the state is needed.
+//!
+//! `drift` reports the differences, and the planner turns them into stages. A comparison that cannot be made is unknown,
+//! like a check of [`crate::health`].
+
+pub(crate) mod address;
+pub(crate) mod auth;
+pub(crate) mod certificates;
+mod declared_urls;
+pub(crate) mod members;
+pub(crate) mod obsolete;
+pub(crate) mod options;
+mod prelude;
+pub(crate) mod tls;
+pub(crate) mod url_list;
+mod urls;
+mod versions;
+
+use std::collections::BTreeMap;
+
+pub(crate) use address::Locator;
+use prelude::*;
+pub(crate) use urls::UrlChange;
+
+/// What the spec declares, and what was observed.
+#[derive(Clone, Copy)]
+pub(crate) struct Input<'a> {
+    pub cluster: &'a Cluster,
+    /// May include the members that are declared absent.
+    pub inventory: &'a Inventory,
+    pub knowledge: &'a Knowledge,
+    /// `None` if the spec has no `certificates` block, or they were not observed.
+    pub certificates: Option<&'a certificates::Observed>,
+}
+
+/// What a difference is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Aspect {
+    /// The member list lacks a declared voter or has another member, or an absent member is still on its host.
+    Membership,
+    /// A member is stopped.
+    Running,
+    /// The version that a member runs.
+    Version,
+    /// The cluster version lags, a downgrade is enabled, or a member would start on another binary.
+    UnfinishedVersion,
+    Options,
+    DataDir,
+    Certificates,
+    /// The member list has other peer URLs than the member's options.
+    ListedUrls,
+    /// Options with URLs or TLS files that quorate can edit.
+    Urls(UrlChange),
+    /// A declared port, scheme or host that no stage changes.
+    FixedUrls,
+    /// Members differ from each other in their use of TLS, and the spec does not say which is right.
+    TlsAgreement,
+    /// A member does not use its `address`, which may be meant only for SSH.
+    UnusedAddress,
+    Users,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Difference<'d> {
+    pub aspect: Aspect,
+    /// `None` if it is about the whole cluster.
+    pub member: Option<&'d MemberName>,
+    pub problem: &'d Problem,
+}
+
+/// The result of every comparison, for the cluster and for each member.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Diff(BTreeMap<(Aspect, Option<MemberName>), Judged>);
+
+impl Diff {
+    pub fn between(input: &Input<'_>) -> Self {
+        let present = input.inventory.without_absent(input.cluster);
+        let (cluster, _) = obsolete::without_obsolete_settings(input.cluster, &present, input.knowledge);
+        let (locator, survey) = (Locator { cluster: &cluster, inventory: &present }, Survey::from_inventory(&present));
+        let mut results = BTreeMap::new();
+        results.insert((Aspect::Membership, None), members::compare(input, &survey));
+        results.insert((Aspect::UnfinishedVersion, None), versions::unfinished(&survey));
+        results.insert((Aspect::Users, None), auth::compare(&cluster, &present));
+        let usual_tls = tls::Usage::most_common(&survey);
+        for member in &survey.members {
+            let mut record = |aspect, judged| results.insert((aspect, Some(member.view.name.clone())), judged);
+            record(Aspect::Running, members::running(member));
+            record(Aspect::Version, versions::running(&cluster, member));
+            record(Aspect::Options, options::compare(&cluster, member, input.knowledge));
+            record(Aspect::DataDir, options::data_dir(&cluster, member));
+            record(Aspect::ListedUrls, locator.compare_listed(member));
+            for change in UrlChange::ALL {
+                record(Aspect::Urls(change), change.compare(locator, member));
+            }
+            record(Aspect::FixedUrls, declared_urls::compare(locator, member));
+            record(Aspect::UnusedAddress, locator.compare_unused(member));
+            record(Aspect::TlsAgreement, tls::compare(&cluster, member, usual_tls.as_ref()));
+            if let Some(observed) = input.certificates {
+                record(Aspect::Certificates, certificates::compare(input, observed, member));
+            }
+        }
+        Self(results)
+    }
+
+    /// Returns the differences, in the order of [`Aspect`].
+    pub fn differences(&self) -> impl Iterator<Item = Difference<'_>> {
+        self.0.iter().flat_map(|((aspect, member), judged)| {
+            let difference = |problem| Difference { aspect: *aspect, member: member.as_ref(), problem };
+            judged.iter().flatten().map(difference)
+        })
+    }
+
+    pub fn has(&self, aspect: Aspect) -> bool {
+        self.differences().any(|difference| difference.aspect == aspect)
+    }
+
+    /// Returns why the aspect could not be compared, for the cluster or for one of its members.
+    pub fn why_unknown(&self, aspect: Aspect) -> Option<&str> {
+        self.0.iter().find_map(|((own, _), judged)| match judged {
+            Err(NotMade::Unknown(why)) if *own == aspect => Some(why.as_str()),
+            _ => None,
+        })
+    }
+
+    /// Returns the result of one comparison. `member` is `None` for those of the whole cluster.
+    pub fn judged(&self, aspect: Aspect, member: Option<&MemberName>) -> Judged {
+        let result = self.0.get(&(aspect, member.cloned()));
+        result.cloned().unwrap_or_else(|| Err(NotMade::not_applicable("the spec does not declare it")))
+    }
+
+    /// Drops the comparisons of the other aspects.
+    pub fn only(mut self, is_wanted: impl Fn(Aspect) -> bool) -> Self {
+        self.0.retain(|(aspect, _), _| is_wanted(*aspect));
+        self
+    }
+}
+
+/// Whether the spec lets quorate edit the members' options.
+pub(crate) fn may_edit(cluster: &Cluster) -> bool {
+    cluster.runtime.is_managed() || cluster.rollout.settings == SettingsPolicy::Rewrite
+}

@@ -1,0 +1,44 @@
+//! Compares a member's options with `settings` and `data_dir`.
+
+use crate::diff::prelude::*;
+use crate::health::member::facts;
+use crate::health::traces::other_data_dir;
+use crate::settings::{is_as_declared, live};
+
+const ENVIRONMENT_UNREAD: &str = "quorate's account is not allowed to read the environment of the process";
+
+/// Returns whether the member has another value than the declared one, under the option's name or an equivalent one.
+pub(crate) fn differs(facts: &MemberFacts, name: &str, declared: &str, knowledge: &Knowledge) -> bool {
+    !is_as_declared(name, live(facts, name, knowledge), declared)
+}
+
+pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Judged {
+    let facts = facts(member)?;
+    let (guessed, known): (Vec<_>, Vec<_>) = cluster.settings.iter().partition(|(name, _)| facts.is_guessed(name));
+    let mut problems = Vec::new();
+    for (name, declared) in known.into_iter().filter(|(name, declared)| differs(facts, name, declared, knowledge)) {
+        let found = match live(facts, name, knowledge) {
+            Some(value) => format!("{name} = \"{value}\""),
+            None => format!("{name} is not set"),
+        };
+        let problem = Problem::new(format!("{name} = \"{declared}\""), found).about(name);
+        problems.push(match cluster.rollout.settings {
+            SettingsPolicy::Keep => problem,
+            SettingsPolicy::Rewrite => {
+                problem.hint("run `quorate plan` to see how the member gets the declared value, or change the spec")
+            }
+        });
+    }
+    if problems.is_empty() && !guessed.is_empty() {
+        return Err(NotMade::unknown(ENVIRONMENT_UNREAD));
+    }
+    Ok(problems)
+}
+
+pub(super) fn data_dir(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
+    let facts = facts(member)?;
+    if facts.is_guessed("data-dir") && facts.option("data-dir").is_none() {
+        return Err(NotMade::unknown(ENVIRONMENT_UNREAD));
+    }
+    one(other_data_dir(cluster, member).map(|wanted| Problem::new(wanted, facts.data_dir.path.as_str())))
+}

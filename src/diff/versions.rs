@@ -1,0 +1,26 @@
+//! Compares the versions.
+
+use crate::diff::prelude::*;
+use crate::health::member::etcd;
+
+pub(super) fn running(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
+    let (declared, runs) = (&cluster.version, &etcd(member)?.server_version);
+    one((runs != declared).then(|| Problem::new(declared.to_string(), runs.to_string())))
+}
+
+/// Finds what a change of version has left undone, although every member may run the declared one.
+pub(super) fn unfinished(survey: &Survey<'_>) -> Judged {
+    let mut problems = Vec::new();
+    if let Some(minor) = survey.downgrade_to() {
+        problems.push(Problem::new("no downgrade is enabled", format!("a downgrade to {minor} is enabled")));
+    }
+    let minors = survey.agreed(|etcd| (etcd.server_version.minor(), etcd.cluster_version.as_ref().map(Version::minor)));
+    if let Some((running, Some(decided))) = minors.filter(|(running, decided)| Some(*running) != *decided) {
+        problems.push(Problem::new(format!("cluster version {running}"), format!("the cluster version is {decided}")));
+    }
+    for member in survey.members.iter().filter(|member| member.binary_was_replaced()) {
+        let observed = format!("{} has another binary on disk than it runs", member.view.name);
+        problems.push(Problem::new("a restart keeps the version", observed));
+    }
+    Ok(problems)
+}

@@ -1,0 +1,308 @@
+//! The kinds of change in their order: which differences each removes, its planner, and the facts that it leaves.
+
+use std::borrow::Cow;
+
+use super::{Request, Stage};
+use crate::diff::address::can_change_urls;
+use crate::diff::certificates::Observed;
+use crate::diff::{Aspect, Diff, tls};
+use crate::facts::auth::AuthFacts;
+use crate::facts::inventory;
+use crate::plan::model::StageSubject;
+use crate::plan::needs::{FOR_BACKUP, Gathered, NoPlan, Outcome};
+use crate::plan::prelude::*;
+use crate::plan::rollback::{self, RollbackMethod, RollbackRequest};
+use crate::plan::{auth, certificates, external, maintenance, membership, projection, stopped, urls, versions};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ChangeKind {
+    /// No other change works until the members accept each other.
+    ExpiredCertificates,
+    /// Comes before the changes that restart members, which need all of them healthy.
+    Members,
+    Certificates,
+    /// Addresses and the move to TLS, a stage at a time.
+    Urls,
+    /// The version and the settings, which share a rolling pass. This kind also creates the cluster.
+    Versions,
+    Users,
+    /// Not in the order. It takes the place of a first stage that is refused.
+    Start,
+}
+
+const ORDER: [ChangeKind; 6] = [
+    ChangeKind::ExpiredCertificates,
+    ChangeKind::Members,
+    ChangeKind::Certificates,
+    ChangeKind::Urls,
+    ChangeKind::Versions,
+    ChangeKind::Users,
+];
+
+impl ChangeKind {
+    /// Whether the kind's planner removes such a difference, or says why it cannot.
+    pub fn removes(self, aspect: Aspect) -> bool {
+        match aspect {
+            Aspect::Certificates => matches!(self, Self::ExpiredCertificates | Self::Certificates),
+            Aspect::Membership => matches!(self, Self::Members | Self::Versions),
+            Aspect::ListedUrls | Aspect::Urls(_) => self == Self::Urls,
+            Aspect::Running => matches!(self, Self::Versions | Self::Start),
+            Aspect::Version | Aspect::UnfinishedVersion | Aspect::Options | Aspect::DataDir => self == Self::Versions,
+            Aspect::Users => self == Self::Users,
+            Aspect::FixedUrls | Aspect::TlsAgreement | Aspect::UnusedAddress => false,
+        }
+    }
+}
+
+/// What a stage is planned from.
+#[derive(Clone)]
+pub(super) struct Facts<'a> {
+    /// Includes the absent members, until they have been removed.
+    pub inventory: Cow<'a, Inventory>,
+    /// `None` once they are as declared.
+    pub certificates: Option<&'a Observed>,
+    /// The members that have yet to be replaced.
+    pub replace: Vec<MemberName>,
+    /// A stage creates the cluster as declared, which leaves only its users.
+    pub is_new_cluster: bool,
+}
+
+impl<'a> Facts<'a> {
+    pub fn diff(&self, input: &Input<'_>) -> Diff {
+        let input = Input { inventory: &self.inventory, ..*input };
+        Diff::between(&input.for_diff(self.certificates)).only(|aspect| !self.is_new_cluster || aspect == Aspect::Users)
+    }
+
+    /// Returns `None` if no member responds, because nothing is then known of the cluster.
+    fn with(&self, inventory: Inventory) -> Option<Self> {
+        let is_known = Survey::from_inventory(&inventory).any_serving();
+        is_known.then(|| Self { inventory: Cow::Owned(inventory), replace: self.replace.clone(), ..*self })
+    }
+}
+
+pub(super) enum Next<'a> {
+    Stage(Box<Planned<'a>>),
+    /// No stage is due. The empty plan has the checks of the cluster, if they were made.
+    Nothing(Option<Box<Plan>>),
+}
+
+pub(super) struct Planned<'a> {
+    pub kind: ChangeKind,
+    pub stage: Stage,
+    /// `None` if the facts that it leaves cannot be predicted.
+    pub after: Option<Facts<'a>>,
+    /// The empty plan of an earlier kind, with the warnings of its checks.
+    pub checked: Option<Plan>,
+}
+
+impl<'a> Planned<'a> {
+    fn new(kind: ChangeKind, plan: Plan, goes_ahead: bool, after: Option<Facts<'a>>) -> Self {
+        let stage = Stage { plan, goes_ahead, is_emergency_start: kind == ChangeKind::Start };
+        Self { kind, stage, after, checked: None }
+    }
+}
+
+/// Plans one stage.
+pub(super) struct Planner<'p, 'a> {
+    pub input: &'p Input<'p>,
+    pub request: &'p Request<'p>,
+    pub gathered: &'p Gathered,
+    pub facts: &'p Facts<'a>,
+    /// No stage has checked the cluster yet. An unhealthy one is refused even if nothing differs.
+    pub is_unchecked: bool,
+}
+
+impl<'a> Planner<'_, 'a> {
+    /// Plans the first kind of change that is due.
+    pub fn next(&self, diff: &Diff) -> Outcome<Next<'a>> {
+        let present = self.facts.inventory.without_absent(self.input.cluster);
+        let input = &Input { inventory: &present, ..*self.input };
+        let (mut checked, mut postponed) = (None, None::<Vec<Refusal>>);
+        for kind in ORDER.into_iter().filter(|kind| self.is_due(*kind, diff, input)) {
+            if postponed.is_some() && kind != ChangeKind::Versions {
+                continue;
+            }
+            match self.plan(kind, input) {
+                Ok(None) => {}
+                Ok(Some(planned)) if planned.stage.plan.is_empty() => checked = Some(planned.stage.plan),
+                Ok(Some(mut planned)) => {
+                    // A version change that has begun is finished in any case. One that only makes way for TLS is not.
+                    let is_unfinished = |refusal: &Refusal| refusal.is(PlanRule::OneRelease);
+                    planned.stage.goes_ahead &= postponed.is_none_or(|refusals| refusals.iter().any(is_unfinished));
+                    return Ok(Next::Stage(Box::new(Planned { checked, ..planned })));
+                }
+                Err(NoPlan::Refused(refusals)) if waits_for_version(kind, &refusals, diff, input) => {
+                    postponed = Some(refusals)
+                }
+                Err(no_plan) => return Err(no_plan),
+            }
+        }
+        match postponed {
+            Some(refusals) => Err(refusals.into()),
+            None => Ok(Next::Nothing(checked.map(Box::new))),
+        }
+    }
+
+    /// Plans the start of the members that are only stopped, if there are any.
+    pub fn start_stopped(&self) -> Option<Planned<'a>> {
+        let present = self.facts.inventory.without_absent(self.input.cluster);
+        let plan = stopped::plan(&Input { inventory: &present, ..*self.input }, &self.facts.replace)?;
+        let mut after = self.facts.inventory.clone().into_owned();
+        projection::start(&mut after, &projection::started_by(&plan));
+        let planned = Planned::new(ChangeKind::Start, plan, true, self.facts.with(after));
+        (!self.request.is_partly_destroyed).then_some(planned)
+    }
+
+    pub fn are_only_users_left(&self, diff: &Diff) -> bool {
+        let has_stage = |aspect| ORDER.iter().any(|kind| *kind != ChangeKind::Users && kind.removes(aspect));
+        !self.is_unchecked && self.facts.replace.is_empty() && !diff.differences().any(|found| has_stage(found.aspect))
+    }
+
+    fn is_due(&self, kind: ChangeKind, diff: &Diff, input: &Input<'_>) -> bool {
+        let differs = diff.differences().any(|difference| kind.removes(difference.aspect));
+        let facts = || input.inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
+        let has_data = || facts().any(|facts| facts.data_dir.has_member);
+        match kind {
+            ChangeKind::Users => differs || diff.why_unknown(Aspect::Users).is_some(),
+            ChangeKind::Versions => differs || self.is_unchecked,
+            _ if input.cluster.runtime.is_external() => false,
+            ChangeKind::ExpiredCertificates => {
+                self.facts.certificates.is_some_and(|observed| certificates::any_expired(input, observed))
+            }
+            // Without an agreed member list, only this planner can tell.
+            ChangeKind::Members => differs || self.is_unchecked || !self.facts.replace.is_empty(),
+            ChangeKind::Certificates => (differs || diff.why_unknown(Aspect::Certificates).is_some()) && has_data(),
+            // If no member responds, an interrupted run may have left the member list behind the options.
+            ChangeKind::Urls => differs || (self.is_unchecked && diff.why_unknown(Aspect::ListedUrls).is_some()),
+            ChangeKind::Start => false,
+        }
+    }
+
+    /// `input` has the members that are declared present.
+    fn plan(&self, kind: ChangeKind, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+        match kind {
+            ChangeKind::ExpiredCertificates | ChangeKind::Certificates => self.certificates(kind, input),
+            ChangeKind::Members => self.members(input),
+            ChangeKind::Urls => self.urls(input),
+            ChangeKind::Versions => self.versions(input).map(Some),
+            ChangeKind::Users => self.users(input),
+            ChangeKind::Start => Ok(None),
+        }
+    }
+
+    fn members(&self, present: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+        let replace = &self.facts.replace;
+        let input =
+            Input { inventory: &self.facts.inventory, cut_off: self.request.history.is_interrupted, ..*self.input };
+        let decide = |input: &Input<'_>| membership::decide(input, replace, self.gathered);
+        let Some(changed) = urls::repair::for_membership(&input, replace, decide)? else { return Ok(None) };
+        let membership::Changed { plan, after, goes_ahead } = changed;
+        if let Some(observed) = self.facts.certificates.filter(|_| plan.creates_members()) {
+            certificates::check_new_member(present, observed)?;
+        }
+        let after = self.facts.with(after).map(|after| Facts { replace: Vec::new(), ..after });
+        Ok(Some(Planned::new(ChangeKind::Members, plan, goes_ahead, after)))
+    }
+
+    fn certificates(&self, kind: ChangeKind, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+        let Some(observed) = self.facts.certificates else { return Ok(None) };
+        let wanted = maintenance::wanted_releases(input.inventory);
+        let plan = self.gathered.plan(input, (&wanted, FOR_BACKUP), |input| certificates::plan(input, observed))?;
+        if plan.is_empty() {
+            return Ok(None);
+        }
+        // A renewal must not wait for an unrelated problem, but must reach every member.
+        let goes_ahead =
+            input.inventory.members.iter().all(|view| view.host.known().is_some_and(|host| host.member.is_some()));
+        let mut after = input.inventory.clone();
+        projection::start(&mut after, &projection::started_by(&plan));
+        let after = self.facts.with(after).filter(|_| kind == ChangeKind::Certificates);
+        Ok(Some(Planned::new(kind, plan, goes_ahead, after.map(|after| Facts { certificates: None, ..after }))))
+    }
+
+    fn urls(&self, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+        let Some(urls::Planned { plan, mut after, is_repair }) = urls::decide(input, self.gathered)? else {
+            return Ok(None);
+        };
+        projection::start(&mut after, &projection::started_by(&plan));
+        Ok(Some(Planned::new(ChangeKind::Urls, plan, is_repair, self.facts.with(after))))
+    }
+
+    fn versions(&self, input: &Input<'_>) -> Outcome<Planned<'a>> {
+        let planned = |plan, goes_ahead, after| Planned::new(ChangeKind::Versions, plan, goes_ahead, after);
+        if input.cluster.runtime.is_external() {
+            return Ok(planned(external::plan(input, &self.facts.replace)?, true, None));
+        }
+        // The options that name certificates come with those, in the stages of the move to TLS.
+        let cluster = tls::as_far_as_reached(input.cluster, &Survey::from_inventory(input.inventory));
+        let (plan, after) = match versions::decide(&Input { cluster: &cluster, ..*input }, self.gathered) {
+            Ok((plan, after)) => (Plan { declared: input.cluster.sealed(), ..plan }, after),
+            Err(NoPlan::Refused(refusals))
+                if !refusals.iter().any(|refusal| refusal.is(PlanRule::ReleaseAvailable)) =>
+            {
+                let rollback = self.rollback_to_declared(input)?.ok_or_else(|| self.with_destroy_hint(refusals))?;
+                return Ok(planned(rollback.about(StageSubject::Version), true, None));
+            }
+            Err(no_plan) => return Err(no_plan),
+        };
+        if plan.kind.creates_cluster() {
+            urls::shared_port::check_creation(input.cluster)?;
+            let inventory =
+                Inventory { auth: Some(inventory::Observed::Known(AuthFacts::default())), ..input.inventory.clone() };
+            let after = Facts {
+                inventory: Cow::Owned(inventory),
+                certificates: None,
+                replace: Vec::new(),
+                is_new_cluster: true,
+            };
+            return Ok(planned(plan, false, Some(after)));
+        }
+        let after = self.facts.with(after).filter(|_| !plan.kind.rolls_back());
+        Ok(planned(plan, true, after))
+    }
+
+    /// Plans a rollback, if the members are split between the declared version and another and no data would be lost.
+    fn rollback_to_declared(&self, input: &Input<'_>) -> Outcome<Option<Plan>> {
+        if !rollback::is_declared(input) {
+            return Ok(None);
+        }
+        let request = RollbackRequest { to: Some(input.cluster.version.clone()), by: RollbackMethod::Swap };
+        match rollback::decide(input, &request, self.gathered) {
+            Ok(rollback::Rollback::Plan(plan)) => Ok(Some(*plan)),
+            // The earlier refusals explain the problem better.
+            Ok(_) | Err(NoPlan::Refused(_)) => Ok(None),
+            Err(needs) => Err(needs),
+        }
+    }
+
+    fn with_destroy_hint(&self, mut refusals: Vec<Refusal>) -> Vec<Refusal> {
+        let rules = [PlanRule::MemberFound, PlanRule::MemberHasData, PlanRule::CreatedOnce, PlanRule::HostsEmpty];
+        let hint = "the cluster is partly destroyed. Finish that with `quorate destroy`, then create or restore it";
+        for refusal in &mut refusals {
+            if self.request.is_partly_destroyed && rules.iter().any(|rule| refusal.is(*rule)) {
+                hint.clone_into(&mut refusal.fix);
+            }
+        }
+        refusals
+    }
+
+    fn users(&self, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+        let Some((plan, users)) = auth::decide(input, self.gathered)? else { return Ok(None) };
+        let inventory = Inventory { auth: Some(inventory::Observed::Known(users)), ..input.inventory.clone() };
+        let after = Facts { inventory: Cow::Owned(inventory), replace: Vec::new(), ..*self.facts };
+        Ok(Some(Planned::new(ChangeKind::Users, plan, true, Some(after))))
+    }
+}
+
+/// Whether a change of the version, which is due anyway, may remove the reason for the refusal. Members are not restarted in
+/// the middle of one, and old releases cannot move to TLS.
+fn waits_for_version(kind: ChangeKind, refusals: &[Refusal], diff: &Diff, input: &Input<'_>) -> bool {
+    let has = |rule| refusals.iter().any(|refusal| refusal.is(rule));
+    let mut running = input.inventory.members.iter().filter_map(|view| view.etcd.known());
+    let is_too_old = has(PlanRule::SharedClientPort) || running.any(|etcd| !can_change_urls(&etcd.server_version));
+    match kind {
+        ChangeKind::Certificates => has(PlanRule::OneRelease),
+        ChangeKind::Urls => has(PlanRule::OneRelease) || (is_too_old && diff.has(Aspect::Version)),
+        _ => false,
+    }
+}

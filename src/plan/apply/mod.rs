@@ -1,0 +1,181 @@
+//! Plans `apply`, as a loop: compare the spec with the facts, plan a stage for the first kind of change that is due, and
+//! predict the facts that it leaves. The first stage is executed as planned, and the others are a forecast.
+
+mod kinds;
+mod leftovers;
+mod past;
+
+use std::borrow::Cow;
+
+use kinds::{Facts, Next, Planner};
+pub(crate) use past::{FormerName, Past};
+
+use crate::diff::certificates::Observed;
+use crate::diff::{Aspect, Diff};
+use crate::plan::membership::History;
+use crate::plan::model::{Note, StageSubject};
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
+use crate::plan::prelude::*;
+use crate::plan::{certificates, stages, urls};
+
+/// Every kind of change fits twice. All the legs of an upgrade count as one.
+const MAX_STAGES: usize = 20;
+
+/// What the user asks for, and what is known besides the inventory.
+#[derive(Clone, Copy)]
+pub(crate) struct Request<'a> {
+    pub replace: &'a [MemberName],
+    pub history: &'a History,
+    /// An interrupted `destroy` has moved members aside.
+    pub is_partly_destroyed: bool,
+    /// `None` if the spec has no `certificates` block.
+    pub certificates: Option<&'a Observed>,
+    pub past: &'a Past,
+}
+
+/// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
+pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered) -> Outcome {
+    request.past.applied_to(plan_and_project(input, request, gathered)?.0)
+}
+
+/// Like [`plan`]. Also returns the differences that remain after the last stage, as far as they can be foreseen.
+pub(super) fn plan_and_project(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered) -> Outcome<(Plan, Diff)> {
+    gathered.require(input.cluster.auth.iter().map(|_| Need::Lookup(Lookup::Auth)))?;
+    if let Some(observed) = request.certificates {
+        certificates::check_block(input.cluster, observed)?;
+    }
+    let (replaced, replace) = request.history.split_done(request.replace, input.inventory);
+    let observed = Facts {
+        inventory: Cow::Borrowed(input.inventory),
+        certificates: request.certificates,
+        replace: replace.clone(),
+        is_new_cluster: false,
+    };
+    let Course { plans, remaining, end } = plan_stages(input, request, gathered, observed)?;
+    let is_started_first = plans.iter().all(|stage| stage.is_emergency_start);
+    let mut plan =
+        stages::join(plans.into_iter().map(|stage| stage.plan).collect()).ok_or(NoPlan::Refused(Vec::new()))?;
+    plan.precedes_refusal = is_started_first && !matches!(end, End::Complete);
+    if plan.subject() != StageSubject::Members
+        && (plan.precedes_refusal || plan.stages.contains(&StageSubject::Members))
+    {
+        plan.replaces_later = replace;
+    }
+    leftovers::report(&mut plan, input, &remaining, end)?;
+    warn_of_downtime_once(&mut plan);
+    keep_last_of(PlanRule::EtcdctlStays, &mut plan.warnings);
+    let present = input.inventory.without_absent(input.cluster);
+    plan.warnings.extend(urls::notes(&Input { inventory: &present, ..*input }));
+    plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
+    for name in replaced {
+        let text = format!("{name} is not replaced again, because the apply that this plan finishes has replaced it");
+        plan.warnings.push(Note { member: Some(name), ..Note::new(PlanRule::ReplacedOnce, text) });
+    }
+    Ok((plan, remaining))
+}
+
+/// The stages of a plan, and why there are no more.
+struct Course {
+    plans: Vec<Stage>,
+    remaining: Diff,
+    end: End,
+}
+
+struct Stage {
+    plan: Plan,
+    /// It is a repair or cannot wait, so it runs even if a later stage is refused.
+    goes_ahead: bool,
+    /// It only starts members, in place of a stage that was refused.
+    is_emergency_start: bool,
+}
+
+enum End {
+    /// No stage is due.
+    Complete,
+    /// What the last stage leaves cannot be predicted, usually because no member responds.
+    Unforeseeable,
+    /// The user has asked to stop at a minor version.
+    Stopped,
+    /// The next stage is refused.
+    Refused(Vec<Refusal>),
+}
+
+fn plan_stages(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered, observed: Facts<'_>) -> Outcome<Course> {
+    let (mut facts, mut plans, mut earlier) = (observed, Vec::<Stage>::new(), Vec::new());
+    for _ in 0..MAX_STAGES {
+        let diff = facts.diff(input);
+        // A replacement is no difference, so its stage removes none.
+        let state = (diff.clone(), facts.replace.len());
+        if let Some(first) = earlier.iter().position(|before| *before == state) {
+            return Err(leftovers::conflict(earlier[first..].iter().map(|(diff, _)| diff)).into());
+        }
+        earlier.push(state);
+        let is_unchecked = plans.iter().all(|stage| stage.is_emergency_start);
+        let planner = Planner { input, request, gathered, facts: &facts, is_unchecked };
+        let planned = match planner.next(&diff) {
+            Ok(Next::Stage(planned)) => *planned,
+            Ok(Next::Nothing(checked)) => {
+                plans.extend(checked.map(|plan| Stage { plan: *plan, goes_ahead: true, is_emergency_start: false }));
+                return Ok(Course { plans, remaining: diff, end: End::Complete });
+            }
+            Err(NoPlan::Refused(refusals)) => match planner.start_stopped().filter(|_| plans.is_empty()) {
+                Some(start) => start,
+                None => return cut_short(plans, &earlier, refusals, planner.are_only_users_left(&diff)),
+            },
+            Err(needs) => return Err(needs),
+        };
+        let is_stopped = input.until.is_some()
+            && planned.stage.plan.subject() == StageSubject::Version
+            && *planned.stage.plan.goal() != input.cluster.version;
+        plans.extend(planned.checked.map(|plan| Stage { plan, goes_ahead: true, is_emergency_start: false }));
+        plans.push(planned.stage);
+        match planned.after {
+            _ if is_stopped => return Ok(Course { plans, remaining: Diff::default(), end: End::Stopped }),
+            Some(after) => facts = after,
+            None => {
+                let remaining = diff.only(|aspect| aspect != Aspect::Running && !planned.kind.removes(aspect));
+                return Ok(Course { plans, remaining, end: End::Unforeseeable });
+            }
+        }
+    }
+    Err(leftovers::conflict(earlier.last().map(|(diff, _)| diff).into_iter()).into())
+}
+
+/// A refused stage refuses the whole plan, except for the stages at its start that go ahead anyway. No stage waits for the users.
+fn cut_short(
+    mut plans: Vec<Stage>,
+    diffs: &[(Diff, usize)],
+    refusals: Vec<Refusal>,
+    are_only_users_left: bool,
+) -> Outcome<Course> {
+    let creates = plans.iter().any(|stage| stage.plan.kind.creates_cluster());
+    if !are_only_users_left || creates {
+        plans.truncate(plans.iter().take_while(|stage| stage.goes_ahead).count());
+    }
+    let remaining = diffs.get(plans.len()).map(|(diff, _)| diff.clone()).unwrap_or_default();
+    if plans.is_empty() { Err(refusals.into()) } else { Ok(Course { plans, remaining, end: End::Refused(refusals) }) }
+}
+
+/// Each stage of a small cluster warns of its own downtime.
+fn warn_of_downtime_once(plan: &mut Plan) {
+    let restarts = |steps: &[Step]| steps.iter().any(|step| step.action.disrupts().is_some());
+    let rungs = plan.rungs.iter().chain(plan.later.iter().map(|later| &later.rung));
+    let passes = rungs.filter(|rung| restarts(&rung.steps)).count();
+    let is_downtime = |note: &Note| note.is(PlanRule::QuorumWithoutMember);
+    let Some(first) = plan.warnings.iter().position(is_downtime).filter(|_| passes > 1) else { return };
+    let mut note = plan.warnings[first].clone();
+    note.text.push_str(&format!(". That applies to each of the plan's {passes} passes over the members"));
+    plan.warnings.retain(|note| !is_downtime(note));
+    plan.warnings.insert(first, note);
+}
+
+/// Each upgrade warns of what it leaves behind, but only what the last one leaves matters.
+fn keep_last_of(rule: PlanRule, warnings: &mut Vec<Note>) {
+    let all = std::mem::take(warnings);
+    for (index, note) in all.iter().enumerate() {
+        let is_superseded = all[index + 1..].iter().any(|later| later.is(rule) && later.member == note.member);
+        if !note.is(rule) || !is_superseded {
+            warnings.push(note.clone());
+        }
+    }
+}

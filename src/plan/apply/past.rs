@@ -1,0 +1,56 @@
+//! Keeps an earlier life of the cluster from being forgotten: its other name, or its destruction.
+
+use crate::plan::destroy::Begun;
+use crate::plan::model::Note;
+use crate::plan::needs::Outcome;
+use crate::plan::prelude::*;
+use crate::units::ClusterName;
+
+/// What the state has about an earlier life of the cluster.
+#[derive(Debug, Default)]
+pub(crate) struct Past {
+    pub former_name: Option<FormerName>,
+    /// Set if a cluster of this name was destroyed, with the ID of its final backup if that exists.
+    pub destroyed: Option<Begun>,
+}
+
+/// Another name under which the state has the cluster.
+#[derive(Debug)]
+pub(crate) struct FormerName {
+    pub name: ClusterName,
+    pub has_served: bool,
+}
+
+impl Past {
+    pub(super) fn applied_to(&self, mut plan: Plan) -> Outcome {
+        let name = &plan.cluster;
+        if let Some(FormerName { name: old, has_served }) = &self.former_name {
+            let mut findings = Findings::default();
+            if *has_served && plan.kind.creates_cluster() {
+                findings.rule(PlanRule::CreatedOnce).refuse(Finding {
+                    observed: format!("no member has data, but cluster {old} has served at the same addresses"),
+                    expected: "a cluster that has served must not be replaced by an empty one, even under another name",
+                    hint: format!(
+                        "if it was renamed, run `quorate state mv {old} {name}`. To create a new, empty cluster there, run \
+                         `quorate state rm {old}`"
+                    ),
+                });
+            }
+            findings.stop_if_refused()?;
+            let text = format!(
+                "the state has this cluster's runs, backups and baseline under the name {old}; move them with \
+                 `quorate state mv {old} {name}`"
+            );
+            plan.warnings.push(Note::new(PlanRule::ClusterRenamed, text));
+        }
+        if let Some(Begun { backup }) = self.destroyed.as_ref().filter(|_| plan.kind.creates_cluster()) {
+            let data = match backup {
+                Some(id) => format!("To get its data back from the final backup, run `quorate restore {id}` instead"),
+                None => "There is no final backup".to_owned(),
+            };
+            let text = format!("cluster {name} was destroyed, and this plan creates it again, empty. {data}");
+            plan.warnings.insert(0, Note::new(PlanRule::CreatedAgain, text));
+        }
+        Ok(plan)
+    }
+}

@@ -1,0 +1,83 @@
+//! Checks that a backup can be taken, has all the data, and can be verified.
+
+use crate::knowledge::KeySpace;
+use crate::plan::prelude::*;
+use crate::plan::preparation::backup;
+use crate::plan::releases::why_missing;
+use crate::spec::model::Verify;
+
+/// Checks that the backup is possible. Refuses if the cluster has v2 keys that quorate cannot back up.
+pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    check_test_restore_auth(cluster, survey, findings);
+    check_v2_has_host(survey, findings);
+    let lost = |etcd: &EtcdFacts| {
+        let saved = knowledge.backup_rules(&etcd.server_version).any(|rule| rule.saves == KeySpace::V2);
+        etcd.v2_keys.unwrap_or_default() > 0 && !saved
+    };
+    let Some((view, etcd)) = survey.serving().find(|(_, etcd)| lost(etcd)) else {
+        return;
+    };
+    findings.rule(PlanRule::V2BackupPossible).refuse(Finding {
+        observed: format!(
+            "there are {} v2 keys on {}, which runs {}",
+            etcd.v2_keys.unwrap_or_default(),
+            view.name,
+            etcd.server_version
+        ),
+        expected: "all of the cluster's data must be backed up before any member is stopped",
+        hint: "migrate or remove the v2 keys first; quorate knows no way to back them up on this version",
+    });
+}
+
+/// Only the data directory has the v2 store.
+pub fn check_v2_has_host(survey: &Survey<'_>, findings: &mut Findings) {
+    let needs_host = |etcd: &EtcdFacts| etcd.db_size.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
+    if let Some((view, _)) = survey.serving().find(|(view, etcd)| view.is_external && needs_host(etcd)) {
+        findings.rule(PlanRule::V2BackupPossible).refuse(Finding {
+            observed: format!("{} has v2 data, which cannot be backed up without access to its host", view.name),
+            expected: "a backup must have all of the cluster's data",
+            hint: "migrate or remove the v2 keys, or declare the runtime that starts the members",
+        });
+    }
+}
+
+/// Checks that the test restore can authenticate. The restored copy has the live cluster's users but no TLS, so
+/// certificate authentication does not work.
+pub fn check_test_restore_auth(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+    let by_certificate = cluster.client.login.is_none()
+        && survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true) && etcd.denied.is_none());
+    match cluster.backup.verify {
+        Verify::Restore if by_certificate => findings.rule(PlanRule::TrialLetIn).refuse(Finding {
+            observed: "authentication is enabled and the spec sets no `user`, but the test restore cannot authenticate \
+                       by certificate",
+            expected: "quorate must be able to read the restored copy's keys to compare them",
+            hint: "set `user` and `password` in the `client` block to a user with the root role, or set verify = \
+                   \"hash\" in the `backup` block to skip the test restore",
+        }),
+        Verify::Restore | Verify::Hash => {}
+    }
+}
+
+/// Checks that the running release is available for a downgrade's test restore, because the older release cannot read
+/// its backup.
+pub fn check_test_restore_release(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
+    let tools = backup::tools(input.cluster, path);
+    if *tools == path.to {
+        return;
+    }
+    let Some(action) = backup::action(input.cluster, survey, input.knowledge, tools) else { return };
+    let member = survey.member(&action.member);
+    let Some(arch) = member.and_then(SurveyedMember::host).map(|host| host.arch.as_str()) else { return };
+    if input.releases.iter().any(|pin| pin.version == *tools && pin.arch == arch) {
+        return;
+    }
+    findings.rule(PlanRule::ReleaseAvailable).refuse(Finding {
+        observed: why_missing(input, tools, arch),
+        expected: format!(
+            "the running release, etcd {tools} for linux-{arch}, must be available from a declared source: the test \
+             restore needs it, because {} cannot read its backup",
+            path.to
+        ),
+        hint: "check the `release` blocks, or set verify = \"hash\" in the `backup` block to skip the test restore",
+    });
+}

@@ -1,0 +1,62 @@
+//! Refuses whatever would stop a member that another tool runs, or change its host.
+
+use crate::plan::prelude::*;
+
+pub const HINT: &str = "do that with the tool that runs the cluster";
+
+pub fn refusal(observed: String) -> Refusal {
+    refusal_with(observed, HINT)
+}
+
+pub fn refusal_with(observed: String, hint: &str) -> Refusal {
+    let mut findings = Findings::default();
+    let expected = "with runtime \"external\", quorate cannot stop or start a member, or change its host";
+    findings.rule(PlanRule::RuntimeExternal).refuse(Finding { observed, expected, hint });
+    findings.refusals.swap_remove(0)
+}
+
+/// Refuses a plan that needs every member. A denial has its own refusal.
+pub fn refuse_unobserved(member: &SurveyedMember<'_>, why: &str, findings: &mut Findings) {
+    let hint = match member.is_behind_endpoint() {
+        true => "remove `endpoint` from the runtime block, and give each member a `client_url` that reaches it alone",
+        false => "check that the member runs, its `client_url`, and the `client` block",
+    };
+    if member.denial().is_none() {
+        let finding = Finding { observed: why, expected: "every member must respond at its own URL", hint };
+        findings
+            .rule(PlanRule::MemberAnswers)
+            .member(member.view)
+            .refuse(finding.with_hints(&member.view.failure.hints));
+    }
+}
+
+/// The commands that stop members or change files on their hosts.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum HostCommand {
+    Restart,
+    Restore,
+    Recover,
+    Rollback,
+    Destroy,
+    Clean,
+}
+
+pub(crate) fn check_command(cluster: &Cluster, command: HostCommand) -> Result<(), Vec<Refusal>> {
+    let (observed, hint) = match command {
+        _ if !cluster.runtime.is_external() => return Ok(()),
+        HostCommand::Restart => ("a restart stops each member", HINT),
+        HostCommand::Restore => (
+            "a restore of the whole cluster stops all members",
+            "to bring back keys without a stop, add -prefix, -key or -namespace. Otherwise write a snapshot file, as with \
+             `quorate backup export -to-time=latest -out=etcd.db` or a backup's ID, and restore that with the tool that runs \
+             the cluster",
+        ),
+        HostCommand::Recover => ("a recovery stops all members", HINT),
+        HostCommand::Rollback => ("a rollback stops members", HINT),
+        HostCommand::Destroy => ("destroy stops all members", HINT),
+        HostCommand::Clean => {
+            ("clean removes files on the hosts", "no action is needed, because quorate leaves none there")
+        }
+    };
+    Err(vec![refusal_with(observed.to_owned(), hint)])
+}

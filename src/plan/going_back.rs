@@ -1,0 +1,128 @@
+//! Lists what goes back in time together with a member's data or its settings files, and what that exposes.
+
+use std::collections::BTreeSet;
+
+use crate::diff::tls::Usage;
+use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
+use crate::plan::prelude::*;
+use crate::plan::preparation::settings::at_start;
+use crate::settings::after_change;
+use crate::spec::listed;
+
+/// Adds the warnings to the plan of a rollback, a restore or a recovery. Refuses one that would cut its members off from each
+/// other.
+pub(super) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), Vec<Refusal>> {
+    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    let replaces_data = plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
+    if uses_authentication(input.cluster, &survey) {
+        warn_of_users(plan, replaces_data, input.cluster, &mut findings);
+    }
+    for step in plan.steps() {
+        let (name, change, to) = match &step.action {
+            Action::Member(action) => (&action.member, &action.settings, &action.to),
+            Action::ReplaceData(action) => (&action.member, &action.replacement.settings, &action.to),
+            _ => continue,
+        };
+        let (Some(member), Some(change)) = (survey.member(name), change) else { continue };
+        let Some(now) = member.facts().map(at_start) else { continue };
+        let Some(then) = after_change(&now, change, to, input.knowledge) else { continue };
+        let reverted = Reverted { member, now: &now, then: &then };
+        reverted.warn(to, input.knowledge, &mut findings);
+        reverted.check_peer_urls(replaces_data, &mut findings);
+    }
+    findings.stop_if_refused()?;
+    plan.warnings.extend(findings.warnings);
+    Ok(())
+}
+
+fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
+    cluster.auth.as_ref().is_some_and(|auth| auth.enabled)
+        || survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
+        || (cluster.client.login.is_some() && !survey.any_serving())
+}
+
+fn warn_of_users(plan: &Plan, replaces_data: bool, cluster: &Cluster, findings: &mut Findings) {
+    let cause = if plan.kind.restores() {
+        "the backup also brings back the users and roles of its time"
+    } else if replaces_data {
+        "the rollback points also bring back the users and roles of their time"
+    } else if plan.survivor().is_some() {
+        "changes of users and roles may be among the lost writes"
+    } else {
+        return;
+    };
+    let cure = match cluster.auth {
+        Some(_) => "Run `quorate apply` right afterwards",
+        None => "Repeat the later changes right afterwards",
+    };
+    findings.rule(PlanRule::AuthAsDeclared).warn(format!(
+        "{cause}. Deleted users, old passwords and revoked permissions work again, and if authentication was off then, \
+         every client can read and write all keys. {cure}"
+    ));
+}
+
+/// A member's options before and after its files go back.
+struct Reverted<'a> {
+    member: &'a SurveyedMember<'a>,
+    now: &'a MemberFacts,
+    then: &'a MemberFacts,
+}
+
+impl Reverted<'_> {
+    /// Options that only one of the two versions has go back as part of the version.
+    fn warn(&self, to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+        let Self { member, now, then } = *self;
+        let is_shared = |name: &&str| {
+            knowledge.has_flag(name, to)
+                && now.binary.version.as_ref().is_none_or(|from| knowledge.has_flag(name, from))
+        };
+        let names: BTreeSet<&str> =
+            now.options.iter().chain(&then.options).map(|option| option.name.as_str()).collect();
+        let changed = names
+            .into_iter()
+            .filter(is_shared)
+            .filter(|name| url_list::value(now, name) != url_list::value(then, name));
+        let changed: Vec<&str> = changed.collect();
+        if changed.is_empty() {
+            return;
+        }
+        let (before, after) = (Usage::of(now), Usage::of(then));
+        let exposures = [
+            (after.serves_plain && !before.serves_plain, "clients are served over plain HTTP again"),
+            (before.serves_tls && !after.serves_tls, "HTTPS clients are cut off"),
+            (before.requires_certificate && !after.requires_certificate, "no client certificate is required"),
+            (before.has_peer_tls && !after.has_peer_tls, "peer traffic is neither encrypted nor authenticated"),
+            (changed.contains(&ADVERTISE_CLIENT), "clients need the former URLs"),
+        ];
+        let exposures: Vec<&str> =
+            exposures.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
+        let result = if exposures.is_empty() { String::new() } else { format!(". Then {}", listed(exposures)) };
+        findings.rule(PlanRule::GoesBack).member(member.view).warn(format!(
+            "these options of {} go back to what they were under {to}: {}{result}. To change them again, declare {to} and \
+             run `quorate apply`",
+            member.view.name,
+            changed.join(", ")
+        ));
+    }
+
+    /// The member list is part of the data. It goes back with the options only if the data does.
+    fn check_peer_urls(&self, replaces_data: bool, findings: &mut Findings) {
+        let (now, then) = (url_list::urls(self.now, ADVERTISE_PEER), url_list::urls(self.then, ADVERTISE_PEER));
+        let (name, old) = (&self.member.view.name, then.join(", "));
+        let hosts = then.iter().filter_map(|url| crate::facts::urls::host_of(url));
+        let has_moved = hosts.into_iter().any(|host| !url_list::has_host(&now, host));
+        if !replaces_data && !url_list::are_same(&now, &then) {
+            findings.rule(PlanRule::GoesBack).member(self.member.view).refuse(Finding {
+                observed: format!(
+                    "the old settings of {name} have the peer URL {old}, but it has {} now",
+                    now.join(", ")
+                ),
+                expected: "a member that is rolled back must stay at the URL in the member list",
+                hint: "stay on this version, or declare the old one and run `quorate restore` with a new backup",
+            });
+        } else if has_moved {
+            let text = format!("{name} goes back to {old}. It cannot start unless its host still has that address");
+            findings.rule(PlanRule::GoesBack).member(self.member.view).warn(text);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! What the stages of a plan change.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Action, Foreseen, Kind, Plan, Step};
+use crate::units::Version;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum StageSubject {
+    /// Stopped members are started.
+    Start,
+    Creation,
+    Members,
+    Certificates,
+    /// Peer URLs in the member list are corrected.
+    MemberList,
+    Addresses,
+    /// The members get certificates, and serve clients with both HTTP and HTTPS.
+    ServeTls,
+    PeerTls,
+    /// HTTP is dropped for clients, or comes back.
+    ClientTls,
+    /// Options change, or a binary is repaired.
+    Settings,
+    Version,
+    Users,
+}
+
+impl StageSubject {
+    /// Tells the subject by the steps, where nothing has recorded it.
+    fn of_steps<'a>(changes_version: bool, steps: impl Iterator<Item = &'a Step>) -> Self {
+        let actions: Vec<&Action> = steps.map(|step| &step.action).collect();
+        let only_starts = |action: &&Action| match action {
+            Action::Member(action) => action.only_starts(),
+            Action::StartTogether { .. } | Action::Finish { .. } | Action::CompareData { .. } => true,
+            _ => false,
+        };
+        if changes_version {
+            Self::Version
+        } else if actions.iter().any(|action| matches!(action, Action::Auth(_))) {
+            Self::Users
+        } else if actions.iter().all(only_starts) {
+            Self::Start
+        } else {
+            Self::Settings
+        }
+    }
+}
+
+impl Plan {
+    /// Returns what the first stage changes.
+    pub(crate) fn subject(&self) -> StageSubject {
+        let to = &self.summary.to;
+        let changes_version = self.summary.from.as_ref() != Some(to)
+            || self.basis.cluster_version.is_some_and(|minor| minor != to.minor())
+            || self.steps().any(|step| matches!(step.action, Action::CancelDowngrade(_)));
+        self.stages.first().copied().unwrap_or_else(|| match self.kind {
+            Kind::Create => StageSubject::Creation,
+            Kind::Membership => StageSubject::Members,
+            Kind::Certificates => StageSubject::Certificates,
+            _ => StageSubject::of_steps(changes_version, self.steps()),
+        })
+    }
+
+    /// Returns the later stages with what each changes.
+    pub(crate) fn later_stages(&self) -> impl Iterator<Item = (StageSubject, &Foreseen)> {
+        self.later.iter().enumerate().map(|(index, later)| {
+            let by_steps = || StageSubject::of_steps(later.from != later.to, later.rung.steps.iter());
+            (self.stages.get(index + 1).copied().unwrap_or_else(by_steps), later)
+        })
+    }
+
+    /// Whether the approval of this plan covers the first stage of `next`, which was planned after some of its stages had
+    /// run. A forecast may have a stage that turns out to be needless, and a member may have stopped since.
+    pub(crate) fn covers(&self, next: &Plan) -> bool {
+        let is_at = |version: &Version| *version == next.summary.to;
+        let has_version = is_at(&self.summary.to) || self.later.iter().any(|later| is_at(&later.to));
+        let has = |wanted| self.subject() == wanted || self.later_stages().any(|(subject, _)| subject == wanted);
+        // A plan of an earlier release does not say what its stages change.
+        let has_subject = self.stages.is_empty()
+            || match next.subject() {
+                StageSubject::Start => true,
+                StageSubject::Settings => has(StageSubject::Settings) || has(StageSubject::Version),
+                subject => has(subject),
+            };
+        has_version && has_subject
+    }
+}

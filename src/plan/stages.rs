@@ -1,0 +1,44 @@
+//! Joins the plans of several stages into the one that is approved. The first is executed as it is, and the others become
+//! its forecast.
+
+use crate::plan::draft::number_steps;
+use crate::plan::model::{Foreseen, Rung, StageSubject};
+use crate::plan::prelude::*;
+
+impl Plan {
+    /// Records what the plan changes, if its steps do not show it.
+    pub(super) fn about(self, subject: StageSubject) -> Self {
+        Self { stages: vec![subject], ..self }
+    }
+}
+
+/// Returns `None` if there is no plan. One that is empty only contributes its warnings.
+pub(super) fn join(plans: Vec<Plan>) -> Option<Plan> {
+    let first = plans.iter().position(|plan| !plan.is_empty()).unwrap_or_default();
+    let mut joined = Plan { later: Vec::new(), stages: Vec::new(), warnings: Vec::new(), ..plans.get(first)?.clone() };
+    for (index, plan) in plans.into_iter().enumerate() {
+        if !plan.is_empty() {
+            joined.stages.push(plan.subject());
+            joined.later.extend((index != first).then(|| forecast(&plan)));
+            let pins = plan.releases.iter().filter(|pin| !joined.releases.contains(pin)).cloned().collect::<Vec<_>>();
+            joined.releases.extend(pins);
+        }
+        joined.stages.extend(plan.later_stages().map(|(subject, _)| subject));
+        joined.later.extend(plan.later);
+        for warning in plan.warnings {
+            if !joined.warnings.contains(&warning) {
+                joined.warnings.push(warning);
+            }
+        }
+    }
+    Some(joined)
+}
+
+/// A stage that makes two passes over the members is still one stage.
+fn forecast(plan: &Plan) -> Foreseen {
+    let (to, estimate) = (plan.summary.to.clone(), plan.summary.estimate);
+    let first = plan.rungs.first().cloned().unwrap_or_else(|| Rung::new(None, to.minor(), Vec::new()));
+    let mut rung = Rung { steps: plan.steps().cloned().collect(), ..first };
+    number_steps(std::slice::from_mut(&mut rung));
+    Foreseen { from: plan.summary.from.clone().unwrap_or_else(|| to.clone()), to, rung, estimate }
+}
