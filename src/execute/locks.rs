@@ -19,6 +19,13 @@ impl Locks {
         self.0.is_empty()
     }
 
+    /// Releases the locks on the other hosts. It must be called before the locks are shared.
+    pub(crate) fn keep_hosts(&mut self, is_kept: impl Fn(&str) -> bool) {
+        if let Some(locks) = Arc::get_mut(&mut self.0) {
+            locks.retain(|lock| is_kept(lock.host()));
+        }
+    }
+
     /// Checks that all locks are held. The error says which one was lost, and why.
     pub async fn check(&self) -> Result<(), String> {
         let checks = self.0.iter().map(async |lock| {

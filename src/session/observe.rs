@@ -207,6 +207,11 @@ impl Session {
             live.observation.clients.remove(&absent.name);
             live.hosts.remove(&absent.name);
         }
+        // A lock ends with its connection, and the run must not take that for a lost one.
+        let is_connected = |label: &str| live.hosts.values().flatten().any(|host| host.label() == label);
+        if !self.cluster.absent.is_empty() {
+            live.locks.held.keep_hosts(is_connected);
+        }
     }
 
     /// Caches the file digests, so that the next observation need not read the files again.

@@ -75,7 +75,7 @@ fn moved_since(survey: &Survey<'_>, name: &MemberName, point: &RollbackPointFact
     let has_moved = !point.peer_urls.is_empty() && !now.peer_urls.iter().any(|url| point.peer_urls.contains(url));
     has_moved.then(|| {
         format!(
-            "{name}: with {} its peers would dial {}, but it is now at {} (move it back with `etcdctl member update`)",
+            "{name}: with {} its peers would dial {}, but it is now at {}",
             point.path,
             point.peer_urls.join(","),
             now.peer_urls.join(",")

@@ -36,7 +36,7 @@ for host in h1 h2 h3; do
 done
 before_each_start "cat /root/other.crt >$pki/peer.crt; cat /root/other.key >$pki/peer.key"
 run_expect 1 quorate restart -auto-approve
-assert_contains "$OUT$ERR" "to start; h"
+assert_contains "$OUT$ERR" "logs: prober detected unhealthy status"
 assert_contains "$OUT$ERR" "a peer certificate keeps being rejected"
 rest_only_in_full_suite
 

@@ -62,7 +62,7 @@ assert_contains "$(as quorate:s3cret-admin user list)" stranger
 
 log "a restore from before authentication"
 run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
-assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "turns authentication off"
+assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "if authentication was off then"
 converge
 run_expect 1 lab_etcdctl get /app/x
 as quorate:s3cret-admin user add stranger:anything >/dev/null
@@ -75,7 +75,7 @@ plan_refused auth-lockout
 log "quorate's own password"
 declare_block auth "$role" "$(user app s3cret-one)" 'user "quorate" {' 'password = "s3cret-new"' 'roles = ["root"]' '}'
 converge
-run_expect 1 as quorate:s3cret-admin user list
+run_expect 2 as quorate:s3cret-admin user list
 as quorate:s3cret-new user list >/dev/null
 declare_block client 'user = "quorate"' 'password = "s3cret-new"'
 run_expect 0 quorate plan -detailed-exitcode

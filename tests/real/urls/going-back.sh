@@ -54,3 +54,23 @@ for point in "outcome rewrite-settings" "outcome start" finished; do
   assert_eq "$(listed clientURLs)" "$(sorted "$ENDPOINTS")" "the client URLs"
   run_expect 0 lab_etcdctl endpoint health
 done
+
+log "the rollback points of an upgrade from before TLS was required"
+"$TESTS/cluster/stop" "$SPEC"
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+use_process_spec points 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+converge
+ENDPOINTS=$(endpoints)
+run_expect 0 quorate cert init
+declare_ca ca 'tls = "optional"'
+converge
+set_variable release "\"$version\""
+set_variable settings '{ snapshot-count = "5000" }'
+sed -i 's/^  rollout {/&\n    settings = "rewrite"/' "$SPEC/cluster.hcl"
+converge
+declare_ca ca 'tls = "required"'
+converge
+run_expect 0 quorate rollback -points -auto-approve
+assert_contains "$OUT" "(goes-back)"
+assert_contains "$OUT" "clients are served over plain HTTP again"
+run_expect 0 lab_etcdctl endpoint health
