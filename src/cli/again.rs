@@ -8,7 +8,7 @@ use super::failure::Failure;
 use super::specs;
 use crate::diagnosis::{Cause, Cure};
 use crate::drift::Finding;
-use crate::plan::model::Plan;
+use crate::plan::model::{Plan, StageSubject};
 use crate::session::Records;
 use crate::session::fleet::{alternatives, is_glob};
 use crate::view::Again;
@@ -36,7 +36,9 @@ fn until(plan: &Plan) -> Option<String> {
     let changes_version = plan.kind.moves_to_declared_version();
     let changes_version = changes_version && plan.summary.from.as_ref() != Some(&plan.summary.to);
     let changes_version = changes_version || plan.later.iter().any(|later| later.from != later.to);
-    (changes_version && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
+    // The other stages stop short of the declared version, without leaving a difference, only if they were told to.
+    let was_told = !plan.stages.is_empty() && plan.differences_left == 0 && plan.subject() != StageSubject::Start;
+    ((changes_version || was_told) && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
 }
 
 /// Builds a command with the current options. `words` are the command's name and the arguments that follow the options.

@@ -21,7 +21,12 @@ pub enum Failure {
     /// The spec is invalid. Contains its errors and warnings.
     Spec(Vec<miette::Report>),
     /// There is no safe plan.
-    Refused { cluster: String, refusals: Vec<Refusal> },
+    Refused {
+        cluster: String,
+        refusals: Vec<Refusal>,
+        /// Earlier stages of the same command have run.
+        follows_changes: bool,
+    },
     /// A saved plan is stale. Each difference is one sentence.
     Stale {
         differences: Vec<String>,
@@ -100,7 +105,10 @@ impl Failure {
         let style = screen.err_terminal.style;
         match self {
             Self::Spec(reports) => diagnostics_text(diagnostics(reports), style),
-            Self::Refused { cluster, refusals } => refusals_text(cluster, refusals, style),
+            Self::Refused { cluster, refusals, follows_changes: true } => {
+                crate::view::later_refusals_text(cluster, refusals, style)
+            }
+            Self::Refused { cluster, refusals, .. } => refusals_text(cluster, refusals, style),
             Self::Stale { differences, anew } => stale_text(differences, anew, style),
             Self::Usage(message) => {
                 let rule = CommandRule::CommandLine;
@@ -113,7 +121,7 @@ impl Failure {
     pub(super) fn json(&self) -> serde_json::Value {
         match self {
             Self::Spec(reports) => diagnostics_json(diagnostics(reports)),
-            Self::Refused { cluster, refusals } => refusals_json(cluster, refusals),
+            Self::Refused { cluster, refusals, .. } => refusals_json(cluster, refusals),
             Self::Stale { differences, .. } => stale_json(differences),
             Self::Usage(message) => {
                 let rule = CommandRule::CommandLine;
@@ -190,7 +198,9 @@ impl From<ApplyError> for Failure {
 
 pub(super) fn session_failure(error: SessionError, session: &Session) -> Failure {
     match error {
-        SessionError::Refused(refusals) => Failure::Refused { cluster: session.cluster.name.to_string(), refusals },
+        SessionError::Refused(refusals) => {
+            Failure::Refused { cluster: session.cluster.name.to_string(), refusals, follows_changes: false }
+        }
         error => failure_of(error),
     }
 }
@@ -199,7 +209,9 @@ pub fn failure_of(error: SessionError) -> Failure {
     match error {
         SessionError::Spec(diagnostics) => Failure::of_spec(diagnostics.0),
         SessionError::Stale(differences) => Failure::Stale { differences, anew: "`quorate plan -out=FILE`".to_owned() },
-        SessionError::Refused(refusals) => Failure::Refused { cluster: String::new(), refusals },
+        SessionError::Refused(refusals) => {
+            Failure::Refused { cluster: String::new(), refusals, follows_changes: false }
+        }
         error => {
             let explained = error.explain();
             // Errors that carry their own rule were handled above.

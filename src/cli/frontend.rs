@@ -43,6 +43,7 @@ pub(super) struct TerminalFrontend<'a> {
     /// Handles Ctrl-C from the prompt until `signals` does.
     interrupt_guard: Cell<Option<InterruptGuard>>,
     signals: OnceCell<Signals>,
+    has_run: Cell<bool>,
 }
 
 impl<'a> TerminalFrontend<'a> {
@@ -54,6 +55,7 @@ impl<'a> TerminalFrontend<'a> {
             resume_options: &[],
             interrupt_guard: Cell::new(None),
             signals: OnceCell::new(),
+            has_run: Cell::new(false),
         }
     }
 
@@ -101,7 +103,12 @@ impl Frontend for TerminalFrontend<'_> {
         planning: impl AsyncFnOnce(Events<'_>) -> Result<T, SessionError>,
     ) -> Result<T, Failure> {
         let planned = session::observe(self.context, self.session, planning).await;
-        planned.map_err(|error| session_failure(error, self.session))
+        planned.map_err(|error| match session_failure(error, self.session) {
+            Failure::Refused { cluster, refusals, .. } => {
+                Failure::Refused { cluster, refusals, follows_changes: self.has_run.get() }
+            }
+            failure => failure,
+        })
     }
 
     async fn show_run(
@@ -110,6 +117,7 @@ impl Frontend for TerminalFrontend<'_> {
         Completed { rungs, took }: Completed,
         run: impl AsyncFnOnce(Events<'_>) -> Result<Ran, SessionError>,
     ) -> Result<Ran, Failure> {
+        self.has_run.set(true);
         let mut again = again::finish(self.context, plan, &self.session.sensitive);
         let last = again.words.pop();
         again.words.extend(self.resume_options.iter().cloned().chain(last));

@@ -204,7 +204,7 @@ pub async fn take_backup(session: &Session, stop: StopSignal, events: Events<'_>
 fn failure(error: SessionError, context: &Context) -> Failure {
     match error {
         SessionError::Refused(refusals) => {
-            Failure::Refused { cluster: context.cluster.clone().unwrap_or_default(), refusals }
+            Failure::Refused { cluster: context.cluster.clone().unwrap_or_default(), refusals, follows_changes: false }
         }
         error => failure_of(error),
     }

@@ -101,7 +101,7 @@ kinds! {
     LearnerNeverStarted: Down | Unstarted | Learner, "NAMES was added as a learner, but never started",
         "NAMES were added as learners, but never started";
     LearnerNotPromoted: Learner, "NAMES is still a learner", "NAMES are still learners";
-    Undeclared: Undeclared, "NAMES is in the cluster, but not in the spec", "NAMES are in the cluster, but not in the spec";
+    Undeclared: Undeclared | Learner, "NAMES is in the cluster, but not in the spec", "NAMES are in the cluster, but not in the spec";
     NotRemoved: Undeclared | Learner, "NAMES is declared absent, but still in the cluster",
         "NAMES are declared absent, but still in the cluster";
     NoLeader: NoQuorum, "NAMES is running, but has no leader", "NAMES are running, but elect no leader";

@@ -45,7 +45,10 @@ pub(super) fn strays<'a>(cluster: &Cluster, survey: &Survey<'_>, list: &'a [List
             if entry.name.is_empty() { format!("unstarted-{:.6}", entry.id.to_string()) } else { entry.name.clone() };
         Stray { entry, label: absent.map(|it| it.name.clone()).or(own.parse().ok()), is_absent: absent.is_some() }
     };
-    list.iter().filter(|entry| !declared.contains(&entry.id)).map(stray).collect()
+    let mut strays: Vec<Stray<'a>> = list.iter().filter(|entry| !declared.contains(&entry.id)).map(stray).collect();
+    // `apply` is refused until the user has decided about those that have started.
+    strays.sort_by_key(|stray| !stray.has_started());
+    strays
 }
 
 impl Stray<'_> {
@@ -74,9 +77,12 @@ impl Stray<'_> {
         Some(Step::edit(SpecEdit::AddMember, Some(label), &attributes, text))
     }
 
-    /// `apply` is the command that removes it while the cluster has quorum.
-    pub fn cures(&self, apply: &Step) -> Vec<Cure> {
-        let removal = Cure::of(self.declaration(true).into_iter().chain([apply.clone()]));
+    /// `apply` is the command that removes it while the cluster has quorum. It needs a block for each of `all` that
+    /// never started.
+    pub fn cures(&self, all: &[Self], apply: &Step) -> Vec<Cure> {
+        let unstarted = all.iter().filter(|other| !other.has_started() && other.entry.id != self.entry.id);
+        let declarations = [self].into_iter().chain(unstarted).filter_map(|stray| stray.declaration(true));
+        let removal = Cure::of(declarations.chain([apply.clone()]));
         match self.declaration(false).filter(|_| self.has_started()) {
             Some(keep) => vec![Cure::of([keep]).when("to keep it"), removal.when("to remove it")],
             None if self.is_absent => vec![removal],

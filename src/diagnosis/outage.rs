@@ -122,7 +122,7 @@ impl<'a> Outage<'a> {
                 declare.into_iter().chain([self.recovery()]).collect()
             }
             Quorum::Lost => vec![self.recovery_unless(Some("unless that member can still be started"))],
-            _ => stray.cures(&Step::apply(self.with(Outlook::Lost))),
+            _ => stray.cures(&self.strays, &Step::apply(self.with(Outlook::Lost))),
         };
         Cause { cures, ..stray.cause() }.affecting_others(self.quorum != Quorum::Held && !stray.entry.is_learner)
     }

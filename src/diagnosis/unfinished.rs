@@ -44,7 +44,12 @@ pub(super) fn upgrade(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
         ));
     }
     finish.push(Step::apply([]));
-    let cause = cause.cure(Cure::of(finish).when("to finish it"));
+    let purpose = if can_roll_back && declared == oldest {
+        format!("to bring all members to the declared {declared}")
+    } else {
+        "to finish it".to_owned()
+    };
+    let cause = cause.cure(Cure::of(finish).when(purpose));
     Some(if can_roll_back {
         cause.cure(Cure::of([Step::command(&["rollback"])]).when("to see how to undo it"))
     } else {

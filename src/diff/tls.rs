@@ -32,6 +32,16 @@ pub(super) fn serves_tls(facts: &MemberFacts) -> bool {
     has_scheme(&url_list::urls(facts, LISTEN_CLIENT), "https:")
 }
 
+/// Returns an option's URLs without those on loopback, unless it has no others.
+pub(super) fn for_other_hosts(facts: &MemberFacts, option: &str) -> Vec<String> {
+    let mut urls = url_list::urls(facts, option);
+    let is_open = |url: &String| host_of(url).is_some_and(|host| !url_list::is_loopback(host));
+    if urls.iter().any(is_open) {
+        urls.retain(is_open);
+    }
+    urls
+}
+
 /// What a member offers to other hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Usage {
@@ -43,11 +53,7 @@ pub(crate) struct Usage {
 
 impl Usage {
     pub fn of(facts: &MemberFacts) -> Self {
-        let mut listeners = url_list::urls(facts, LISTEN_CLIENT);
-        let is_open = |url: &String| host_of(url).is_some_and(|host| !url_list::is_loopback(host));
-        if listeners.iter().any(is_open) {
-            listeners.retain(is_open);
-        }
+        let listeners = for_other_hosts(facts, LISTEN_CLIENT);
         let serves_tls = has_scheme(&listeners, "https:");
         Self {
             has_peer_tls: has_scheme(&url_list::urls(facts, ADVERTISE_PEER), "https:"),

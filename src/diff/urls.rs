@@ -66,7 +66,8 @@ impl UrlChange {
                 }
             }
         };
-        let has = |option: &str, scheme: &str| url_list::urls(facts, option).iter().any(|url| url.starts_with(scheme));
+        let has =
+            |option: &str, scheme: &str| tls::for_other_hosts(facts, option).iter().any(|url| url.starts_with(scheme));
         let to_tls = |options: &mut Options, option: &str| {
             url_list::change(options, facts, option, |url| vec![with_scheme(url, "http:", "https:")])
         };

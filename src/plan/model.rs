@@ -135,6 +135,9 @@ impl Plan {
     }
 
     fn drop_rungs_after(&mut self, minor: Minor) -> bool {
+        if self.later.last().is_some_and(|last| last.to.minor() == minor) {
+            return true;
+        }
         let reached = self.summary.from.clone().filter(|from| {
             from.minor() == minor && (!self.kind.is_phase_of_apply() || self.kind.moves_to_declared_version())
         });

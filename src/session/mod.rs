@@ -63,6 +63,7 @@ use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, declared_
 use crate::state::{State, StateLock};
 use crate::units::{ClusterName, Minor, Span};
 pub use backup::BackupSummary;
+pub(crate) use certificates::ClientSubject;
 use choose::choose_cluster;
 pub use compat::*;
 
@@ -344,4 +345,3 @@ mod tests {
         assert_eq!(Records::of_runs(dir.path(), &some, None).unwrap().sensitive, ["pw"]);
     }
 }
-pub(crate) use certificates::ClientSubject;

@@ -1,4 +1,4 @@
-//! Predicts a member's options after a change that was recorded earlier, as a rollback makes it.
+//! Predicts a member's options after a change that is already worked out, such as one that a rollback reverses.
 
 use super::from_variables::variable;
 use crate::facts::inventory::{MemberFacts, OptionSource};
@@ -34,7 +34,12 @@ pub(crate) fn after_change(
         None => None,
     };
     let options = Sources { args: change.args.clone(), environment }.options(in_config, knowledge);
-    Some(MemberFacts { options, args: change.args.clone(), next_start: None, ..facts.clone() })
+    let mut files = facts.files.clone();
+    for file in &mut files {
+        let edited = change.files.iter().find(|edit| edit.path == file.path).and_then(|edit| edit.apply(&file.text));
+        file.text = edited.unwrap_or_else(|| file.text.clone());
+    }
+    Some(MemberFacts { options, files, args: change.args.clone(), next_start: None, ..facts.clone() })
 }
 
 fn change_variables(environment: &mut Vec<(String, String)>, hunks: &[Hunk]) {

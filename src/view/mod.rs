@@ -61,6 +61,7 @@ pub use plans::graph::{GraphKind, plan_graph};
 pub use plans::markdown::plan_markdown;
 pub use plans::plan::last_line;
 pub(crate) use plans::plan::verbose_plan_text;
+pub(crate) use plans::refusal::later_refusals_text;
 pub use plans::refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
 pub(crate) use plans::stages::subject_name;
 pub use progress::abort_report::AbortReport;

@@ -85,14 +85,18 @@ fn warn_of_refusals(plan: &Plan, refusals: &[Refusal], findings: &mut Findings) 
         Some(StageSubject::Version | StageSubject::Settings) => (PlanRule::StagesConverge, "the plan ends early"),
         _ => (PlanRule::UrlsAsDeclared, "only URLs change"),
     };
-    for refusal in refusals {
-        if refusal.is(PlanRule::AuthAsDeclared) || refusal.is(PlanRule::AuthLockout) {
-            findings
-                .rule(PlanRule::AuthAsDeclared)
-                .warn(format!("no user changes in this run, because {}", refusal.seen));
-        } else {
-            findings.rule(rule).warn(format!("{part}, because the rest would be refused: {}", refusal.seen));
-        }
+    let is_about_users = |refusal: &&Refusal| refusal.is(PlanRule::AuthAsDeclared) || refusal.is(PlanRule::AuthLockout);
+    let (of_users, others): (Vec<&Refusal>, Vec<&Refusal>) = refusals.iter().partition(is_about_users);
+    for refusal in of_users {
+        findings.rule(PlanRule::AuthAsDeclared).warn(format!("no user changes in this run, because {}", refusal.seen));
+    }
+    let describe = |refusal: &Refusal| match &refusal.member {
+        Some(name) if !refusal.seen.contains(name.as_str()) => format!("{name}: {}", refusal.seen),
+        _ => refusal.seen.clone(),
+    };
+    if let Some(first) = others.first() {
+        let more = if others.len() > 1 { format!(" (and {} more)", others.len() - 1) } else { String::new() };
+        findings.rule(rule).warn(format!("{part}, because the rest would be refused: {}{more}", describe(first)));
     }
 }
 

@@ -7,7 +7,7 @@ mod past;
 
 use std::borrow::Cow;
 
-use kinds::{Facts, Next, Planner};
+use kinds::{ChangeKind, Facts, Next, Planned, Planner};
 pub(crate) use past::{FormerName, Past};
 
 use crate::diff::certificates::Observed;
@@ -124,6 +124,9 @@ fn plan_stages(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered, ob
             },
             Err(needs) => return Err(needs),
         };
+        if !plans.is_empty() && leaves_minor(&planned, input.until) {
+            return Ok(Course { plans, remaining: Diff::default(), end: End::Stopped });
+        }
         let is_stopped = input.until.is_some()
             && planned.stage.plan.subject() == StageSubject::Version
             && *planned.stage.plan.goal() != input.cluster.version;
@@ -139,6 +142,13 @@ fn plan_stages(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered, ob
         }
     }
     Err(leftovers::conflict(earlier.last().map(|(diff, _)| diff).into_iter()).into())
+}
+
+/// Whether the stage is part of a change of version away from `until`, where the cluster already is.
+fn leaves_minor(planned: &Planned<'_>, until: Option<Minor>) -> bool {
+    let plan = &planned.stage.plan;
+    let is_there = plan.summary.from.as_ref().is_some_and(|from| Some(from.minor()) == until);
+    planned.kind == ChangeKind::Versions && is_there && Some(plan.goal().minor()) != until
 }
 
 /// A refused stage refuses the whole plan, except for the stages at its start that go ahead anyway. No stage waits for the users.

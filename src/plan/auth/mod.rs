@@ -117,6 +117,8 @@ fn steps(input: &Input<'_>, auth: &Auth, live: &AuthFacts, findings: &mut Findin
     }
     let switch = changes.pop_if(|change| matches!(change, AuthChange::Enable | AuthChange::Disable));
     match switch {
+        // A cluster that has yet to be created has no clients.
+        Some(AuthChange::Enable) if !survey.any_serving() => {}
         Some(AuthChange::Enable) => {
             let text = "once authentication is enabled, clients without a user are cut off. To prepare them first, set enabled = false \
                         in the `auth` block";

@@ -1,6 +1,7 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
 use crate::facts::inventory::{DeniedFile, OptionFact, Permission};
+use crate::facts::settings::SettingsKind;
 use crate::plan::prelude::*;
 
 /// Checks a member that will be stopped and started.
@@ -75,7 +76,8 @@ fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findin
              with its current options. Check that its configuration has not changed since it started"
         )
     });
-    let in_file = facts.config_file.as_ref().filter(|_| facts.restart.config_is_newer).map(|file| {
+    let is_unknown_edit = facts.restart.config_is_newer && !has_own_last_edit(member, facts);
+    let in_file = facts.config_file.as_ref().filter(|_| is_unknown_edit).map(|file| {
         format!(
             "{file} was modified after {name} read it. The restart applies the new content, and quorate cannot tell \
              what that changes. If the change should not be part of this run, revert the file first"
@@ -87,4 +89,12 @@ fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findin
     for text in [via_wrapper, in_file, in_options].into_iter().flatten() {
         findings.rule(PlanRule::NextStart).member(name).warn(text);
     }
+}
+
+/// Whether the config file is as a run has left it, which edits `initial-cluster` without a restart.
+fn has_own_last_edit(member: &SurveyedMember<'_>, facts: &MemberFacts) -> bool {
+    let Some(file) = facts.files.iter().find(|file| file.kind == SettingsKind::ConfigFile) else { return false };
+    let mut records = member.host().into_iter().flat_map(|host| &host.kept_settings);
+    records
+        .any(|kept| kept.member == member.view.name && kept.edit.path == file.path && kept.edit.after == file.sha256())
 }

@@ -8,10 +8,10 @@ use super::derive::replace_word;
 use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
 use crate::facts::inventory::{Alarm, DataDirFacts, ListedMember, Observed, OptionFact, OptionSource};
 use crate::formats::options::Sources;
-use crate::plan::model::CreateAction;
+use crate::plan::model::{CreateAction, MembershipChange};
 use crate::plan::prelude::*;
 use crate::plan::preparation::settings::at_start;
-use crate::settings::{RequiredOptions, rewrite};
+use crate::settings::{RequiredOptions, after_change, rewrite};
 use crate::units::MemberId;
 
 /// Returns the members that do not change, as if they were the whole cluster, declared at the running version.
@@ -39,6 +39,7 @@ pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
 /// paths and options that the plan gives it.
 pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inventory {
     let (_, mut inventory) = kept(input, changes);
+    edit_initial_clusters(&mut inventory, plan, input.knowledge);
     let Some(model) = inventory.members.first().cloned() else { return inventory };
     let unused_ids = (1..).map(MemberId).filter(|id| changes.list.iter().all(|entry| entry.id != *id));
     let mut added = Vec::new();
@@ -81,6 +82,18 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inve
     let position = |name: &MemberName| input.cluster.members.iter().position(|declared| declared.name == *name);
     inventory.members.sort_by_key(|view| position(&view.name));
     inventory
+}
+
+fn edit_initial_clusters(inventory: &mut Inventory, plan: &Plan, knowledge: &Knowledge) {
+    for (name, change) in plan.steps().filter_map(Step::membership_change) {
+        let MembershipChange::SetInitialCluster(change) = change else { continue };
+        let view = inventory.members.iter_mut().find(|view| view.name == *name);
+        if let Some(MemberView { host: Observed::Known(HostFacts { member: Some(facts), .. }), .. }) = view
+            && let Some(edited) = after_change(&at_start(facts), change, &plan.summary.to, knowledge)
+        {
+            *facts = edited;
+        }
+    }
 }
 
 /// Turns a copy of the facts of `model` into those of the member that is created.

@@ -35,7 +35,7 @@ impl Situation {
             held,
             creation: self.creation,
             cut_off: self.interrupted,
-            until: None,
+            until: self.until,
         };
         let mut gathered = Gathered { controller_arch: "amd64".to_owned(), verdicts, ..Gathered::default() };
         loop {

@@ -300,3 +300,27 @@ fn a_stopped_member_is_started_although_the_rest_is_refused() {
     assert_eq!(actions, [&Action::StartTogether { members: vec![name("m1")] }]);
     assert!(plan.precedes_refusal && plan.finds_differences());
 }
+
+#[test]
+fn a_listener_on_loopback_does_not_make_tls_optional() {
+    let mut situation = editable("3.6.14", 3).declaring_tls(TlsMode::Optional);
+    for number in 1..=3 {
+        situation = situation.at_tls(number, Tls::Required);
+    }
+    let listeners = "https://0.0.0.0:2379,http://127.0.0.1:2381";
+    let (plan, _) = situation.every_facts(|facts| set_argument(facts, "listen-client-urls", listeners)).applied();
+    let text = plan_text(&plan, Style::plain(200));
+    assert!(
+        text.contains("http://0.0.0.0:2379") && text.contains("+ --advertise-client-urls=http://10.0.0.11"),
+        "{text}"
+    );
+}
+
+#[test]
+fn until_the_running_version_makes_every_change_before_the_upgrade() {
+    let mut situation = editable("3.5.33", 3).declaring_tls(TlsMode::Required);
+    (situation.cluster.version, situation.until) = (version("3.6.14"), Some("3.5".parse().unwrap()));
+    let (mut plan, _) = situation.applied();
+    assert!(plan.stop_at("3.5".parse().unwrap()));
+    assert_eq!(plan.stages, [StageSubject::ServeTls, StageSubject::PeerTls, StageSubject::ClientTls]);
+}

@@ -79,7 +79,9 @@ fn for_clients(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'_>]) -> O
 fn old_addresses(locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<Note> {
     let stays = |edit: &&Edit<'_>| {
         locator.on_host(&edit.member) != HostAddresses::OnlyDeclared
-            && locator.moved(&edit.member).is_some_and(|moved| !url_list::is_loopback(&moved.from))
+            && locator
+                .moved(&edit.member)
+                .is_some_and(|moved| url_list::is_ip(&moved.from) && !url_list::is_loopback(&moved.from))
     };
     let text = "remove each old address only while its member is stopped, and then restart it: peer connections keep \
                 coming from that address, and hang if it goes away. After this run, on one host at a time: stop etcd, \

@@ -10,12 +10,21 @@ pub(in crate::view) const STALE: &str = "saved-plan-holds";
 
 /// Renders why there is no plan: one finding for each cause, however many members it affects.
 pub fn refusals_text(cluster: &str, refusals: &[Refusal], style: Style) -> String {
+    render(cluster, refusals, "Nothing was changed.", style)
+}
+
+/// Like [`refusals_text`], for a stage that follows others which have run.
+pub(crate) fn later_refusals_text(cluster: &str, refusals: &[Refusal], style: Style) -> String {
+    render(cluster, refusals, "Nothing else was changed.", style)
+}
+
+fn render(cluster: &str, refusals: &[Refusal], outcome: &str, style: Style) -> String {
     let mut sorted: Vec<&Refusal> = refusals.iter().collect();
     sorted.sort();
     let findings = group_by(sorted, cause);
     let mut page = Page::new(style);
     let problems = count(findings.len(), "problem", "problems");
-    page.text(0, Tone::Strong, &format!("Refused: found {problems} in cluster {cluster}. Nothing was changed."));
+    page.text(0, Tone::Strong, &format!("Refused: found {problems} in cluster {cluster}. {outcome}"));
     for finding in &findings {
         page.blank();
         write_finding(&mut page, finding);

@@ -146,7 +146,9 @@ impl RunSummary {
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
             still_declared: Some(plan.declared.version.clone())
-                .filter(|_| (plan.kind.upgrades() || plan.kind.rolls_back()) && plan.later.is_empty())
+                .filter(|_| {
+                    (plan.kind.upgrades() || plan.kind.rolls_back()) && plan.later.is_empty() && !plan.precedes_refusal
+                })
                 .filter(|declared| *declared != plan.summary.to),
             not_back: left_on_newer_minor(plan),
             again,

@@ -23,4 +23,5 @@ run_expect 1 lab_etcdctl --command-timeout=2s put key lost
 
 run_expect 1 quorate apply -auto-approve
 assert_contains "$OUT" "(start-first)"
+assert_contains "$ERR" "Nothing else was changed."
 run_expect 0 lab_etcdctl put key written
