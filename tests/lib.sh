@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Shared helpers for the test scripts: paths, assertions, waiting, cleanup and the writer client. Sourced by
-# tests/real/*/*.sh, tests/labtests/*/*.sh and the benchmarks. Each script is one test with its own directory, $WORK.
+# tests/e2e/local/*/*.sh, tests/e2e/hosts/*/*.sh and the benchmarks. Each script is one test with its own directory, $WORK.
 
 set -euo pipefail
 

@@ -8,8 +8,8 @@
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
 
 keys=${1:-20000} rounds=${2:-3} versions=("${@:3}")
 [[ ${#versions[@]} -gt 0 ]] || versions=(3.1.20 3.6.14)

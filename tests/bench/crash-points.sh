@@ -14,12 +14,12 @@
 # one line per point, and then the totals. Part of tests/run --full.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/restore.sh
-. "$TESTS/specs/restore.sh"
-# shellcheck source=tests/specs/rollback.sh
-. "$TESTS/specs/rollback.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/restore.sh
+. "$TESTS/support/restore.sh"
+# shellcheck source=tests/support/rollback.sh
+. "$TESTS/support/rollback.sh"
 
 what=${1:-upgrade} first=${2:-1} step=${3:-1}
 command -v strace >/dev/null || fail "needs strace"

@@ -7,10 +7,10 @@
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/members.sh
-. "$TESTS/specs/members.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/members.sh
+. "$TESTS/support/members.sh"
 
 keys=${1:-1000000} rounds=${2:-3}
 # shellcheck source=tests/bench/lib.sh

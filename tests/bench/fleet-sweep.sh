@@ -11,10 +11,10 @@ set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/s3.sh
-. "$TESTS/specs/s3.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/s3.sh
+. "$TESTS/support/s3.sh"
 
 clusters=${1:-100} parallelism=${2:-10} runs=${3:-9} sweeps=${4:-first later fresh} version=3.5.33
 need_root

@@ -7,14 +7,14 @@
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/members.sh
-. "$TESTS/specs/members.sh"
-# shellcheck source=tests/specs/recover.sh
-. "$TESTS/specs/recover.sh"
-# shellcheck source=tests/specs/follow.sh
-. "$TESTS/specs/follow.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/members.sh
+. "$TESTS/support/members.sh"
+# shellcheck source=tests/support/recover.sh
+. "$TESTS/support/recover.sh"
+# shellcheck source=tests/support/follow.sh
+. "$TESTS/support/follow.sh"
 
 changes=${1:-1000000} rounds=${2:-3}
 # shellcheck source=tests/bench/lib.sh

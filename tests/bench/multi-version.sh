@@ -11,8 +11,8 @@
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
 
 runs=${1:-5} from=${2:-3.4.23} to=${3:-3.7.1}
 api=v3 more=()

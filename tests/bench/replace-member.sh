@@ -9,8 +9,8 @@ set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
 
 runs=${1:-9} version=${2:-3.5.33} megabytes=${3:-40} tls=("${@:4}")
 need_root

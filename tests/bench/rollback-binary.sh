@@ -9,10 +9,10 @@
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/faults.sh
-. "$TESTS/specs/faults.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/faults.sh
+. "$TESTS/support/faults.sh"
 
 runs=${1:-7}
 need_root

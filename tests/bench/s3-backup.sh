@@ -8,10 +8,10 @@
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/s3.sh
-. "$TESTS/specs/s3.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/s3.sh
+. "$TESTS/support/s3.sh"
 
 megabytes=${1:-1024} version=3.6.14
 # shellcheck source=tests/bench/lib.sh

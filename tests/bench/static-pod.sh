@@ -10,10 +10,10 @@ set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
-# shellcheck source=tests/specs/containers.sh
-. "$TESTS/specs/containers.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
 
 rounds=${1:-5} soak=${2:-} current=3.5.16 other=3.5.33
 need_root

@@ -144,7 +144,7 @@ const ABSENT: &str = r#"cluster "test" {
 }
 "#;
 
-/// The signal codes need a run, so scripts in tests/real check them (18-approval, 20-locks, 51-controller-faults).
+/// The signal codes need a run, so scripts in tests/e2e/local check them.
 #[test]
 fn commands_exit_with_the_documented_codes() {
     let dir = TestDir::new();

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Access to the hosts and members of the fault matrix. Source it after tests/specs/lib.sh, and set LAB_DIR.
+# Access to the hosts and members of the fault matrix. Source it after tests/support/lib.sh, and set LAB_DIR.
 
 MEMBERS=(h1 h2 h3)
 # shellcheck disable=SC2034 # for the other files

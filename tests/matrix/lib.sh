@@ -2,8 +2,8 @@
 # Sources everything that the scripts of the fault matrix need.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/specs/lib.sh
-. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
 # shellcheck source=tests/matrix/table.sh
 . "$TESTS/matrix/table.sh"
 # shellcheck source=tests/matrix/hosts.sh

@@ -1,4 +1,4 @@
-# Tests when each alert in examples/drift/alerts.yaml fires and when it does not. tests/real/observe/prometheus.sh runs
+# Tests when each alert in examples/drift/alerts.yaml fires and when it does not. tests/e2e/local/observe/prometheus.sh runs
 # this with `promtool test rules`. Series are written as start+step x count, and the clock starts at 0.
 rule_files:
   - ../../examples/drift/alerts.yaml

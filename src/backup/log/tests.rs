@@ -1,4 +1,4 @@
-//! Records, merges, prunes and replays logs in a directory. tests/real/log has the tests with etcd.
+//! Records, merges, prunes and replays logs in a directory. tests/e2e/local/log has the tests with etcd.
 
 pub(super) mod damage;
 mod undo;

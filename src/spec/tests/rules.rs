@@ -52,7 +52,7 @@ fn each_rule_is_violated_by_some_spec_and_named_in_the_output() {
         let shown = fixture.render(&errors);
         assert!(shown.lines().any(|line| line == rule.name()), "{rule:?} is not named: {shown}");
     }
-    // No spec violates these by itself. tests/real/fleet/team.sh has an undeclared cluster.
+    // No spec violates these by itself. tests/e2e/local/fleet/team.sh has an undeclared cluster.
     let others = [SpecRule::Internal, SpecRule::Undeclared];
     let broken: BTreeSet<SpecRule> = specs.into_iter().map(|(rule, _)| rule).chain(others).collect();
     let all: BTreeSet<SpecRule> = SpecRule::ALL.iter().copied().collect();

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# Renews certificates and rotates the CA of adopted systemd members under the writer. Then adds a member, and creates a
+# cluster, with issued certificates.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/lab-members.sh
+. "$TESTS/support/lab-members.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+PKI_DAYS=365 start_lab 4 --tls
+lab_etcd 3.5.33 --tls --user etcd --hosts "h1 h2 h3"
+use_lab_spec adopted adopt 'release = "3.5.33"' 'soak = "0s"'
+cp "$LAB_DIR/pki/ca.crt" "$SPEC/old.pem"
+cp "$LAB_DIR/pki/ca.key" "$SPEC/old-key.pem"
+OLD_CA=old PKI=/etc/etcd/pki
+rotate_on_lab_hosts
+
+log "a new member"
+declare_host h4
+converge
+ENDPOINTS=https://10.77.0.14:2379 assert_clients new-app old-app
+assert_eq "$(on_host h4 "stat -c '%U %a' $PKI/peer.key")" "etcd 600" "the new member's key"
+
+log "a new cluster"
+clear_hosts
+adopted=$SPEC
+use_lab_spec created create 'release = "3.5.33"'
+cp "$adopted"/*.pem "$SPEC/"
+declare_ca new
+converge
+assert_served_by new
+assert_clients new-app old-app

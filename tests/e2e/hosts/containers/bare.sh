@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Upgrades, rolls back and replaces members that only `docker run` or `podman run` has started. The full suite adds the other commands.
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/container-life.sh
+. "$TESTS/support/container-life.sh"
+
+start_lab 3 --containers
+lab_install containers 3.5.33 bare-docker,bare-podman,bare-docker --preload 3.6.14 --set enable-v2=false
+import_lab bare
+assert_contains "$(<"$SPEC/cluster.hcl")" 'runtime "container" { name = "etcd" }'
+
+engine() { on_host "$1" "$with_engine \$engine ${*:2}"; }
+configuration() {
+  engine "$1" inspect "${2:-etcd}" | jq -c '.[0] | [.Config.Labels.team, (.Config.Env | map(select(test("^TZ")))), (.Mounts | map(.Source) | sort),
+    (.HostConfig | .RestartPolicy.Name, .NetworkMode, .PortBindings, .Memory)]'
+}
+each_lab_host save_definitions
+before=$(each_lab_host configuration)
+
+log "an upgrade keeps the configuration, and the old container"
+start_writer upgrade "$ENDPOINTS"
+change_version 3.6.14
+stop_writer upgrade
+lab_at_version 3.6.14
+assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
+for host in h1 h2 h3; do
+  assert_eq "$(engine "$host" inspect etcd.quorate-3.5.33-0 | jq -r '.[0] | "\(.State.Running) \(.HostConfig.RestartPolicy.Name)"')" "false no" "the old container"
+done
+run_expect 0 quorate drift
+rest_only_in_full_suite
+
+rolls_back
+assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
+maintains
+restores
+changes_members
+assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
+
+log "a reboot starts the container, and not the old one"
+"$TESTS/lab/power" h1 off
+"$TESTS/lab/power" h1 on
+wait_for 60 "the cluster is healthy" quorate status
+removes_a_member

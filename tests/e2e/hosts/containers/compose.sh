@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# Runs every command on a cluster under Docker Compose, with named volumes and published ports on two hosts, and the
+# host's network and an environment map on the third. One host has its own project name and another service.
+# suite: full
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/container-life.sh
+. "$TESTS/support/container-life.sh"
+
+start_lab 3 --containers
+lab_install containers 3.5.33 compose,compose,compose-env --set enable-v2=false
+"$TESTS/lab/registry" 3.6.14 pause
+on_host h3 'cd /opt/etcd && docker compose down && printf "  other:\n    image: 10.77.0.1:5000/pause:3.10.1\n" >>compose.yaml &&
+  docker compose -p custom up -d' 2>/dev/null
+other_pid=$(on_host h3 pgrep -x pause)
+wait_for 20 "the cluster is healthy again" lab_etcdctl endpoint health
+import_lab compose
+assert_contains "$(cat "$SPEC/cluster.hcl")" 'compose_file = "/opt/etcd/compose.yaml" service = "etcd"'
+
+container_life
+assert_eq "$(on_host h3 pgrep -x pause)" "$other_pid" "the process of the other service"
+assert_eq "$(on_host h3 "docker ps -a --format '{{.Names}}'" | sort | xargs)" "custom-etcd-1 custom-other-1" "the containers of h3"
+removes_a_member

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Imports, upgrades and restarts a member whose unit Quadlet generates.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+
+start_lab 1 --containers
+lab_install containers 3.5.33 quadlet --preload 3.6.14 --set enable-v2=false
+on_host h1 systemctl stop etcd
+starts_from_import 'runtime "container" { unit = "etcd.service" }'
+import_lab quadlet
+allow_downtime
+lab_etcdctl put fruit apple >/dev/null
+change_version 3.6.14
+lab_at_version 3.6.14
+assert_eq "$(on_host h1 "grep -E '^Image=|V2' /etc/containers/systemd/etcd.container")" Image=10.77.0.1:5000/etcd:3.6.14-0 "the file"
+add_to_cluster 'settings = { quota-backend-bytes = "4000000000" }'
+apply_spec
+assert_contains "$(on_host h1 cat /etc/containers/systemd/etcd.container)" $'\nEnvironment=ETCD_QUOTA_BACKEND_BYTES=4000000000\n'
+run_expect 0 quorate restart -auto-approve
+run_expect 0 quorate drift
+assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the key"

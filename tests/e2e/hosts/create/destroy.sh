@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Destroys a systemd cluster, one of whose data directories is a mount point. Then creates it again, restores and cleans it.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+start_lab 3
+on_host h3 'mkdir /var/lib/etcd /srv/disk && mount --bind /srv/disk /var/lib/etcd'
+use_lab_spec created create 'release = "3.5.33"'
+
+assert_gone() { run_expect 0 on_host "$1" '! systemctl cat etcd && ! test -e /usr/local/bin/etcd && ! test -e /var/lib/etcd/member'; }
+assert_key() { assert_eq "$(on_host h1 etcdctl get kept --print-value-only)" "$1" "the key"; }
+
+run_expect 0 quorate apply -auto-approve
+on_host h1 etcdctl put kept value
+run_expect 0 quorate destroy -auto-approve
+note_done
+each_lab_host assert_gone
+backup=$(basename "$(dirname "$(journal)")")
+run_expect 0 on_host h1 "test -s /var/lib/etcd.quorate-replaced-$backup/member/snap/db"
+run_expect 0 on_host h3 "test -s /var/lib/etcd/member.quorate-replaced-$backup/snap/db"
+
+log "another state directory does not know that the cluster was destroyed"
+mv "$SPEC/.quorate" "$WORK/state"
+run_expect 1 quorate plan
+assert_contains "$OUT$ERR" hosts-empty
+rm -r "$SPEC/.quorate"
+mv "$WORK/state" "$SPEC/.quorate"
+
+run_expect 0 quorate apply -auto-approve
+assert_key ""
+run_expect 0 quorate destroy -auto-approve -skip-backup
+run_expect 0 quorate restore -auto-approve "$backup"
+assert_key value
+run_expect 0 quorate plan -detailed-exitcode
+
+log "clean also finds the data inside the mount point"
+on_host h3 mkdir /var/lib/etcd/member.quorate-trial-5f2a
+run_expect 0 quorate clean -all -auto-approve
+assert_contains "$OUT" "/var/lib/etcd/member.quorate-replaced-$backup"
+assert_contains "$OUT" "temporary file"
+assert_eq "$(on_host h3 'ls -A /srv/disk; ls -A /var/lib | grep quorate || true')" member "what is left on h3"
+assert_key value

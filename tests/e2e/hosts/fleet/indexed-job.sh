@@ -1,0 +1,64 @@
+#!/usr/bin/env bash
+# Runs examples/fleet on a one-node Kubernetes: the Indexed Job sweeps two real clusters and one that is down, stores its
+# results in S3, and `drift -collect` merges them. The image comes from the Containerfile's last stage, with this build
+# of quorate and the lab's Debian in place of the two images that it would download.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/fleet.sh
+. "$TESTS/support/fleet.sh"
+# shellcheck source=tests/support/s3.sh
+. "$TESTS/support/s3.sh"
+
+IMAGE=$(sed -n 's/^ *image: //p' "$REPO/examples/fleet/job.yaml")
+start_lab 3 --containers
+lab_install kubernetes 3.5.33
+lab_etcd 3.5.33 --hosts h2
+lab_etcd 3.5.33 --hosts h3
+
+log "the image"
+mkdir -p "$WORK/image/build/src/target/release"
+strip -o "$WORK/image/build/src/target/release/quorate" "$QUORATE"
+cp "$REPO/Containerfile" "$WORK/image/"
+tar -C "$WORK" -c image | on_host h1 tar -C /root -x
+tar -C "$("$TESTS/lab/base-image")" --exclude=./usr/share/{doc,locale,man} -c . | on_host h1 podman import -q - localhost/debian
+on_host h1 podman build -q --network=host --isolation=chroot --layers=false --build-arg BASE=localhost/debian \
+  --build-context build=/root/image/build -t "$IMAGE" /root/image
+on_host h1 "podman save $IMAGE | ctr -n k8s.io images import -"
+
+log "the store, which pods reach through a relay on the lab's bridge"
+start_s3
+"$TESTS/lab/expose" "${S3_PORTS[0]}" &
+on_exit stop_child $!
+
+log "the Job, as the example's README starts it"
+SPEC=$WORK/fleet
+cp -r "$REPO/examples/fleet" "$SPEC"
+printf '%s\n' cluster,env,wave,member,address one,test,1,h2,10.77.0.12 two,prod,2,h3,10.77.0.13 down,prod,2,bridge,10.77.0.1 >"$SPEC/inventory.csv"
+cp "$LAB_DIR/id_deploy" "$SPEC/id_ed25519"
+cp "$LAB_DIR/known_hosts" "$SPEC/"
+printf '%s\n' AWS_ACCESS_KEY_ID=dummy AWS_SECRET_ACCESS_KEY=dummy-secret AWS_EC2_METADATA_DISABLED=true \
+  "QUORATE_VAR_s3_endpoint=http://10.77.0.1:${S3_PORTS[0]}" >"$SPEC/s3.env"
+tar -C "$WORK" -c fleet | on_host h1 tar -C /root -x
+grep '^kubectl ' "$SPEC/README.md" | on_host h1 'cd /root/fleet && sh -e'
+job() { on_host h1 kubectl get job quorate-sweep -o json | jq -er "$1"; }
+job_ended() { job '.status.conditions[]? | select(.type == "Complete" or .type == "Failed")' || { sleep 2 && false; }; }
+wait_for 120 "the Job has ended" job_ended
+on_host h1 kubectl logs -l job-name=quorate-sweep --tail=-1 --prefix
+
+export QUORATE_VAR_s3_endpoint=$S3_ENDPOINT
+run_expect 1 fleet drift -collect -json
+assert_eq "$(outcomes)" "down=failed one=no-drift two=no-drift"
+assert_eq "$(jq -c 'select(.type == "fleet") | .shards' "$WORK/OUT")" \
+  "{\"count\":4,\"missing\":[],\"sweep\":\"$(job .metadata.uid)\"}"
+[[ $(job .status.failedIndexes) == [0-3] ]] || fail "only the shard of the cluster that is down should fail: $(job .status)"
+
+log "a shard whose result is lost"
+for key in $(s3_keys quorate | grep sweeps/); do
+  if s3 "quorate/$key" | grep -q '"cluster":"one"'; then s3 "quorate/$key" -X DELETE; fi
+done
+run_expect 1 fleet drift -collect
+assert_row one "missing +shard [0-3]/4 is missing: it has stored no result"
+assert_contains "$OUT" "3 of 4 shards reported"

@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# Runs restart, defrag and allow_downtime on adopted systemd members with TLS and authentication.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/lab-members.sh
+. "$TESTS/support/lab-members.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
+start_lab 3 --tls
+export QUORATE_VAR_password=pw-51c7e09d
+
+# Runs etcdctl as the user that the client certificate names.
+ctl() {
+  "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s \
+    --cacert "$LAB_DIR/pki/ca.crt" --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key" "$@"
+}
+
+# secured_cluster NAME "HOST..." [OPTION...]: installs a cluster with authentication, and a spec that logs in.
+secured_cluster() {
+  local user
+  lab_etcd 3.5.33 --tls --user etcd --hosts "$2" --set bcrypt-cost=4 "${@:3}"
+  ctl role add root
+  for user in root etcd-client; do
+    ctl user add "$user" --interactive=false <<<"$QUORATE_VAR_password"
+    ctl user grant-role "$user" root
+  done
+  ctl auth enable
+  ctl put kept value
+  use_lab_spec "$1" adopt 'release = "3.5.33"' 'soak = "0s"' 'settings_policy = "rewrite"'
+  printf 'variable "password" {\n  type      = string\n  sensitive = true\n}\n' >"$SPEC/password.hcl"
+  sed -i -e "/member \"h[^${2//[h ]/}]\"/d" -e '$i\  client {\n    user     = "root"\n    password = var.password\n  }' "$SPEC/cluster.hcl"
+}
+invocation() { on_host "$1" systemctl show -p InvocationID --value etcd; }
+assert_key() { assert_eq "$(ctl get kept --print-value-only)" value "the key"; }
+
+log "restart"
+secured_cluster three "h1 h2 h3" --config file --set quota-backend-bytes=8000000
+before=$(each_lab_host invocation)
+run_expect 0 quorate restart -auto-approve
+note_done "restart: "
+assert_leader_last stop
+assert_eq "$(comm -12 <(sort <<<"$before") <(each_lab_host invocation | sort))" "" "units that were not restarted"
+
+log "defrag"
+run_expect 0 quorate defrag -auto-approve
+note_done "defrag: "
+assert_leader_last defragment
+assert_key
+
+log "NOSPACE"
+for _ in {1..20}; do head -c 1000000 /dev/zero | tr '\0' x | ctl put filler >/dev/null 2>&1 || break; done
+assert_contains "$(ctl alarm list)" NOSPACE
+run_expect 0 quorate defrag -compact -auto-approve
+assert_eq "$(ctl alarm list)" "" alarms
+ctl put probe value
+
+for hosts in "h1" "h1 h2"; do
+  log "allow_downtime on $hosts"
+  clear_hosts
+  secured_cluster "of-${#hosts}" "$hosts" --config env
+  run_expect 1 quorate restart -auto-approve
+  assert_contains "$OUT$ERR" allow_downtime
+  sed -i 's/^  rollout {/&\n    allow_downtime = true/' "$SPEC/cluster.hcl"
+  run_expect 0 quorate defrag -auto-approve
+
+  log "a crash while a member is down"
+  kill_at outcome stop restart
+  run_expect 0 quorate restart -auto-approve
+  assert_key
+
+  set_variable settings '{ snapshot-count = "5000" }'
+  apply 3.6.14
+  assert_contains "$APPLIED" "downtime:"
+  lab_at_version 3.6.14
+  assert_key
+  run_expect 0 quorate rollback -points -auto-approve
+  lab_at_version 3.5.33
+  assert_key
+  ! grep -rlF --exclude=snapshot.db "$QUORATE_VAR_password" "$SPEC" || fail "the password was stored"
+done

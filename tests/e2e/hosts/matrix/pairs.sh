@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# The table of the fault matrix covers every possible pair of values, and the scripts here run all of it. Needs no lab.
+# shellcheck source=tests/matrix/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/lib.sh"
+
+possible_pairs() {
+  local i j a b
+  for i in "${!DIMENSIONS[@]}"; do
+    for ((j = i + 1; j < ${#DIMENSIONS[@]}; j++)); do
+      for a in ${DIMENSIONS[i]}; do
+        for b in ${DIMENSIONS[j]}; do echo "$a $b"; done
+      done
+    done
+  done | grep -vxFf <(printf '%s\n' "${IMPOSSIBLE_PAIRS[@]}") | sort
+}
+covered_pairs() {
+  table_rows | grep -v ' advised$' | sed 's/ kill:[^ ]*/ kill/' |
+    awk '{ for (i = 2; i < NF; i++) for (j = i + 1; j < NF; j++) print $i, $j }' | sort -u
+}
+assert_eq "$(comm -23 <(possible_pairs) <(covered_pairs))" "" "pairs that no case covers"
+assert_eq "$(comm -13 <(possible_pairs) <(covered_pairs))" "" "pairs that are unknown or impossible"
+assert_eq "$(table_rows | awk '$NF != "repaired" && $NF != "refused" && $NF != "advised"')" "" "cases with an unknown outcome"
+assert_eq "$(table_rows | cut -d' ' -f1 | sort | uniq -d)" "" "names that several cases have"
+
+log "every layout and fault that is written has cases"
+functions() { compgen -A function "$1_" | sed "s/^$1_//; s/_/-/g" | sort; }
+values() { xargs -n 1 <<<"$1" | sed 's/-majority$//' | sort -u; }
+assert_eq "$(functions layout)" "$(values "${DIMENSIONS[0]}")" layouts
+assert_eq "$(functions fault)" "$(values "${DIMENSIONS[1]} $(table_rows | awk '$NF == "advised" { print $3 }')")" faults
+
+log "the parts add up to the table"
+for family in part part-advice; do
+  in_parts=$(grep -ho -e '--part [0-9/]*' "$TESTS/e2e/hosts/matrix/$family"-[0-9]*.sh | while read -r _ part; do
+    "$TESTS/matrix/run" --list --part "$part" '*'
+  done | cut -d' ' -f1 | sort)
+  assert_eq "$in_parts" "$(table_rows | cut -d' ' -f1 | sort)" "the cases of all $family scripts"
+done
+echo "note: $(table_rows | wc -l) cases cover $(possible_pairs | wc -l) pairs"

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# The release artifacts match their checksums. The .deb installs on a clean host, upgrades a cluster from there, and its
+# timer's unit checks for drift. The default suite packages the debug build, and --full the static release build.
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+
+dist=$WORK/dist home=/var/lib/quorate
+build=(--binary "$QUORATE")
+[[ -z ${QUORATE_TEST_FULL:-} ]] || build=()
+run_expect 0 "$REPO/.ci/package" --out "$dist" "${build[@]}"
+[[ -z ${QUORATE_TEST_FULL:-} ]] || assert_contains "$OUT" "The binary is static."
+assert_eq "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 2 "verified artifacts"
+mkdir "$WORK/prefix"
+tar -C "$WORK/prefix" --strip-components=1 -xzf "$dist"/*.tar.gz
+assert_eq "$("$WORK/prefix/bin/quorate" -version)" "$("$QUORATE" -version)" "the tarball's version"
+assert_file "$WORK/prefix/share/man/man1/quorate-apply.1.gz"
+
+start_lab 4
+lab_etcd 3.1.20 --hosts "h1 h2 h3"
+
+log "install on h4"
+on_host h4 'cat >/root/quorate.deb && dpkg -i /root/quorate.deb' <"$(echo "$dist"/*.deb)"
+on_host h4 'cd /usr/share && ls man/man1/quorate-plan.1.gz zsh/vendor-completions/_quorate fish/vendor_completions.d/quorate.fish'
+assert_contains "$(on_host h4 "bash -c '. /usr/share/bash-completion/completions/quorate && complete -p quorate'")" quorate
+
+log "upgrade from h4"
+use_spec prod adopt <<<$'release = "3.2.32"\nreleases = "/var/lib/quorate/releases"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
+cp "$LAB_DIR"/{id_root,known_hosts} "$SPEC/"
+cat >"$SPEC/ssh_config" <<CONFIG
+User root
+IdentityFile $home/prod/id_root
+UserKnownHostsFile $home/prod/known_hosts
+CONFIG
+while read -r host address; do printf 'Host %s\n  HostKeyAlias %s\n' "$address" "$host"; done <"$LAB_DIR/hosts" >>"$SPEC/ssh_config"
+tar -C "$WORK" -chf - prod releases | on_host h4 "tar -C $home -xf - && chown -R quorate: $home"
+run_expect 0 on_host h4 "cd $home/prod && sudo -u quorate quorate apply -auto-approve"
+assert_contains "$OUT" "is at 3.2.32"
+lab_cluster_version_is 3.2 >/dev/null || fail "the cluster version is not 3.2"
+
+log "the drift timer"
+on_host h4 'systemctl enable --now quorate-drift@prod.timer && systemctl start quorate-drift@prod.service'
+assert_contains "$(on_host h4 cat $home/metrics/prod.prom)" 'cluster="adopted"'
+
+log "the backup service"
+count_backups() { on_host h4 "ls $home/prod/.quorate/backups | wc -l"; }
+has_more_backups() { (($(count_backups) > $1)); }
+backups=$(count_backups)
+on_host h4 'echo QUORATE_BACKUP_OPTIONS=-every=2s >/etc/default/quorate-prod && systemctl enable --now quorate-backup@prod.service'
+wait_for 120 "the service takes a backup" has_more_backups "$backups"
+
+log "removal keeps the state"
+on_host h4 "dpkg -r quorate && test ! -e /usr/bin/quorate && test -d $home/prod/.quorate"
+assert_eq "$(on_host h4 'systemctl is-active quorate-drift@prod.timer || true')" inactive "the timer"
+assert_eq "$(on_host h4 'systemctl is-active quorate-backup@prod.service || true')" inactive "the backup service"

@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# Upgrades a three-host kubeadm cluster from 3.5 to 3.6 under a real kube-apiserver, which uses only its own host's
+# member, as kubeadm sets it up. A client creates ConfigMaps and watches them throughout. No acknowledged write is lost,
+# and the watch delivers every stored one exactly once, in order.
+# suite: full
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+
+api=https://10.77.0.11:6443
+maps=$api/api/v1/namespaces/default/configmaps
+curl=(curl -sS --noproxy '*' --cacert "$WORK/ca.crt" --cert "$WORK/admin.pem")
+request() { "${IN_NET[@]}" "${curl[@]}" -f -m 60 "$@"; }
+
+start_apiserver() {
+  "$TESTS/lab/load-image" h1 containerd kube-apiserver
+  # shellcheck disable=SC2016 # the host expands these
+  on_host h1 'set -e
+    for phase in certs/{ca,apiserver,apiserver-kubelet-client,front-proxy-ca,front-proxy-client,sa} kubeconfig/super-admin \
+      control-plane/apiserver; do kubeadm init phase ${phase%/*} ${phase#*/} --config kubeadm.yaml; done' >/dev/null
+  on_host h1 cat /etc/kubernetes/pki/ca.crt >"$WORK/ca.crt"
+  on_host h1 cat /etc/kubernetes/super-admin.conf | awk '/client-(certificate|key)-data/ { print $2 }' |
+    while read -r pem; do base64 -d <<<"$pem"; done >"$WORK/admin.pem"
+  wait_for 60 "kube-apiserver is ready" request "$api/readyz"
+  wait_for 20 "the default namespace exists" request "$api/api/v1/namespaces/default"
+}
+
+# Appends the name of each ConfigMap to $WORK/sent, and to $WORK/acknowledged if it was created.
+write() {
+  local n=0
+  until [[ -e $WORK/stop ]]; do
+    n=$((n + 1))
+    echo "w$n" >>"$WORK/sent"
+    if request -o /dev/null -H 'Content-Type: application/json' -d "{\"metadata\":{\"name\":\"w$n\"}}" "$maps"; then
+      echo "w$n" >>"$WORK/acknowledged"
+    fi
+    sleep 0.1
+  done
+}
+has_written() { [[ $(wc -l <"$WORK/acknowledged") -ge $1 ]]; }
+watched() { jq -r '[.type, .object.metadata.name // .object.message] | join(" ")' "$WORK/events"; }
+has_watched() { watched | grep -Fx "ADDED $1"; }
+
+start_lab 3 --containers
+lab_install static-pods 3.5.33
+"$TESTS/lab/registry" 3.6.14
+start_apiserver
+import_lab kubeadm
+apiserver_pid=$(on_host h1 pgrep -x kube-apiserver)
+
+# One request for the whole run, so an interruption shows as missing events.
+revision=$(request "$maps" | jq -r .metadata.resourceVersion)
+"${IN_NET[@]}" "${curl[@]}" -N -o "$WORK/events" "$maps?watch=1&timeoutSeconds=3600&resourceVersion=$revision" &
+on_exit stop_child $!
+: >"$WORK/acknowledged"
+write &
+writer=$!
+on_exit stop_child "$writer"
+wait_for 20 "the first writes" has_written 10
+
+change_version 3.6.14
+lab_at_version 3.6.14
+wait_for 20 "writes after the upgrade" has_written $(($(wc -l <"$WORK/acknowledged") + 10))
+touch "$WORK/stop"
+wait "$writer"
+
+# Read from etcd itself, because kube-apiserver serves lists from the cache that also feeds the watch.
+"${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.6.14)/etcdctl" --endpoints "${ENDPOINTS##*,}" "${CURL_TLS[@]}" \
+  get --prefix --keys-only --sort-by=CREATE /registry/configmaps/default/w | sed -n 's|.*/||p' >"$WORK/stored"
+assert_eq "$(comm -23 <(sort "$WORK/acknowledged") <(sort "$WORK/stored") | xargs)" "" "acknowledged writes that are lost"
+wait_for 20 "the watch delivers the last write" has_watched "$(tail -n 1 "$WORK/stored")"
+diff <(sed 's/^/ADDED /' "$WORK/stored") <(watched) || fail "the watch differs from what is stored"
+assert_eq "$(on_host h1 pgrep -x kube-apiserver)" "$apiserver_pid" "the pid of kube-apiserver"
+echo "note: $(wc -l <"$WORK/sent") writes, $(wc -l <"$WORK/acknowledged") acknowledged, $(wc -l <"$WORK/stored") stored and watched"

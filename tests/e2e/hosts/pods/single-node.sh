@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# Imports and upgrades the static pod that kubeadm wrote on a single node, with preloaded images and no registry. The full suite also
+# runs the other commands on it.
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pods.sh
+. "$TESTS/support/pods.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
+
+start_lab 1 --containers
+lab_install static-pods 3.5.33 --preload 3.6.14 --set snapshot-count=100
+# Not sed -i: the kubelet would restart the pod if it noticed the temporary file in its folder.
+on_host h1 "cp -p $MANIFEST /etc/kubernetes/edited && sed -i -e '1i # Was $IMAGE:3.5.33-0' -e 's/--name=h1/& # the node/' \
+  /etc/kubernetes/edited && mv /etc/kubernetes/edited $MANIFEST"
+import_pods h1
+pod_etcdctl h1 put before upgrade
+page_shows_lab_plan how-to/static-pods "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"
+
+log "an upgrade changes only the image"
+on_host h1 cp "$MANIFEST" /root/before.yaml
+declare_version 3.6.14
+change apply
+assert_contains "$CHANGED" "etcd.local.imageTag to 3.6.14-0"
+assert_contains "$CHANGED" "image sha256:"
+lab_at_version 3.6.14
+assert_pod h1 3.6.14
+assert_eq "$(on_host h1 "diff /root/before.yaml $MANIFEST | grep '^[<>]'" | xargs)" \
+  "< image: $IMAGE:3.5.33-0 > image: $IMAGE:3.6.14-0" "changed lines"
+assert_contains "$(pod_etcdctl h1 get before)" upgrade
+
+# The kubelet acts on the copy at once, so this comes last.
+stray_copy_is_refused() {
+  on_host h1 cp /root/before.yaml "$MANIFEST.bak"
+  run_expect 1 quorate plan
+  assert_contains "$OUT$ERR" "$MANIFEST.bak defines the same pod"
+}
+[[ -n ${QUORATE_TEST_FULL:-} ]] || stray_copy_is_refused
+
+rest_only_in_full_suite
+
+log "the flags that 3.7 drops are rewritten"
+"$TESTS/lab/load-image" h1 containerd 3.7.1
+declare_version 3.7.1
+change apply
+assert_pod h1 3.7.1
+assert_not_contains "$(on_host h1 cat "$MANIFEST")" --experimental-
+assert_contains "$(on_host h1 cat "$MANIFEST")" "--name=h1 # the node"
+
+log "the probes follow the metrics port"
+sed -i 's/127.0.0.1:2381/127.0.0.1:2391/' "$SPEC/cluster.hcl"
+change apply
+assert_not_contains "$(on_host h1 cat "$MANIFEST")" 2381
+run_expect 0 on_host h1 curl -fsS http://127.0.0.1:2391/livez
+
+log "backup, restore, restart and defrag"
+run_expect 0 quorate backup -json
+backup=$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n' | sort | tail -n 1)
+pod_etcdctl h1 put after backup
+change restore "${backup##*/}"
+assert_contains "$CHANGED" "kube-apiserver, kube-controller-manager and kube-scheduler"
+assert_eq "$(pod_etcdctl h1 get after)" "" "a write after the backup"
+assert_contains "$(pod_etcdctl h1 get before)" upgrade
+pid=$(pod_pid h1)
+change restart
+[[ $(pod_pid h1) != "$pid" ]] || fail "the member was not restarted"
+change defrag
+run_expect 0 quorate status
+run_expect 0 quorate drift
+
+log "drift finds a manifest that kubeadm has rewritten"
+on_host h1 "sed -i s/3.5.33/3.7.1/ /root/kubeadm.yaml && kubeadm init phase etcd local --config /root/kubeadm.yaml"
+run_expect 2 quorate drift
+assert_contains "$OUT" manifest-unchanged
+assert_contains "$OUT" kubeadm-config
+
+stray_copy_is_refused

@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# Destroys all three members of a cluster with TLS under the writing client, and restores all that the change log has.
+# Only the writes of the last two seconds may be missing. Then follows and restores keys with authentication.
+# suite: full
+# runs: alone
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/follow.sh
+. "$TESTS/support/follow.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+start_lab 3 --tls
+lab_etcd 3.5.33 --tls
+export QUORATE_VAR_etcd_password=lab-password
+login=()
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "${login[@]}" "$@"; }
+revision() { ctl get x -w json | jq .header.revision; }
+SPEC=$WORK/spec
+mkdir "$SPEC"
+run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" -etcd-user=root \
+  "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11
+start_service follower -follow
+log_reaches 1
+
+log "all members are destroyed"
+start_writer load "$ENDPOINTS" --api v3 --interval-ms 20 --record "$WORK/acknowledged" --read-back-seconds 1 "${WRITER_TLS[@]}"
+log_reaches 300
+safe=$(revision)
+sleep 2
+destroy() { on_host "$1" "systemctl kill -s KILL $UNIT; systemctl stop $UNIT; rm -r $DATA/member"; }
+destroying=()
+for host in h1 h2 h3; do
+  destroy "$host" &
+  destroying+=($!)
+done
+wait "${destroying[@]}"
+# It cannot read its keys back.
+stop_writer load 3
+run_expect 0 quorate restore -to-time=latest -auto-approve
+restored=$(revision)
+assert_at_most "$safe" "$restored" "the revision of two seconds before the end"
+ctl get '' --from-key --keys-only | sort -u >"$WORK/restored"
+assert_eq "$(awk -v last="$restored" '$2 <= last { print $1 }' "$WORK/acknowledged" | sort | comm -23 - "$WORK/restored")" "" "lost keys"
+echo "note: $(awk -v last="$restored" '$2 > last' "$WORK/acknowledged" | wc -l) writes are missing, of $(awk -v safe="$safe" '$2 > safe' "$WORK/acknowledged" | wc -l) in the last two seconds"
+
+log "with authentication"
+log_reaches "$restored" 2
+ctl user add "root:$QUORATE_VAR_etcd_password" && ctl user grant-role root root && ctl auth enable
+login=(--user "root:$QUORATE_VAR_etcd_password")
+wait_for 120 "a base with the user" has_ranges '.[1].bases | length > 1'
+ctl put /app/key value
+before=$(revision)
+ctl del /app/key
+run_expect 0 quorate restart -auto-approve
+log_reaches "$(revision)" 2
+ctl compact "$(revision)"
+"$TESTS/lab/power" h1 off
+wait_for 60 "the others have a leader" ctl put /other value
+run_expect 0 quorate restore -prefix=/app/ "-to-revision=$before" -auto-approve
+assert_eq "$(ctl get /app/key --print-value-only)" value "the restored key"
+run_expect 0 quorate backup
+log_reaches "$(revision)" 2
+stop_service

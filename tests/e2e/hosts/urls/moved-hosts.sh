@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Hosts come back at other addresses: one of three, and then the other two.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/urls.sh
+. "$TESTS/support/urls.sh"
+
+start_lab 3
+lab_etcd 3.6.14 --config file --user etcd
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14
+import_lab moved "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
+lab_etcdctl put fruit apple >/dev/null
+ids=$(member_ids)
+has_cause() { { quorate status -json || true; } | jq -e ".status.causes[0].kind == \"$1\""; }
+
+log "one host"
+move_host h3
+declare_moved h3
+wait_for 60 "status names the cause" has_cause address-changed
+converge
+assert_eq "$(member_ids)" "$ids" "the member IDs"
+assert_eq "$(listed peerURLs)" "${ENDPOINTS//2379/2380}" "the peer URLs"
+
+log "a majority"
+move_host h1
+move_host h2
+declare_moved h1 h2
+wait_for 60 "status names the cause" has_cause address-changed
+run_expect 2 quorate status
+assert_contains "$OUT" recover
+plan_refused hosts-moved
+run_expect 0 quorate recover -auto-approve
+run_expect 0 quorate plan -detailed-exitcode
+assert_eq "$(listed peerURLs)" "${ENDPOINTS//2379/2380}" "the peer URLs"
+assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the key"
+run_expect 0 lab_etcdctl endpoint health

@@ -1,0 +1,57 @@
+#!/usr/bin/env bash
+# Repairs expired certificates, and an expired CA, after the members have lost contact.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+
+use_tls_spec expired 3.5.33
+run_expect 0 quorate cert init
+declare_ca ca
+run_expect 0 quorate cert client app
+converge
+cp "$SPEC"/{ca,both}.pem
+ctl() {
+  "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s --dial-timeout 30s \
+    --cacert "$SPEC/both.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" "$@"
+}
+ctl put kept value
+
+# Gives all members expired certificates, and restarts two of them so that they cannot reconnect.
+expire() {
+  local file member
+  for file in "$SPEC"/members/*/pki/{server,peer}.crt; do
+    openssl x509 -in "$file" -x509toreq -key "${file%.crt}.key" -copy_extensions copy |
+      openssl x509 -req -CA "$SPEC/ca.pem" -CAkey "$SPEC/ca-key.pem" -copy_extensions copy -days -1 -out "$WORK/expired.crt"
+    cat "$WORK/expired.crt" >"$file"
+  done
+  for member in m1 m2; do stop_manually "$member" KILL; done
+  start_manually m1
+  ! accepts "${ENDPOINTS##*,}" app || fail "the cluster still works"
+}
+
+log "expired certificates need no restart"
+expire
+before=$(pid_of m3)
+converge
+assert_contains "$APPLIED" certificates-expired
+assert_eq "$(pid_of m3)" "$before" "the process of m3"
+assert_served_by ca
+assert_eq "$(ctl get kept --print-value-only)" value "the key"
+
+log "with a new CA, all members are stopped"
+expire
+run_expect 0 quorate cert init -out=new-ca
+declare_ca new-ca 'trust = [file("ca.pem")]'
+refused_for certificates-expired allow_downtime
+set_variable allow_downtime true
+kill_at outcome certificates apply
+converge
+assert_served_by new-ca
+cp "$SPEC"/{new-ca,both}.pem
+assert_eq "$(ctl get kept --print-value-only)" value "the key"

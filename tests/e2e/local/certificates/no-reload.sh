@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Renews and rotates on an etcd that reads its certificates only at startup, and upgrades after a renewal.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+
+use_tls_spec old 3.1.20
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
+run_expect 0 quorate cert init
+run_expect 0 quorate cert init -out=new-ca
+declare_ca ca
+converge
+
+declare_ca new-ca 'trust = [file("ca.pem")]'
+converge
+assert_contains "$APPLIED" "6 members to restart"
+assert_served_by new-ca
+
+declare_ca new-ca 'trust = [file("ca.pem")]' 'names = ["etcd.example.com"]'
+sed -i s/3.1.20/3.2.32/ "$SPEC/test.auto.hclvars"
+converge
+assert_contains "$APPLIED" "is at 3.2.32"
+assert_contains "$(served "${PORTS%%$'\n'*}" | openssl x509 -noout -ext subjectAltName)" DNS:etcd.example.com

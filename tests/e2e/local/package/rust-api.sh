@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# The public Rust paths and signatures of each released commit still exist. To add a release, list it below and run:
+#
+#   tests/tools/public-api list CHECKOUT | gzip -9n >tests/compat/rust-api/COMMIT.txt.gz
+#
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+
+releases=(28efd354 ed257fed fe23b9b6)
+public_api=$TESTS/tools/public-api recorded=$TESTS/compat/rust-api
+"$public_api" list >"$WORK/current"
+
+log "a missing function and a changed signature are both reported"
+sed -e '/^quorate::cli::main is /d' -e 's/^\(quorate::cli::Exit.code is .*\)u8$/\1u16/' "$WORK/current" >"$WORK/broken"
+assert_eq "$("$public_api" lost "$WORK/current" "$WORK/broken" | cut -d' ' -f1 | xargs)" "quorate::cli::Exit.code quorate::cli::main"
+
+for commit in "${releases[@]}"; do
+  # Where two releases disagree, the latest one decides.
+  "$public_api" lost "$recorded/$commit.txt.gz" "$recorded/${releases[-1]}.txt.gz" | sort >"$WORK/superseded"
+  "$public_api" lost "$recorded/$commit.txt.gz" "$WORK/current" | sort | comm -23 - "$WORK/superseded" >"$WORK/lost"
+  [[ ! -s $WORK/lost ]] || fail "the Rust API of $commit is broken. These no longer hold:"$'\n'"$(<"$WORK/lost")"
+  echo "note: $commit: $(zcat "$recorded/$commit.txt.gz" | wc -l) facts, of which ${releases[-1]} dropped $(wc -l <"$WORK/superseded")"
+done
+echo "note: this tree: $(wc -l <"$WORK/current") facts"

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Recovers plain processes from the stopped member with the newest log, and from an older one that -from names.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/members.sh
+. "$TESTS/support/members.sh"
+# shellcheck source=tests/support/recover.sh
+. "$TESTS/support/recover.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+use_members_spec recover 3.5.33 'verify = "hash"'
+run_expect 0 quorate apply -auto-approve
+
+log "a cluster with quorum is refused"
+ctl m1 put key old
+stop_manually m1
+run_expect 1 quorate recover -auto-approve
+assert_contains "$OUT$ERR" "the cluster has quorum"
+
+log "the newest log wins"
+wait_for 20 "a write without m1" ctl m2 put key new
+stop_manually m2
+lose_data m3
+before=$(ls "$SPEC/members")
+run_expect 1 quorate recover -from=m3 -auto-approve
+assert_contains "$OUT$ERR" "m3: it has no data"
+run_expect 1 "$QUORATE" -chdir="$SPEC" recover -from=m1 </dev/null
+assert_contains "$OUT" "m2 has committed"
+assert_contains "$ERR" "requires approval"
+assert_eq "$(ls "$SPEC/members")$(running)" "$before" "the members after a preview"
+run_expect 0 "$QUORATE" -chdir="$SPEC" recover -auto-approve
+echo "$OUT"
+assert_contains "$OUT" "Plan: recover from m2, 2 members to replace."
+note_done
+is_recovered key new
+assert_file "$(echo "$SPEC"/members/m2/data.quorate-*-v3.5.33)/member/snap/db"
+assert_file "$(echo "$SPEC"/members/m1.quorate-replaced-*)/data/member/snap/db"
+assert_file "$(dirname "$(journal)")/report.html"
+
+rest_only_in_full_suite
+
+log "a running survivor that -from names, although its log is older"
+stop_manually m3
+wait_for 20 "a write without m3" ctl m1 put key lost
+stop_manually m1
+lose_data m2
+start_manually m3
+run_expect 0 quorate recover -from=m3 -auto-approve -json
+assert_contains "$OUT" '"kind":"recover"'
+is_recovered key new
+
+log "the refusal of a plan suggests it"
+lose_data m1 m2
+run_expect 1 quorate plan
+assert_contains "$OUT$ERR" "-chdir=$SPEC recover"
+echo 'ETCD_FORCE_NEW_CLUSTER=true' >>"$SPEC/members/m3/env"
+run_expect 1 quorate recover -auto-approve
+assert_contains "$OUT$ERR" no-forced-cluster

@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# Declares users and roles for a new cluster, as docs/how-to/users.md shows. Changes them there, and through an imported spec with
+# runtime "external".
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/urls.sh
+. "$TESTS/support/urls.sh"
+
+version=${1:-3.5.33}
+"$TESTS/fixtures/release-dir" "$RELEASES" "$version"
+openssl ecparam -name prime256v1 -genkey -noout -out "$WORK/jwt.key"
+use_process_spec users "release = \"$version\"" 'soak = "0s"' 'verify = "hash"' \
+  "settings = { auth-token = \"jwt,priv-key=$WORK/jwt.key,sign-method=ES256\", bcrypt-cost = \"4\" }"
+ENDPOINTS=$(endpoints)
+as() { lab_etcdctl --user "$@"; }
+role='role "app" {
+  permission "readwrite" { prefix = "/app/" }
+}'
+user() { printf 'user "%s" {\n password = "%s"\n roles = ["app"]\n}' "$@"; }
+
+log "a new cluster, whose users are only prepared"
+declare_block auth "$role" "$(user app s3cret-one)"
+plan_refused auth-lockout
+declare_block client 'user = "quorate"' 'password = "s3cret-admin"'
+declare_block auth 'enabled = false' "$role" "$(user app s3cret-one)"
+converge
+assert_contains "$(lab_etcdctl user get app)" "Roles: app"
+
+log "enable"
+declare_block auth "$role" "$(user app s3cret-one)"
+show_plan
+kill_at outcome auth apply
+converge
+run_expect 1 lab_etcdctl get /app/x
+as app:s3cret-one put /app/x 1 >/dev/null
+run_expect 1 as app:s3cret-one put /other 1
+
+log "nothing unchanged is set"
+token=$(curl -fsS "$(endpoint m1)/v3/auth/authenticate" -d '{"name": "app", "password": "s3cret-one"}' | jq -r .token)
+run_expect 0 quorate apply -auto-approve
+run_expect 0 quorate drift
+curl -fsS -o /dev/null -H "Authorization: $token" "$(endpoint m1)/v3/kv/range" -d "{\"key\": \"$(printf /app/x | base64)\"}"
+
+log "changes by hand"
+as quorate:s3cret-admin user add stranger:anything >/dev/null
+as quorate:s3cret-admin user passwd app --interactive=false <<<other >/dev/null
+as quorate:s3cret-admin role grant-permission app read /secret >/dev/null
+drift_has auth-as-declared auth-undeclared
+show_plan
+converge
+as app:s3cret-one get /app/x >/dev/null
+run_expect 1 as app:s3cret-one get /secret
+assert_contains "$(as quorate:s3cret-admin user list)" stranger
+
+log "a restore from before authentication"
+run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
+assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "if authentication was off then"
+converge
+run_expect 1 lab_etcdctl get /app/x
+as quorate:s3cret-admin user add stranger:anything >/dev/null
+
+log "quorate does not lock itself out"
+declare_block auth 'user "quorate" { state = "absent" }'
+plan_refused auth-lockout
+! grep -rlI s3cret "$SPEC/.quorate" "$WORK/printed" || fail "a password was stored or shown"
+
+log "quorate's own password"
+declare_block auth "$role" "$(user app s3cret-one)" 'user "quorate" {' 'password = "s3cret-new"' 'roles = ["root"]' '}'
+converge
+run_expect 2 as quorate:s3cret-admin user list
+as quorate:s3cret-new user list >/dev/null
+declare_block client 'user = "quorate"' 'password = "s3cret-new"'
+run_expect 0 quorate plan -detailed-exitcode
+
+log "import, and runtime external"
+SPEC=$WORK/external && mkdir "$SPEC"
+export QUORATE_VAR_etcd_password=s3cret-new
+run_expect 0 quorate import -external -etcd-user=quorate \
+  "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${ENDPOINTS%%,*}"
+assert_contains "$(<"$SPEC/cluster.hcl")" 'permission "readwrite" { prefix = "/app/" }'
+assert_not_contains "$(<"$SPEC/cluster.hcl")" s3cret
+run_expect 0 quorate drift
+declare_block auth "$role" "$(user app s3cret-two)" 'user "stranger" { state = "absent" }'
+converge
+as app:s3cret-two get /app/x >/dev/null
+assert_not_contains "$(as quorate:s3cret-new user list)" stranger
+assert_pages_show "$WORK/printed" users

@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# Takes a plain cluster to optional and then to required TLS under the writer, through crashes, as docs/how-to/enable-tls.md shows.
+# Then corrects the member list, and moves a member to another address.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/urls.sh
+. "$TESTS/support/urls.sh"
+
+version=${1:-3.5.33}
+"$TESTS/fixtures/release-dir" "$RELEASES" "$version"
+use_process_spec tls "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
+converge
+plain=$(endpoints) secure=$(endpoints | sed s/http:/https:/g)
+ENDPOINTS=$plain
+ids=$(member_ids)
+run_expect 0 quorate cert init
+issue_for_writer
+
+log "optional"
+start_writer plain "$plain"
+declare_ca ca 'tls = "optional"'
+drift_has urls-as-declared
+show_plan
+kill_in_any_run outcome update-peer-urls
+converge
+stop_writer plain
+assert_not_contains "$(listed peerURLs)" http:
+run_expect 0 quorate drift
+
+log "required"
+start_writer secure "$secure" "${TLS_WRITER[@]}"
+declare_ca ca 'tls = "required"'
+show_plan
+assert_contains "$OUT" "plain HTTP clients will be cut off"
+kill_at outcome rewrite-settings apply
+converge
+for url in ${plain//,/ }; do
+  ! curl -fsS -m 5 "$url/version" 2>/dev/null || fail "$url serves HTTP"
+  ! curl -fsS -m 5 --cacert "$SPEC/ca.pem" "${url/http/https}/version" 2>/dev/null || fail "$url needs no certificate"
+done
+ENDPOINTS=$secure CURL_TLS=("${TLS_CLIENT[@]}")
+assert_eq "$(listed clientURLs)" "$(sorted "$secure")" "the client URLs"
+
+log "a wrong peer URL in the member list"
+peers=$(listed peerURLs) before=$(running)
+lab_etcdctl member update "$(head -n 1 <<<"$ids")" --peer-urls=https://localhost:2380 >/dev/null
+drift_has peer-url-listed
+converge
+assert_eq "$(listed peerURLs)" "$peers" "the peer URLs"
+assert_eq "$(running)" "$before" processes
+stop_writer secure
+
+log "another address"
+# shellcheck disable=SC2016 # HCL
+sed -i 's/127.0.0.1:${var.ports/${var.address}:${var.ports/' "$SPEC"/*.hcl
+ENDPOINTS=${secure//127.0.0.1/127.0.0.2}
+start_writer moving "$secure,$ENDPOINTS" "${TLS_WRITER[@]}"
+set_variable address '"127.0.0.2"'
+show_plan
+converge
+stop_writer moving
+assert_eq "$(listed peerURLs)" "${peers//127.0.0.1/127.0.0.2}" "the peer URLs"
+assert_eq "$(member_ids)" "$ids" "the member IDs"
+run_expect 0 quorate drift
+assert_no_key_in "$SPEC/.quorate/runs"
+assert_pages_show "$WORK/printed" enable-tls change-addresses

@@ -1,0 +1,48 @@
+# shellcheck shell=bash
+# Helpers for the tests of restart, defrag and small clusters. Source it after tests/support/lib.sh.
+
+# set_variable NAME VALUE: sets a variable of the spec.
+set_variable() {
+  sed -i "/^$1 *=/d" "$SPEC/test.auto.hclvars"
+  echo "$1 = $2" >>"$SPEC/test.auto.hclvars"
+}
+
+m1_etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint m1)" "$@"; }
+
+put_megabyte() { head -c 1000000 /dev/zero | tr '\0' x | m1_etcdctl put "$1" >/dev/null; }
+
+# Overwrites one key until its history fills a quota of a few megabytes.
+fill_quota() {
+  for _ in {1..100}; do
+    put_megabyte filler 2>/dev/null || break
+  done
+  assert_contains "$(m1_etcdctl alarm list)" NOSPACE
+}
+
+assert_writable() {
+  assert_eq "$(m1_etcdctl alarm list)" "" alarms
+  m1_etcdctl put probe value >/dev/null
+}
+
+# members_of EFFECT: prints the members on which the newest run performed an effect or operation, in order.
+members_of() {
+  jq -r --arg name "$1" 'select(.entry == "outcome" and .result.result == "done")
+    | .effect | select(.effect == $name or .operation.type == $name) | .member' "$(journal)" | xargs
+}
+
+# Checks that the newest run performed EFFECT on three members, and moved leadership only away from the last.
+assert_leader_last() {
+  local order
+  order=$(members_of "$1")
+  assert_eq "$(wc -w <<<"$order")" 3 "members in '$order'"
+  assert_eq "$(members_of hand-over)" "${order##* }" "members that transferred leadership"
+}
+
+# kill_at ENTRY EFFECT ARG...: runs quorate, and kills it at the first such journal line.
+kill_at() {
+  in_background "${@:3}" -auto-approve
+  journal_reaches "$RUN" 1 "$(entry_of "$1" "$2")"
+  kill -KILL "$RUN"
+  run_ended 137
+  wait_for 30 "the host scripts have exited" scripts_exited
+}

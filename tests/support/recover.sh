@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# Shared helpers for the tests of `recover` on plain processes. Source it after tests/support/members.sh.
+
+# ctl MEMBER ARG...: runs etcdctl against one member.
+ctl() { "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint "$1")" "${@:2}"; }
+
+# lose_data MEMBER...: kills the members and deletes their data.
+lose_data() {
+  local member
+  for member in "$@"; do
+    stop_manually "$member" KILL
+    rm -r "$SPEC/members/$member/data/member"
+  done
+}
+
+# is_recovered KEY VALUE: checks that all three members serve the key, and that none is left with force-new-cluster.
+is_recovered() {
+  local member
+  has_voters m1 m2 m3
+  for member in m1 m2 m3; do
+    assert_eq "$(ctl "$member" get "$1" --print-value-only)" "$2" "$1 on $member"
+    assert_not_contains "$(cat "$SPEC/members/$member/args"; tr '\0' ' ' <"/proc/$(pid_of "$member")/cmdline")" force-new-cluster
+  done
+}

@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# Helpers for the tests of `quorate rehearse`. Source it after tests/support/lib.sh.
+
+isolate=(unshare --net --pid --fork --mount-proc true)
+"${isolate[@]}" 2>/dev/null || unshare --map-root-user "${isolate[@]}" 2>/dev/null || skip "needs network and PID namespaces"
+
+# The processes and files of all clones of $SPEC.
+clone_processes() { pgrep -f "$SPEC/[.]quorate/clone-" || true; }
+clone_is_gone() { ! compgen -G "$SPEC/.quorate/clone-*" >/dev/null && [[ -z $(clone_processes) ]]; }
+assert_no_clone() { clone_is_gone || fail "a clone is left: $(ls "$SPEC/.quorate") $(clone_processes)"; }
+remove_kept_clones() {
+  local script
+  for script in "$SPEC"/.quorate/clone-*/remove; do [[ ! -x $script ]] || "$script"; done
+}
+
+# result FILTER: reads the JSON result of the last command.
+result() { jq -r "select(.type == \"rehearsal\").rehearsal | $1" "$WORK/OUT"; }
+assert_phases() { assert_eq "$(result '[.phases[].kind] | join(" ")')" "$*" "phases"; }
+
+# write_check: creates $SPEC/smoke-test from standard input.
+write_check() {
+  { printf '#!/bin/sh\nset -eu\n' && cat; } >"$SPEC/smoke-test"
+  chmod +x "$SPEC/smoke-test"
+}
