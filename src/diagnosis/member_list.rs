@@ -23,7 +23,7 @@ impl Member {
     fn has_entry(&self, cluster: &Cluster, entry: &ListedMember) -> bool {
         let is_derived = self.peer_url.is_none() && !cluster.runtime.is_managed();
         let is_own =
-            |url: &String| *url == cluster.peer_url(self) || (is_derived && host_of(url) == Some(&self.address));
+            |url: &String| cluster.is_peer_url_of(self, url) || (is_derived && host_of(url) == Some(&self.address));
         entry.name == self.name.as_str() || (entry.name.is_empty() && entry.peer_urls.iter().any(is_own))
     }
 }

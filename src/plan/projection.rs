@@ -23,7 +23,7 @@ pub(super) fn start(inventory: &mut Inventory, names: &[MemberName]) {
     let had_quorum = survey.has_quorum();
     let as_started = |member: &SurveyedMember<'_>| {
         // A member that was started without a quorum responds once there is one.
-        let is_waiting = !had_quorum && member.has_process() && !member.is_running_unseen();
+        let is_waiting = !had_quorum && awaits_quorum(member);
         if member.etcd().is_some() || !(is_waiting || names.contains(&member.view.name)) {
             return None;
         }
@@ -91,4 +91,10 @@ fn predict_process(name: &MemberName, host: &mut HostFacts) {
         listen_client_urls: None,
         is_declared_member: true,
     });
+}
+
+/// Whether a member that does not respond may only lack a quorum.
+pub(super) fn awaits_quorum(member: &SurveyedMember<'_>) -> bool {
+    let is_suspended = member.own_process().is_some_and(|process| process.suspended);
+    member.has_process() && !member.is_running_unseen() && !is_suspended
 }

@@ -9,6 +9,7 @@ use crate::plan::findings::names_with_verb;
 use crate::plan::model::StageSubject;
 use crate::plan::prelude::*;
 use crate::plan::preparation::settings;
+use crate::plan::projection::awaits_quorum;
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 
 /// Returns `None` if no member can safely be started, or if that would not give the cluster a quorum. The members in `replace`
@@ -57,7 +58,7 @@ pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option<Plan> {
 fn may_vote(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
     match member.etcd() {
         Some(etcd) => !etcd.is_learner && !survey.is_in_other_cluster(etcd),
-        None => member.has_process() && !member.is_running_unseen(),
+        None => awaits_quorum(member),
     }
 }
 
@@ -112,7 +113,7 @@ fn gates(input: &Input<'_>, survey: &Survey<'_>, started: &[SurveyedMember<'_>])
     let mut gates: Vec<Gate> = started.iter().filter_map(runs).collect();
     let is_visible = |member: &SurveyedMember<'_>| match member.status {
         MemberState::HostUnknown { .. } => false,
-        MemberState::Silent { .. } => !survey.has_quorum() && !member.is_running_unseen(),
+        MemberState::Silent { .. } => !survey.has_quorum() && awaits_quorum(member),
         MemberState::Serving { etcd, .. } => {
             etcd.alarms.is_empty() && etcd.denied.is_none() && may_vote(survey, member)
         }

@@ -277,6 +277,13 @@ impl Cluster {
         member.peer_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2380", bracketed(&member.address)))
     }
 
+    /// Whether `url` is the member's declared peer URL, apart from the scheme. That differs until a declared `tls` is applied.
+    pub(crate) fn is_peer_url_of(&self, member: &Member, url: &str) -> bool {
+        let declared = self.peer_url(member);
+        let [own, other] = [declared.as_str(), url].map(|url| url.split_once("://").map_or(url, |(_, rest)| rest));
+        own == other
+    }
+
     /// Returns whether a secret was removed when the plan was saved. If so, the spec must be loaded again.
     pub fn has_sealed(&self) -> bool {
         let is_sealed = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());

@@ -97,6 +97,12 @@ report_unit_exit() {
     command -v timeout >/dev/null 2>&1 || return 0
     # Invocation IDs came with systemd 232.
     if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi
-    timeout 2 journalctl -q --no-pager -o cat -n 3000 "$@" 2>/dev/null |
+    output=$(timeout 2 journalctl -q --no-pager -o cat -n 3000 "$@" 2>/dev/null)
+    # A busy journald may not have read the lines yet. If it reads them after the unit has failed, they lack the invocation ID.
+    if [ -z "$output" ]; then
+        timeout 2 journalctl --sync >/dev/null 2>&1
+        output=$(timeout 2 journalctl -q --no-pager -o cat -n 3000 -b "_PID=$last_pid" 2>/dev/null)
+    fi
+    printf '%s\n' "$output" |
         if [ "$how" = timeout ]; then report_recent_log; else report_exit_reason yes; fi
 }

@@ -134,7 +134,7 @@ fn entry<'l>(
     // A member that never started has no name. If its host is empty or gone, only the spec has its URL.
     let is_own = |url: &String| {
         let is_derived = declared.peer_url.is_none() && !spec.runtime.is_managed();
-        *url == spec.peer_url(declared) || (is_derived && host_of(url) == Some(declared.address.as_str()))
+        spec.is_peer_url_of(declared, url) || (is_derived && host_of(url) == Some(declared.address.as_str()))
     };
     let is_unstarted = |listed: &&ListedMember| listed.name.is_empty() && listed.peer_urls.iter().any(is_own);
     let unstarted = || list.iter().find(is_unstarted).filter(|_| member.facts().is_none());

@@ -79,7 +79,9 @@ fn a_restart_takes_the_leader_last_and_leaves_pending_changes_to_apply() {
     let mut case = healthy("3.5.33").started_with("").with_rewrites().setting("snapshot-count", "5000");
     case.cluster.version = version("3.6.14");
     case.cluster.rollout.v2_content = V2Content::Delete;
-    let plan = plan_job(&case.clone().v2_data(7, Bytes::mebi(1)), Job::Restart).unwrap();
+    let with_v2_keys = case.clone().v2_data(7, Bytes::mebi(1));
+    let restart = |input: &Input<'_>, gathered: &_| maintenance::decide(input, Job::Restart, gathered);
+    let plan = with_v2_keys.gathering(None, Default::default(), restart).0.unwrap();
     assert_eq!((plan.kind, disrupted(&plan)), (Kind::Restart, vec!["m1", "m3", "m2"]));
     assert_eq!((&plan.summary.to, &plan.declared), (&version("3.5.33"), &case.cluster.sealed()));
     assert!(guards_quorum(&plan) && plan.backup_member().is_some() && warns(&plan, PlanRule::SettingsAsDeclared));

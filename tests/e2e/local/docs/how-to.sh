@@ -153,6 +153,7 @@ run_documented rotate-ca 0 "quorate cert init -out=new-ca"
 declare_ca new-ca
 sed -i 's|"http://|"https://|' "$SPEC"/*.hcl
 run_documented certificates 0 "quorate cert client app"
+run_documented users 0 "quorate cert client patroni -no-common-name"
 run_documented rotate-ca 0 "quorate cert client app -out=new-app"
 printf '%s: quorate apply\n' certificates rotate-ca >>"$WORK/typed"
 

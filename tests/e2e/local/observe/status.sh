@@ -63,8 +63,9 @@ exit_reasons() {
   status 2 -json
   assert_contains "$(why_of m1)" "it is not running: it was killed (signal 9)"
   assert_contains "$(why_of m2)" "its process was suspended"
-  run_expect 1 quorate plan -var release=3.2.32
-  assert_contains "$OUT$ERR" "kill -CONT $(pid_of m2)"
+  assert_contains "$(<"$WORK/OUT")" "kill -CONT $(pid_of m2)"
+  run_expect 0 quorate plan -var release=3.2.32
+  assert_contains "$OUT" "only the stopped members are started"
   kill -CONT "$(pid_of m2)"
   start_manually m1
   wait_for 30 "all members respond" all_respond

@@ -34,13 +34,14 @@ unhealthy_members() {
   for member in m1 m2 m3; do wait_for 20 "$member responds again" responds "$member"; done
 }
 
-# An upgrade is refused while a member is down, because the user must find out why. Apply starts the member if the
-# version is unchanged.
+# An upgrade does not begin while a member is down. The plan starts it first, on the version that it ran.
 a_member_that_is_down() {
   stop_manually m2 KILL
   # If it was the leader, wait for the election.
   wait_for 30 "a plan without m2" has_a_plan 3.1.20
-  refused 3.2.32 members-healthy "m2 is down" "declares the running version, 3.1.20"
+  run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
+  assert_contains "$OUT" "m2 is down"
+  assert_contains "$OUT" "stage 2 of 2: version 3.1.20 -> 3.2.32"
   apply 3.1.20
   has_a_plan 3.2.32 || fail "no plan after m2 was started"
 }
