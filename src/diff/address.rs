@@ -222,7 +222,9 @@ impl<'a> Locator<'a> {
         [ADVERTISE_PEER, LISTEN_PEER].into_iter().for_each(|option| replace(option, &to));
         let address = declared.address.trim_matches(['[', ']']);
         let for_clients = declared.client_url.as_deref().and_then(host_of).unwrap_or(address);
-        if is_new_address || (for_clients == to && !url_list::is_loopback(&from)) {
+        // Local clients may rely on a loopback listener, so it stays when the peer URL leaves loopback.
+        let leaves_loopback = url_list::is_loopback(&from) && !url_list::is_loopback(&to);
+        if is_new_address || (for_clients == to && !leaves_loopback) {
             replace(ADVERTISE_CLIENT, for_clients);
             [LISTEN_CLIENT, LISTEN_HTTP, "listen-metrics-urls"]
                 .into_iter()

@@ -39,6 +39,9 @@ pub struct Materials {
     pub key: Option<Material>,
     /// The certificate that the member presents to clients.
     pub shown: Option<Material>,
+    /// The CA of the peer port, if there is no `ca`. A member that asks for no client certificate has no CA for its client
+    /// port, and one CA usually signs for both.
+    pub peer_ca: Option<Material>,
 }
 
 impl Materials {
@@ -46,10 +49,12 @@ impl Materials {
     pub fn paths(&self) -> impl Iterator<Item = &str> {
         // The member's own certificate often serves as both client and server certificate.
         let shown = Some(&self.shown).filter(|shown| **shown != self.cert);
-        [&self.ca, &self.cert, &self.key].into_iter().chain(shown).filter_map(|material| match material {
-            Some(Material::OnHost(path)) => Some(path.as_str()),
-            _ => None,
-        })
+        [&self.ca, &self.peer_ca, &self.cert, &self.key].into_iter().chain(shown).filter_map(
+            |material| match material {
+                Some(Material::OnHost(path)) => Some(path.as_str()),
+                _ => None,
+            },
+        )
     }
 }
 
@@ -244,6 +249,7 @@ pub fn materials(
         (!value.is_empty()).then(|| Material::OnHost(mounted.unwrap_or(path)))
     };
     let own_ca = || own("trusted-ca-file").or_else(|| own("ca-file"));
+    let peer_ca = own("peer-trusted-ca-file").filter(|_| client.ca.is_none() && own_ca().is_none());
     let shown = own("cert-file").or_else(|| auto_tls_certificate(facts?, base));
     if client.ca.is_some() || client.cert.is_some() || client.key.is_some() {
         let material = |pem: &Option<Pem>| match pem {
@@ -256,11 +262,11 @@ pub fn materials(
         };
         // A declared client certificate does not tell which CA signed the server's certificate.
         let ca = material(&client.ca)?.or_else(own_ca);
-        return Ok(Materials { ca, cert: material(&client.cert)?, key: material(&client.key)?, shown });
+        return Ok(Materials { ca, cert: material(&client.cert)?, key: material(&client.key)?, shown, peer_ca });
     }
     let (cert, key) =
         if must_use_peer_certificate(facts) { ("peer-cert-file", "peer-key-file") } else { ("cert-file", "key-file") };
-    Ok(Materials { ca: own_ca(), cert: own(cert), key: own(key), shown })
+    Ok(Materials { ca: own_ca(), cert: own(cert), key: own(key), shown, peer_ca })
 }
 
 /// Returns the self-signed certificate that etcd generates at its first start with `--auto-tls` (server/embed/etcd.go).

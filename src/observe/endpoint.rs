@@ -41,7 +41,7 @@ pub(super) fn endpoint(
     };
     let deadline = options.etcd_deadline;
     let port = |target: &Target| {
-        let tls = match &target.tls_server_name {
+        let mut tls = match &target.tls_server_name {
             None => None,
             Some(name) => Some(TlsAccess {
                 ca_pem: pem(&materials.ca)?,
@@ -52,6 +52,9 @@ pub(super) fn endpoint(
                 server_name: name.clone(),
             }),
         };
+        if let (Some(tls), Ok(Some(peer_ca))) = (&mut tls, pem(&materials.peer_ca)) {
+            tls.also_trust(&peer_ca);
+        }
         let (host, own) = (host.clone(), target.clone());
         let dial: Dialer = Arc::new(move || {
             let (host, target) = (host.clone(), own.clone());

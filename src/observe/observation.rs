@@ -309,14 +309,22 @@ async fn observe_host(
         .map_err(not_asked)
         .and_then(|(target, http, materials)| endpoint(&output, host, member, (&target, &http), &materials, options))
         .map(|endpoint| Endpoint { login: access::declared_login(cluster), ..endpoint })
-        .map(|endpoint| match cluster.certificates.as_ref().map(|policy| &policy.ca_cert) {
-            Some(Pem::Inline(ca)) => endpoint.with_tls(&|access| access.also_trust(ca)),
-            _ => endpoint,
-        });
+        .map(|endpoint| trust_declared_cas(endpoint, cluster));
     let version = running_version(&output, &setup);
     let mut seen_files = FileCache::default();
     seen_files.record(&member.name, options.now, &output, options.seen_files);
     Ok(ObservedHost { facts, setup, version, endpoint, seen_files })
+}
+
+/// During a rotation, a member may present a certificate from any CA of the `certificates` block.
+fn trust_declared_cas(mut endpoint: Endpoint, cluster: &Cluster) -> Endpoint {
+    let Some(policy) = &cluster.certificates else { return endpoint };
+    for ca in policy.trust.iter().chain([&policy.ca_cert]) {
+        if let Pem::Inline(ca) = ca {
+            endpoint = endpoint.with_tls(&|access| access.also_trust(ca));
+        }
+    }
+    endpoint
 }
 
 /// Returns the facts of the client certificate that the spec names. No member's options refer to it.

@@ -73,6 +73,11 @@ impl<'a> Facts<'a> {
         Diff::between(&input.for_diff(self.certificates)).only(|aspect| !self.is_new_cluster || aspect == Aspect::Users)
     }
 
+    pub fn has_member_down(&self, input: &Input<'_>) -> bool {
+        let present = self.inventory.without_absent(input.cluster);
+        !self.is_new_cluster && present.members.iter().any(|view| view.etcd.known().is_none())
+    }
+
     /// Returns `None` if no member responds, because nothing is then known of the cluster.
     fn with(&self, inventory: Inventory) -> Option<Self> {
         let is_known = Survey::from_inventory(&inventory).any_serving();
@@ -108,7 +113,8 @@ pub(super) struct Planner<'p, 'a> {
     pub request: &'p Request<'p>,
     pub gathered: &'p Gathered,
     pub facts: &'p Facts<'a>,
-    /// No stage has checked the cluster yet. An unhealthy one is refused even if nothing differs.
+    /// No stage has checked the cluster yet, or a repair has left a member down. An unhealthy cluster is refused even if
+    /// nothing differs.
     pub is_unchecked: bool,
 }
 

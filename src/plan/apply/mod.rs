@@ -110,7 +110,7 @@ fn plan_stages(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered, ob
             return Err(leftovers::conflict(earlier[first..].iter().map(|(diff, _)| diff)).into());
         }
         earlier.push(state);
-        let is_unchecked = plans.iter().all(|stage| stage.is_emergency_start);
+        let is_unchecked = plans.iter().all(|stage| stage.is_emergency_start) || facts.has_member_down(input);
         let planner = Planner { input, request, gathered, facts: &facts, is_unchecked };
         let planned = match planner.next(&diff) {
             Ok(Next::Stage(planned)) => *planned,

@@ -302,6 +302,18 @@ fn a_stopped_member_is_started_although_the_rest_is_refused() {
 }
 
 #[test]
+fn a_repair_warns_of_a_member_that_it_leaves_down() {
+    let situation = editable("3.6.14", 3)
+        .at_tls(1, Tls::Off)
+        .every_etcd(|etcd| etcd.members[0].peer_urls = vec!["http://localhost:2380".to_owned()])
+        .down("m2")
+        .facts("m2", |facts| facts.data_dir.has_member = false);
+    let (plan, _) = situation.applied();
+    assert_eq!(plan.subject(), StageSubject::MemberList);
+    assert!(plan.warnings.iter().any(|note| note.text.contains("would be refused")), "{:?}", plan.warnings);
+}
+
+#[test]
 fn a_listener_on_loopback_does_not_make_tls_optional() {
     let mut situation = editable("3.6.14", 3).declaring_tls(TlsMode::Optional);
     for number in 1..=3 {
