@@ -1,0 +1,115 @@
+//! Runs the binary under test, and keeps what it prints.
+
+use std::fs::{File, OpenOptions};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+use crate::hosts::Hosts;
+use crate::steps::{Cut, Signal};
+use crate::{Checked, FailureKind, shell};
+
+/// The longest apply has eight stages, and every timeout in the spec is below a minute.
+const MAX_TIME: Duration = Duration::from_secs(600);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const PANIC_STATUS: i32 = 101;
+
+pub struct Quorate<'a> {
+    pub binary: &'a Path,
+    pub hosts: &'a Hosts,
+    pub spec_dir: PathBuf,
+    /// Gets every command with its output.
+    pub transcript: PathBuf,
+}
+
+pub struct Ran {
+    /// `None` if it was killed.
+    pub status: Option<i32>,
+    /// Both streams.
+    pub output: String,
+    pub was_cut: bool,
+}
+
+impl Ran {
+    pub fn succeeded(&self) -> bool {
+        self.status == Some(0)
+    }
+
+    /// Whether the output has these words, wherever its lines break.
+    pub fn says(&self, words: &str) -> bool {
+        self.output.split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
+    }
+
+    /// Returns the last line of JSON.
+    pub fn json(&self) -> Value {
+        self.output.lines().rev().find_map(|line| serde_json::from_str(line).ok()).unwrap_or_default()
+    }
+}
+
+impl Quorate<'_> {
+    pub fn record(&self, text: &str) -> Checked {
+        Ok(writeln!(OpenOptions::new().create(true).append(true).open(&self.transcript)?, "{text}")?)
+    }
+
+    pub fn run(&self, args: &[&str]) -> Checked<Ran> {
+        self.run_until(args, None)
+    }
+
+    /// Fails if quorate crashes or hangs.
+    pub fn run_until(&self, args: &[&str], mut cut: Option<Cut>) -> Checked<Ran> {
+        let path = self.transcript.with_extension("last");
+        let (file, entries_before, started) = (File::create(&path)?, self.journal_entries(), Instant::now());
+        // A background job inherits an ignored SIGINT.
+        let mut command = self.hosts.command("env");
+        command
+            .arg("--default-signal=INT")
+            .arg(self.binary)
+            .args(args)
+            .current_dir(&self.spec_dir)
+            .env("NO_COLOR", "1");
+        let mut child = command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file).spawn()?;
+        let (mut sent, mut is_hung) = (None, false);
+        let status = loop {
+            if let Some(status) = child.try_wait()? {
+                break status;
+            }
+            if let Some(Cut { signal, .. }) = cut.take_if(|cut| self.journal_entries() >= entries_before + cut.entries)
+            {
+                let name = if signal == Signal::Kill { "-KILL" } else { "-INT" };
+                shell::output(Command::new("kill").args([name, &child.id().to_string()]))?;
+                sent = Some(signal);
+            }
+            if started.elapsed() > MAX_TIME {
+                child.kill()?;
+                is_hung = true;
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        };
+        let output = String::from_utf8_lossy(&std::fs::read(path)?).into_owned();
+        let line = format!("quorate {}", args.join(" "));
+        self.record(&format!("$ {line}\n{output}[{status} after {:.1?}, sent {sent:?}]\n", started.elapsed()))?;
+        if is_hung {
+            return Err(FailureKind::Hang.because(format!("`{line}` still ran after {MAX_TIME:?}")));
+        }
+        if status.code() == Some(PANIC_STATUS)
+            || (status.code().is_none() && sent.is_none())
+            || output.contains("panicked at")
+        {
+            return Err(FailureKind::Crash.because(format!("`{line}` ended with {status}")));
+        }
+        Ok(Ran { status: status.code(), output, was_cut: sent.is_some() })
+    }
+
+    pub fn state_dir(&self) -> PathBuf {
+        self.spec_dir.join(".quorate")
+    }
+
+    fn journal_entries(&self) -> usize {
+        let runs = std::fs::read_dir(self.state_dir().join("runs")).into_iter().flatten().flatten();
+        let journals = runs.filter_map(|run| std::fs::read(run.path().join("journal.jsonl")).ok());
+        journals.map(|journal| memchr::memchr_iter(b'\n', &journal).count()).sum()
+    }
+}

@@ -1,0 +1,224 @@
+//! What the team has declared, and its text.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::hosts::{Hosts, Place, Port, SLOTS, Slot};
+use crate::steps::Edit;
+
+pub const VERSIONS: [&str; 4] = ["3.4.23", "3.5.33", "3.6.14", "3.7.1"];
+pub const GIB: u64 = 1 << 30;
+pub const FIRST_QUOTA: u64 = 2 * GIB;
+
+/// The user with the root role that quorate, the checker and the writing client log in as.
+pub const ADMIN: &str = "admin";
+pub const ADMIN_PASSWORD: &str = "admin-password";
+pub const APP: &str = "app";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Tls {
+    Optional,
+    Required,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Users {
+    pub is_enabled: bool,
+    /// Which of its passwords the user [`APP`] has.
+    pub password: usize,
+}
+
+impl Users {
+    pub fn app_password(self) -> String {
+        format!("app-password-{}", self.password)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Presence {
+    Undeclared,
+    Present,
+    Absent,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Member {
+    pub presence: Presence,
+    /// It has the second address of its host.
+    pub is_moved: bool,
+}
+
+/// A block for a member that never started, under the name that quorate has suggested.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Stray {
+    pub slot: Slot,
+    pub block: String,
+}
+
+pub fn member_block<'a>(name: &str, attributes: impl IntoIterator<Item = (&'a str, String)>) -> String {
+    let lines: Vec<String> =
+        attributes.into_iter().map(|(name, value)| format!("    {name} = \"{value}\"\n")).collect();
+    format!("  member \"{name}\" {{\n{}  }}\n", lines.concat())
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Spec {
+    /// An index into [`VERSIONS`].
+    pub version: usize,
+    pub quota: u64,
+    pub has_lenient_clients: bool,
+    pub members: [Member; SLOTS],
+    pub strays: Vec<Stray>,
+    pub tls: Option<Tls>,
+    /// Which of the two CAs signs.
+    pub ca: usize,
+    pub trusts_other_ca: bool,
+    pub users: Option<Users>,
+}
+
+impl Spec {
+    pub fn new(version: usize) -> Self {
+        let member = |index| Member {
+            presence: if index < 3 { Presence::Present } else { Presence::Undeclared },
+            is_moved: false,
+        };
+        Self {
+            version,
+            quota: FIRST_QUOTA,
+            has_lenient_clients: false,
+            members: std::array::from_fn(member),
+            strays: Vec::new(),
+            tls: None,
+            ca: 0,
+            trusts_other_ca: false,
+            users: None,
+        }
+    }
+
+    pub fn member(&mut self, slot: Slot) -> &mut Member {
+        &mut self.members[slot.index()]
+    }
+
+    pub fn with_presence(&self, presence: Presence) -> Vec<Slot> {
+        Slot::all().filter(|slot| self.members[slot.index()].presence == presence).collect()
+    }
+
+    pub fn place(&self, hosts: &Hosts, slot: Slot) -> Place {
+        hosts.place(slot, self.members[slot.index()].is_moved)
+    }
+
+    pub fn edit(&mut self, edit: Edit) {
+        let present = self.with_presence(Presence::Present);
+        let nth = |number: usize| present[number % present.len()];
+        match edit {
+            Edit::Upgrade(minors) => self.version = (self.version + minors).min(VERSIONS.len() - 1),
+            Edit::Downgrade => self.version = self.version.saturating_sub(1),
+            Edit::Quota(gibibytes) => self.quota = gibibytes * GIB,
+            Edit::LenientClients => self.has_lenient_clients = true,
+            Edit::AddMember => {
+                if let Some(slot) = Slot::all().find(|slot| !present.contains(slot)) {
+                    self.member(slot).presence = Presence::Present;
+                }
+            }
+            Edit::RemoveMember(number) => {
+                self.member(nth(number)).presence = Presence::Absent;
+                // With fewer than three members, every restart would be an outage.
+                if let Some(spare) = Slot::all().find(|slot| !present.contains(slot)).filter(|_| present.len() <= 3) {
+                    self.member(spare).presence = Presence::Present;
+                }
+            }
+            Edit::Move(number) => self.member(nth(number)).is_moved ^= true,
+            Edit::Tls(tls) => self.tls = Some(tls),
+            Edit::RotateCa { trusts_old } => (self.ca, self.trusts_other_ca) = (1 - self.ca, trusts_old),
+            Edit::Users(users) => self.users = Some(users),
+        }
+    }
+
+    pub fn text(&self, hosts: &Hosts, releases: &Path) -> String {
+        let (version, quota, releases) = (VERSIONS[self.version], self.quota, releases.display());
+        let lenient = if self.has_lenient_clients { ", client-cert-auth = false" } else { "" };
+        let mut text = format!(
+            r#"cluster "walk" {{
+  version  = "{version}"
+  settings = {{ quota-backend-bytes = {quota}, bcrypt-cost = 4{lenient} }}
+{runtime}
+  release {{
+    url        = "file://{releases}/etcd-v${{version}}-linux-${{arch}}.tar.gz"
+    sha256sums = "file://{releases}/SHA256SUMS"
+  }}
+  rollout {{
+    settings      = "rewrite"
+    soak          = "0s"
+    v2_settle     = "0s"
+    ready_timeout = "45s"
+    gate_timeout  = "30s"
+  }}
+  client {{
+    user     = "{ADMIN}"
+    password = "{ADMIN_PASSWORD}"
+  }}
+"#,
+            runtime = hosts.spec_blocks()
+        );
+        for slot in Slot::all() {
+            let state = match self.members[slot.index()].presence {
+                Presence::Undeclared => continue,
+                Presence::Present => "present",
+                Presence::Absent => "absent",
+            };
+            let place = self.place(hosts, slot);
+            let mut attributes = vec![("address", place.address.to_string()), ("state", state.to_owned())];
+            if !hosts.is_adopted() {
+                attributes.extend([
+                    ("client_url", place.url("http", Port::Client)),
+                    ("peer_url", place.url("http", Port::Peer)),
+                ]);
+            }
+            text += &member_block(&slot.to_string(), attributes);
+        }
+        for stray in
+            self.strays.iter().filter(|stray| self.members[stray.slot.index()].presence == Presence::Undeclared)
+        {
+            text += &stray.block;
+        }
+        text + &self.certificates_block() + &self.auth_block() + "}\n"
+    }
+
+    fn certificates_block(&self) -> String {
+        let mode = match self.tls {
+            None => return String::new(),
+            Some(Tls::Optional) => "optional",
+            Some(Tls::Required) => "required",
+        };
+        let ca = self.ca;
+        let trust = if self.trusts_other_ca { format!("file(\"ca{}.pem\")", 1 - ca) } else { String::new() };
+        format!(
+            r#"  certificates {{
+    ca_cert = file("ca{ca}.pem")
+    ca_key  = file("ca{ca}-key.pem")
+    trust   = [{trust}]
+    tls     = "{mode}"
+  }}
+"#
+        )
+    }
+
+    fn auth_block(&self) -> String {
+        let Some(users) = self.users else { return String::new() };
+        let (is_enabled, password) = (users.is_enabled, users.app_password());
+        format!(
+            r#"  auth {{
+    enabled = {is_enabled}
+    role "{APP}" {{
+      permission "readwrite" {{ prefix = "/app/" }}
+    }}
+    user "{APP}" {{
+      password = "{password}"
+      roles    = ["{APP}"]
+    }}
+  }}
+"#
+        )
+    }
+}

@@ -1,0 +1,181 @@
+//! The steps of a walk, as data. Each makes sense in any state, so that a route can lose any of them.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::Checked;
+use crate::hosts::{Layout, SLOTS};
+use crate::random::Random;
+use crate::spec::{Tls, Users, VERSIONS};
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Route {
+    pub seed: u64,
+    pub layout: Layout,
+    /// An index into [`VERSIONS`].
+    pub first_version: usize,
+    pub steps: Vec<Step>,
+}
+
+/// A member is given as a number, which counts around those that the step can apply to.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Step {
+    Edit(Vec<Edit>),
+    /// Goes back to the spec of this many edits ago.
+    Revert(usize),
+    Apply(Option<Cut>),
+    /// Removes the state directory.
+    FreshCheckout,
+    ByHand(HandChange, usize),
+    Break {
+        faults: Vec<(Fault, usize)>,
+        /// Otherwise the team carries on with a broken cluster.
+        is_repaired: bool,
+    },
+    Rollback {
+        by_points: bool,
+    },
+    /// Restores the backup that is this many before the newest.
+    Restore(usize),
+    Restart,
+    Defrag,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub enum Edit {
+    Upgrade(usize),
+    Downgrade,
+    /// Sets the quota, in GiB. A member's metrics show its value, whatever file has the option.
+    Quota(u64),
+    /// Sets `client-cert-auth = false`, as `import` does for some clusters.
+    LenientClients,
+    AddMember,
+    RemoveMember(usize),
+    Move(usize),
+    Tls(Tls),
+    RotateCa {
+        trusts_old: bool,
+    },
+    Users(Users),
+}
+
+/// Sends a signal once the journals of an apply have this many entries.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Cut {
+    pub signal: Signal,
+    pub entries: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Signal {
+    Interrupt,
+    Kill,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HandChange {
+    WrongPeerUrl,
+    RemoveMember,
+    ChangePassword,
+    /// Edits the member's quota, and restarts it.
+    ChangeQuota,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fault {
+    Stopped,
+    DataGone,
+    DbTruncated,
+    WalCorrupt,
+    UnstartedVoter,
+    LeftoverLearner,
+}
+
+impl Route {
+    pub fn from_seed(seed: u64, length: usize, layouts: &[Layout]) -> Self {
+        let mut random = Random::new(seed);
+        let (layout, first_version) = (random.pick(layouts), random.below(VERSIONS.len()));
+        let mut steps: Vec<Step> = Vec::new();
+        while steps.len() < length {
+            steps.push(next_step(&mut random, steps.last()));
+        }
+        Self { seed, layout, first_version, steps }
+    }
+
+    pub fn read(file: &Path) -> Checked<Self> {
+        Ok(serde_json::from_slice(&std::fs::read(file)?)?)
+    }
+
+    /// Writes one step on each line, so that a route is easy to edit.
+    pub fn write(&self, file: &Path) -> Checked {
+        let Self { seed, layout, first_version, steps } = self;
+        let steps = steps.iter().map(serde_json::to_string).collect::<Result<Vec<_>, _>>()?.join(",\n  ");
+        let layout = serde_json::to_string(layout)?;
+        let head = format!(r#""seed": {seed}, "layout": {layout}, "first_version": {first_version}"#);
+        Ok(std::fs::write(file, format!("{{{head}, \"steps\": [\n  {steps}\n]}}\n"))?)
+    }
+
+    pub fn name(&self) -> String {
+        format!("{}-{}", self.layout, self.seed)
+    }
+
+    pub fn version(&self) -> &'static str {
+        VERSIONS[self.first_version]
+    }
+}
+
+/// People mostly apply what they have edited, and often regret a run that they have interrupted.
+fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
+    match previous {
+        None => return edit(random),
+        Some(Step::Edit(_) | Step::Revert(_)) if random.percent(80) => return apply(random),
+        Some(Step::Apply(Some(_))) if random.percent(40) => return Step::Revert(1),
+        _ => {}
+    }
+    match random.below(100) {
+        0..36 => edit(random),
+        36..44 => Step::Revert(1 + random.below(3)),
+        44..52 => apply(random),
+        52..59 => Step::FreshCheckout,
+        59..68 => {
+            use HandChange::{ChangePassword, ChangeQuota, RemoveMember, WrongPeerUrl};
+            Step::ByHand(random.pick(&[WrongPeerUrl, RemoveMember, ChangePassword, ChangeQuota]), random.below(SLOTS))
+        }
+        68..86 => {
+            let faults = (0..1 + random.below(2)).map(|_| (fault(random), random.below(SLOTS))).collect();
+            Step::Break { faults, is_repaired: random.percent(60) }
+        }
+        86..90 => Step::Rollback { by_points: random.percent(50) },
+        90..94 => Step::Restore(random.below(3)),
+        94..97 => Step::Restart,
+        _ => Step::Defrag,
+    }
+}
+
+fn apply(random: &mut Random) -> Step {
+    // A rolling pass over three members has about 60 entries.
+    let cut = Cut { signal: random.pick(&[Signal::Interrupt, Signal::Kill]), entries: 1 + random.below(90) };
+    Step::Apply(random.percent(45).then_some(cut))
+}
+
+fn edit(random: &mut Random) -> Step {
+    let one = |random: &mut Random| match random.below(100) {
+        0..14 => Edit::Upgrade(random.pick(&[1, 1, 1, 2])),
+        14..18 => Edit::Downgrade,
+        18..27 => Edit::Quota(random.pick(&[1, 3, 4])),
+        27..30 => Edit::LenientClients,
+        30..38 => Edit::AddMember,
+        38..44 => Edit::RemoveMember(random.below(SLOTS)),
+        44..58 => Edit::Move(random.below(SLOTS)),
+        58..80 => Edit::Tls(random.pick(&[Tls::Optional, Tls::Required])),
+        80..87 => Edit::RotateCa { trusts_old: random.percent(70) },
+        _ => Edit::Users(Users { is_enabled: random.percent(75), password: random.below(3) }),
+    };
+    Step::Edit((0..1 + random.below(3)).map(|_| one(random)).collect())
+}
+
+fn fault(random: &mut Random) -> Fault {
+    use Fault::{DataGone, DbTruncated, LeftoverLearner, Stopped, UnstartedVoter, WalCorrupt};
+    random.pick(&[Stopped, Stopped, DataGone, DbTruncated, WalCorrupt, UnstartedVoter, LeftoverLearner])
+}

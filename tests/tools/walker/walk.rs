@@ -1,0 +1,343 @@
+//! Takes the steps of a route, and checks what quorate claims after each.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{Duration, SystemTime};
+
+use tempfile::TempDir;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use crate::checker::{Checker, Verdict};
+use crate::client::Client;
+use crate::faults::Targets;
+use crate::hosts::{Hosts, Slot};
+use crate::load::Ledger;
+use crate::quorate::{Quorate, Ran};
+use crate::spec::{Spec, VERSIONS};
+use crate::steps::{Cut, Route, Step};
+use crate::{Checked, Failure, FailureKind, pki, shell};
+
+const MAX_STALL: Duration = Duration::from_secs(5);
+
+/// A claim is false only if it stays so for this many seconds, because the checker may meet an election.
+const SECONDS_TO_CONFIRM: u64 = 6;
+
+/// With any of these words, a successful apply does not claim to have reached the spec.
+const LEAVES_DIFFERENCES: [&str; 5] =
+    ["would be refused", "apply again", "apply` again", "does not match the spec", "no user changes in this run"];
+
+/// What all walks share.
+pub struct Tools {
+    quorate: PathBuf,
+    tests: PathBuf,
+    etcdctl: PathBuf,
+    releases: TempDir,
+}
+
+impl Tools {
+    pub fn prepare(quorate: &Path, tests: &Path) -> Checked<Self> {
+        let (tests, releases) = (tests.canonicalize()?, TempDir::new()?);
+        shell::output(Command::new(tests.join("fixtures/release-dir")).arg(releases.path()).args(VERSIONS))?;
+        let fixture = shell::output(Command::new(tests.join("fixtures/get")).arg(VERSIONS[1]))?;
+        Ok(Self {
+            quorate: quorate.canonicalize()?,
+            etcdctl: Path::new(fixture.trim()).join("etcdctl"),
+            tests,
+            releases,
+        })
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Counts {
+    /// The commands that may change the cluster.
+    pub changes: usize,
+    claims: usize,
+    writes: usize,
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} commands, {} claims, {} writes", self.changes, self.claims, self.writes)
+    }
+}
+
+pub struct Walk<'a> {
+    tools: &'a Tools,
+    ledger: &'a Ledger,
+    pub quorate: &'a Quorate<'a>,
+    pub client: Client<'a>,
+    pub spec: Spec,
+    /// The specs before each edit, oldest first.
+    earlier_specs: Vec<Spec>,
+    /// The faults, changes by hand and interruptions since the cluster was last healthy and as declared.
+    pub faults: usize,
+    /// When the first of those happened.
+    broken_since: SystemTime,
+    /// When the version first changed. No rollback point is older.
+    first_upgrade: Option<SystemTime>,
+    /// An approved plan has said, during the current step, that clients would have to wait.
+    is_downtime_approved: bool,
+    /// The last `Apply` step was refused.
+    was_refused: bool,
+    pub counts: Counts,
+}
+
+impl Walk<'_> {
+    /// On a failure, returns it with the number of steps that were begun, and leaves what explains it in `evidence`.
+    pub fn follow(tools: &Tools, route: &Route, evidence: &Path) -> Result<Counts, (usize, Failure)> {
+        let mut taken = 0;
+        let mut attempt = || {
+            // The path of a socket in the state directory must be short.
+            let dir = TempDir::with_prefix("w")?;
+            let spec_dir = dir.path().join("spec");
+            std::fs::create_dir(&spec_dir)?;
+            pki::create(&spec_dir)?;
+            let hosts = Hosts::start(&tools.tests, dir.path(), route.layout, route.version())?;
+            let quorate =
+                Quorate { binary: &tools.quorate, hosts: &hosts, spec_dir, transcript: dir.path().join("transcript") };
+            let ledger = Ledger::default();
+            let mut walk = Walk {
+                tools,
+                ledger: &ledger,
+                quorate: &quorate,
+                client: Client { hosts: &hosts, pki: &quorate.spec_dir, etcdctl: &tools.etcdctl },
+                spec: Spec::new(route.first_version),
+                earlier_specs: Vec::new(),
+                faults: 0,
+                broken_since: SystemTime::now(),
+                first_upgrade: None,
+                is_downtime_approved: false,
+                was_refused: false,
+                counts: Counts::default(),
+            };
+            let result = walk.take_all(&route.steps, &mut taken);
+            if result.is_err() {
+                walk.save_evidence(route, evidence)?;
+            }
+            result.map(|()| Counts { writes: ledger.len(), ..walk.counts })
+        };
+        attempt().map_err(|failure| (taken, failure))
+    }
+
+    fn take_all(&mut self, steps: &[Step], taken: &mut usize) -> Checked {
+        self.declare(self.spec.clone())?;
+        if !self.change(&["apply"], None)?.succeeded() {
+            return Err(FailureKind::Setup.because("the first apply has failed"));
+        }
+        let (ledger, client) = (self.ledger, self.client);
+        std::thread::scope(|scope| {
+            scope.spawn(|| ledger.write(client));
+            let result = steps.iter().try_for_each(|step| {
+                *taken += 1;
+                self.quorate.record(&format!("## step {taken}: {step:?}"))?;
+                self.watching_clients(|walk| walk.take(step))
+            });
+            let result = result.and_then(|()| {
+                self.quorate.record("## the end: following the advice")?;
+                self.watching_clients(Self::follow_advice)
+            });
+            ledger.close();
+            result
+        })
+    }
+
+    /// Checks afterwards that the writing client has lost nothing, and has not waited without a reason.
+    fn watching_clients(&mut self, act: impl FnOnce(&mut Self) -> Checked) -> Checked {
+        let (started, faults_before) = (SystemTime::now(), self.faults);
+        self.is_downtime_approved = false;
+        act(self)?;
+        let stall = self.ledger.longest_stall(started);
+        let has_fault = faults_before > 0 || self.broken_since > started;
+        if stall > MAX_STALL && !has_fault && !self.is_downtime_approved {
+            return Err(FailureKind::Stall.because(format!("no write was acknowledged for {stall:.1?}")));
+        }
+        self.ledger.verify(self.client)
+    }
+
+    fn take(&mut self, step: &Step) -> Checked {
+        match step {
+            Step::Edit(edits) => {
+                let mut spec = self.spec.clone();
+                edits.iter().for_each(|edit| spec.edit(*edit));
+                self.earlier_specs.push(self.spec.clone());
+                self.declare(spec)?;
+            }
+            Step::Revert(edits) => {
+                let Some(spec) = self.earlier_specs.get(self.earlier_specs.len().saturating_sub(*edits)).cloned()
+                else {
+                    return Ok(());
+                };
+                self.earlier_specs.push(self.spec.clone());
+                self.declare(spec)?;
+            }
+            Step::Apply(cut) => {
+                // Even a careless team reads a refusal the second time, and the rest of the route would be wasted otherwise.
+                let is_refused = self.change(&["apply"], *cut)?.says("Nothing was changed");
+                if std::mem::replace(&mut self.was_refused, is_refused) && is_refused {
+                    return self.follow_advice();
+                }
+            }
+            Step::FreshCheckout => drop(std::fs::remove_dir_all(self.quorate.state_dir())),
+            Step::ByHand(change, number) => {
+                let began = SystemTime::now();
+                if Targets::find(self.client).change(self.client, *change, *number)? {
+                    self.record_fault(began);
+                }
+            }
+            Step::Break { faults, is_repaired } => {
+                let (mut targets, began) = (Targets::find(self.client), SystemTime::now());
+                for (fault, number) in faults {
+                    if targets.inject(self.client, *fault, *number)? {
+                        self.record_fault(began);
+                    }
+                }
+                self.check_claims()?;
+                return if *is_repaired { self.follow_advice() } else { Ok(()) };
+            }
+            Step::Rollback { by_points: true } => drop(self.change(&["rollback", "-points"], None)?),
+            Step::Rollback { by_points: false } => drop(self.change(&["rollback"], None)?),
+            Step::Restore(age) => self.restore(*age)?,
+            Step::Restart => drop(self.change(&["restart"], None)?),
+            Step::Defrag => drop(self.change(&["defrag"], None)?),
+        }
+        self.check_claims()
+    }
+
+    fn record_fault(&mut self, at: SystemTime) {
+        if self.faults == 0 {
+            self.broken_since = at;
+        }
+        self.faults += 1;
+    }
+
+    pub fn declare(&mut self, spec: Spec) -> Checked {
+        let text = spec.text(self.client.hosts, self.tools.releases.path());
+        self.quorate.record(&format!("# declared: {spec:?}"))?;
+        self.spec = spec;
+        Ok(std::fs::write(self.quorate.spec_dir.join("cluster.hcl"), text)?)
+    }
+
+    /// Takes a backup, and restores that or an older one.
+    fn restore(&mut self, age: usize) -> Checked {
+        self.quorate.run(&["backup"])?;
+        let backups = self.backups()?;
+        match backups.iter().rev().nth(age).or(backups.first()) {
+            Some((_, id)) => self.change(&["restore", id], None).map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the time and the ID of each backup, oldest first.
+    fn backups(&self) -> Checked<Vec<(SystemTime, String)>> {
+        let listing = self.quorate.run(&["backup", "list", "-json"])?.json();
+        let describe = |backup: &serde_json::Value| {
+            let taken_at = OffsetDateTime::parse(backup["taken_at"].as_str()?, &Rfc3339).ok()?;
+            Some((taken_at.into(), backup["id"].as_str()?.to_owned()))
+        };
+        let mut backups: Vec<_> = listing["backups"].as_array().into_iter().flatten().filter_map(describe).collect();
+        backups.sort();
+        Ok(backups)
+    }
+
+    /// Runs a command that may change the cluster, approves whatever it plans, and checks its claim of success.
+    pub fn change(&mut self, args: &[&str], cut: Option<Cut>) -> Checked<Ran> {
+        let (started, minor_before) = (SystemTime::now(), self.cluster_version());
+        let words: Vec<&str> = [args[0], "-auto-approve"].into_iter().chain(args[1..].iter().copied()).collect();
+        let ran = self.quorate.run_until(&words, cut)?;
+        self.counts.changes += 1;
+        if ran.says("~ version") {
+            self.first_upgrade.get_or_insert(started);
+        }
+        if ran.says("started on cluster") {
+            self.accept_losses(args, &ran)?;
+            if !ran.succeeded() {
+                self.record_fault(started);
+            }
+        }
+        if !ran.succeeded() || ran.was_cut {
+            return Ok(ran);
+        }
+        // Whatever has been approved must have been shown before the first stage.
+        let approved = ran.output.split("started on cluster").next().unwrap_or_default();
+        let is_upgraded = minor_before.zip(self.cluster_version()).is_some_and(|(before, after)| before < after);
+        if args[0] == "apply" && self.faults == 0 && is_upgraded && !approved.contains("no return") {
+            return Err(FailureKind::FalseClaim.because("the approved plan did not show the point of no return"));
+        }
+        if args[0] == "apply" && !LEAVES_DIFFERENCES.iter().any(|words| ran.says(words)) {
+            self.confirm("a successful apply", |checker| checker.matches_spec())?;
+        } else if args[0] != "apply" && ran.says("Done in") {
+            self.confirm("Done", |checker| checker.is_healthy())?;
+        }
+        Ok(ran)
+    }
+
+    fn cluster_version(&self) -> Option<String> {
+        let versions = self.client.get(&self.client.any_healthy_endpoint().ok()?, "/version").ok()?;
+        let version = serde_json::from_str::<serde_json::Value>(&versions).ok()?["etcdcluster"].as_str()?.to_owned();
+        // A new cluster reports 3.0 for its first seconds.
+        Some(version).filter(|version| version.starts_with("3.") && !version.starts_with("3.0"))
+    }
+
+    /// Takes a plan at its word if it has announced downtime or the loss of writes.
+    fn accept_losses(&mut self, args: &[&str], ran: &Ran) -> Checked {
+        self.is_downtime_approved |= ran.says("downtime");
+        let lost_since = match args {
+            ["restore", id, ..] => self.backups()?.into_iter().find(|(_, own)| own == id).map(|(taken_at, _)| taken_at),
+            ["rollback", "-points"] => self.first_upgrade,
+            ["recover", ..] if ran.says("lost") => Some(self.broken_since),
+            _ => None,
+        };
+        // A backup's time is in whole seconds, and is taken after its snapshot has begun.
+        lost_since.into_iter().for_each(|since| self.ledger.give_up(since - Duration::from_secs(2)));
+        Ok(())
+    }
+
+    pub fn checker(&self) -> Checker<'_> {
+        Checker { client: self.client, spec: &self.spec }
+    }
+
+    fn confirm(&mut self, claim: &str, check: impl Fn(&Checker<'_>) -> Verdict) -> Checked {
+        self.counts.claims += 1;
+        let verdict = shell::retry(SECONDS_TO_CONFIRM, || check(&self.checker()));
+        verdict.map_err(|why| FailureKind::FalseClaim.because(format!("{claim}, but {why}")))
+    }
+
+    /// Asks the commands that only read, and checks every all-clear.
+    pub fn check_claims(&mut self) -> Checked {
+        let has_no_changes = self.quorate.run(&["plan"])?.says("No changes.");
+        let has_no_drift = self.quorate.run(&["drift"])?.says("has no drift");
+        let is_healthy = self.quorate.run(&["status"])?.says("walk is healthy");
+        match (has_no_changes, has_no_drift) {
+            (true, _) => self.confirm("\"No changes\"", |checker| checker.matches_spec())?,
+            (_, true) => self.confirm("\"no drift\"", |checker| checker.matches_spec())?,
+            _ if is_healthy => self.confirm("\"healthy\"", |checker| checker.is_healthy())?,
+            _ => {}
+        }
+        if has_no_changes && is_healthy {
+            self.faults = 0;
+        }
+        Ok(())
+    }
+
+    fn save_evidence(&self, route: &Route, dir: &Path) -> Checked {
+        let _ = std::fs::remove_dir_all(dir);
+        std::fs::create_dir_all(dir)?;
+        route.write(&dir.join("route.json"))?;
+        for slot in Slot::all() {
+            std::fs::write(dir.join(format!("{slot}.log")), self.client.hosts.log(slot))?;
+            std::fs::write(
+                dir.join(format!("{slot}.options")),
+                self.client.hosts.run(slot, "cat $files").unwrap_or_default(),
+            )?;
+        }
+        let kept = [
+            self.quorate.transcript.clone(),
+            self.quorate.spec_dir.join("cluster.hcl"),
+            self.quorate.state_dir().join("runs"),
+        ];
+        shell::output(Command::new("cp").arg("-r").args(kept.iter().filter(|path| path.exists())).arg(dir)).map(drop)
+    }
+}
