@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
 # Runs part 1 of the fault matrix.
 # suite: full
-exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/run" --part 1/6 '*'
+# runs: first
+exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/suite" 1/3

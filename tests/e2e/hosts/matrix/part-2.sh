@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
 # Runs part 2 of the fault matrix.
 # suite: full
-exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/run" --part 2/6 '*'
+# runs: first
+exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/suite" 2/3

@@ -1,4 +1,5 @@
 #!/usr/bin/env bash
 # Runs part 3 of the fault matrix.
 # suite: full
-exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/run" --part 3/6 '*'
+# runs: first
+exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/suite" 3/3

@@ -1,0 +1,5 @@
+#!/usr/bin/env bash
+# Kills the controller at points throughout the rollback, and runs the command again.
+# suite: full
+# runs: first
+exec "$(dirname "${BASH_SOURCE[0]}")/../../../bench/crash-points.sh" rollback sample

@@ -1,5 +1,0 @@
-#!/usr/bin/env bash
-# Kills the controller at every even point of the rollback, and runs the command again.
-# suite: full
-# runs: first
-exec "$(dirname "${BASH_SOURCE[0]}")/../../../bench/crash-points.sh" rollback 2 2
