@@ -55,6 +55,12 @@ skip_for_now() {
 # Ends the script here, unless it runs under tests/run --full.
 rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || exit 0; }
 
+# sample WORD...: prints the one that QUORATE_TEST_SEED chooses, or all of them in the exhaustive suite.
+sample() {
+  [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || set -- "${@:${QUORATE_TEST_SEED:-0} % $# + 1:1}"
+  printf '%s\n' "$@"
+}
+
 need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
 
 assert_eq() { [[ $1 == "$2" ]] || fail "${3:-values differ}: expected '$2', got '$1'"; }

@@ -54,12 +54,44 @@ const MEMBERSHIP_REGRESSIONS: [(Work, u64); 15] = [
     (Work::Replace, 5561), (Work::Recover, 111), (Work::Recover, 5467), (Work::Recover, 5509), (Work::Recover, 7503),
 ];
 
-/// The number of seeds for each kind of membership change, by default and in the full suite.
-const FIXED_MEMBERSHIP_SEEDS: u64 = 20;
-const FULL_MEMBERSHIP_SEEDS: u64 = 1_000;
+/// How far the tests go, which `tests/run` sets.
+#[derive(Clone, Copy)]
+enum Suite {
+    Default,
+    Full,
+    Exhaustive,
+}
 
-/// The number of seeds of each kind of membership change that the full suite crashes at every instruction.
-const FULL_CRASH_SEEDS: usize = 12;
+impl Suite {
+    fn current() -> Self {
+        let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+        if is_set("QUORATE_TEST_EXHAUSTIVE") {
+            Self::Exhaustive
+        } else if is_set("QUORATE_TEST_FULL") {
+            Self::Full
+        } else {
+            Self::Default
+        }
+    }
+
+    /// The number of seeds for each kind of membership change.
+    fn membership_seeds(self) -> u64 {
+        match self {
+            Self::Default => 20,
+            Self::Full => 100,
+            Self::Exhaustive => 1_000,
+        }
+    }
+
+    /// The number of seeds of each kind of membership change that crash at every instruction.
+    fn crash_seeds(self) -> Option<usize> {
+        match self {
+            Self::Default => None,
+            Self::Full => Some(1),
+            Self::Exhaustive => Some(12),
+        }
+    }
+}
 
 /// The number of seeds that are run once for each instruction of their first controller.
 const CRASH_SEEDS: usize = 3;
@@ -142,7 +174,7 @@ fn downgrades_keep_every_invariant() {
 /// Adds, removes and replaces members, and recovers from a lost quorum.
 #[test]
 fn membership_changes_keep_every_invariant() {
-    let seeds = if is_full_suite() { FULL_MEMBERSHIP_SEEDS } else { FIXED_MEMBERSHIP_SEEDS };
+    let seeds = Suite::current().membership_seeds();
     for work in MEMBERSHIP {
         let (mut changes, mut deaths) = (0, 0);
         for counts in (0..seeds).map(|seed| run_seed(work, seed)) {
@@ -154,10 +186,6 @@ fn membership_changes_keep_every_invariant() {
     for (work, seed) in MEMBERSHIP_REGRESSIONS {
         run_seed(work, seed);
     }
-}
-
-fn is_full_suite() -> bool {
-    std::env::var_os("QUORATE_TEST_FULL").is_some_and(|value| !value.is_empty())
 }
 
 /// Runs a seed and returns its counts. Panics with the history if an invariant is violated.
@@ -219,9 +247,9 @@ fn a_controller_may_die_at_every_instruction_of_a_downgrade() {
 /// The next run of the same command must finish, without a refusal or any help.
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_membership_change() {
-    if is_full_suite() {
+    if let Some(seeds) = Suite::current().crash_seeds() {
         for work in MEMBERSHIP {
-            dies_at_every_instruction(work, FULL_CRASH_SEEDS, |counts| counts.list_changes > 0);
+            dies_at_every_instruction(work, seeds, |counts| counts.list_changes > 0);
         }
     }
     // One replacement removes, retires, adds, starts and promotes a member.

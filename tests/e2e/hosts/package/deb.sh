@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The release artifacts match their checksums. The .deb installs on a clean host, upgrades a cluster from there, and its
-# timer's unit checks for drift. The default suite packages the debug build, and --full the static release build.
+# timer's unit checks for drift. It packages the debug build, or with --exhaustive the static release build.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -9,9 +9,9 @@
 
 dist=$WORK/dist home=/var/lib/quorate
 build=(--binary "$QUORATE")
-[[ -z ${QUORATE_TEST_FULL:-} ]] || build=()
+[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || build=()
 run_expect 0 "$REPO/.ci/package" --out "$dist" "${build[@]}"
-[[ -z ${QUORATE_TEST_FULL:-} ]] || assert_contains "$OUT" "The binary is static."
+[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || assert_contains "$OUT" "The binary is static."
 assert_eq "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 2 "verified artifacts"
 mkdir "$WORK/prefix"
 tar -C "$WORK/prefix" --strip-components=1 -xzf "$dist"/*.tar.gz
