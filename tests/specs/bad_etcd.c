@@ -1,6 +1,6 @@
 /* A fake etcd that reports the right version and accepts all flags, but fails to start.
    By default it exits. With -DHANGS=1 it hangs without serving, and with -DEATS=N it first allocates N MB.
-   With -DBRIEFLY=1 it runs the real etcd, unreachable by clients, until the database exists, and kills it.
+   With -DBRIEFLY=1 it runs the real etcd, unreachable by clients and peers, until the database exists, and kills it.
    With -DEVERYWHERE=0 it fails only as a member (WHERE is part of its --data-dir).
    Elsewhere, as in a test restore, it runs the real etcd at the path REAL. */
 #include <signal.h>
@@ -25,6 +25,8 @@ static void run_briefly(char **argv, const char *data_dir) {
   char db[4096];
   for (int i = 1; argv[i]; i++) {
     if (strncmp(argv[i], "--listen-client-urls=", 21) == 0) argv[i] = "--listen-client-urls=http://127.0.0.1:0";
+    /* The leader asks its peers for their versions every few seconds. An answer from the last member would move the cluster version. */
+    if (strncmp(argv[i], "--listen-peer-urls=", 19) == 0) argv[i] = "--listen-peer-urls=http://127.0.0.1:0";
   }
   snprintf(db, sizeof db, "%s/member/snap/db", data_dir);
   pid_t child = fork();
